@@ -93,6 +93,8 @@ export interface RpcPeer {
   readonly formerly?: readonly string[];
   /** True if the caller is the server's own agent, in the same process. */
   readonly inProcess?: boolean;
+  /** True if the caller has connected to the remote port. Its certificate then proves `node`. The other side cannot set this. */
+  readonly isRemote?: boolean;
   /** The key under which the listener counts the limits of a client host. The other side cannot set it. */
   readonly hostKey?: string;
   /** Secret of the ACL token that came with the current call; see `CallOptions`. */

@@ -34,3 +34,8 @@ export function compareVersions(a: string, b: string): number {
 /** What to do with a data directory, snapshot or backup that has the format of a build before release 1.0.0. */
 export const earlyFormatAdvice =
   'an early development version wrote it, and only that version can read it. To keep your definitions and keys, run that version with this data, and save them with `rollcall export > definitions.yaml` and `rollcall kv export > keys.json`. Then set up a new cluster with empty data directories, and run `rollcall apply definitions.yaml` and `rollcall kv import @keys.json`';
+
+/** Returns the message that refuses something new, such as a command, while an upgrade is not finalized. */
+export function notFinalizedText(subject: string): string {
+  return `${subject} is new in this version of rollcall, and the upgrade is not finalized: upgrade all servers, and then run \`rollcall operator finalize-upgrade\``;
+}

@@ -33,6 +33,7 @@ import { repairAdvice, SkippedEntries } from './consensus/skipped-entries.ts';
 import { transferLeadership } from './consensus/transfer-leadership.ts';
 import { withWallClock } from './consensus/wall-clock.ts';
 import type { Authority } from './enrollment/authority.ts';
+import { RemoteUrls } from './enrollment/remote-urls.ts';
 import { backfillEvents } from './events/backfill.ts';
 import { findServers } from './find-servers.ts';
 import { EntryFailure, outlineOf } from './fsm/entry-failure.ts';
@@ -63,6 +64,8 @@ export interface ServerConfig extends LeaderTasksLimits {
    * highest that it supports.
    */
   readonly commandLevel?: number;
+  /** The URL at which remote agents reach this server (`remote.advertise_url`). Default: none. */
+  readonly remoteUrl?: string | null;
   /** How long a request waits for a leader, in milliseconds. Default 7,000. */
   readonly holdMs?: number;
   /**
@@ -205,6 +208,13 @@ export class Server {
       clock,
       random: ports.random,
       authority: ports.authority ?? null,
+      remoteUrls: new RemoteUrls({
+        own: config.remoteUrl ?? null,
+        clock,
+        otherServers: () => this.#others(),
+        rpc,
+        onBug: (error) => this.#halt(error),
+      }),
       testPorts: ports.testPorts ?? noPortTests,
       leader,
       keyWrites: new KeyWrites(clock, serverWaitMs),

@@ -12,11 +12,14 @@ import type { Authority } from '../../server/enrollment/authority.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { filesIn } from '../enrollment/files.ts';
 
+/** The roles for which `rollcall init` makes join tokens. */
+export type InitialRole = Exclude<Role, 'remote'>;
+
 /** Content of `init.json`. It has the secrets of the first join tokens, so that `rollcall init` can print them again. */
 export interface InitFile {
   readonly host: EnrollingHost;
   readonly datacenter: string;
-  readonly joinSecrets: Readonly<Record<Role, string>>;
+  readonly joinSecrets: Readonly<Record<InitialRole, string>>;
   /** When the first join tokens expire, in Unix milliseconds. */
   readonly expiresWallMs: number;
 }
@@ -55,18 +58,18 @@ export async function loadAuthority(
     datacenter,
     certificateTtlMs,
     initial,
-    async issue({ node, role, publicKey, services }) {
+    async issue({ node, role, publicKey, services, site }) {
       const { issueNodeCertificate } = await loadSafely(() => import('../enrollment/x509.ts'));
       return issueNodeCertificate(
         { cert, key },
-        { node, role, publicKey, services, datacenter, ttlMs: certificateTtlMs },
+        { node, role, publicKey, services, site, datacenter, ttlMs: certificateTtlMs },
       );
     },
   };
 }
 
 function initialOf({ host, joinSecrets, expiresWallMs }: InitFile, ca: string): InitialEnrollment {
-  const tokenFor = (role: Role, usesMax: number | null) => {
+  const tokenFor = (role: InitialRole, usesMax: number | null) => {
     return {
       secretHash: hashSecret(joinSecrets[role]),
       role,

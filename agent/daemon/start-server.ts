@@ -144,7 +144,8 @@ export async function startServer(
           advertisedHost: config.advertise.host,
           socketsMax,
           enrollment,
-          checkCertificate: (node, certificate) => checkCertificate(state(), node, certificate),
+          checkCertificate: (node, certificate, isRemote) =>
+            checkCertificate(state(), node, certificate, isRemote ? { nowWallMs: Date.now() } : undefined),
           agentHandlers: context.handlers,
           keys: () => context.keyring().keys,
           onBug: (error, method) => context.onBug(error, method),

@@ -10,6 +10,7 @@ export const enrollmentFileName = 'enrollment.yaml';
 export const adminTokenNames: Readonly<Record<Role, string>> = {
   server: 'operator.token',
   client: 'admin.token',
+  remote: 'admin.token',
 };
 export const recoveryTokenName = 'recovery.token';
 

@@ -6,17 +6,12 @@
  *     1/3 ──▶ renew, and retry    1/2 ──▶ `_agent_certificate` warns    9/10 ──▶ it is critical
  */
 import { X509Certificate } from 'node:crypto';
+import { backdateMs } from '../../proto/enrollment/exchange.ts';
 import { messageOf } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import { sleep } from '../../proto/notifier.ts';
 import { enrollAgain } from './advice.ts';
-
-/**
- * How far certificates are backdated when they are signed, so that hosts with a slow clock accept a renewed
- * certificate.
- */
-export const backdateMs = 24 * 3_600_000;
 
 /** The validity period of a certificate, in Unix milliseconds. */
 export interface Validity {

@@ -10,9 +10,9 @@ import {
   type X509Certificate,
 } from 'node:crypto';
 import * as x509 from '@peculiar/x509';
+import { backdateMs as nodeBackdateMs } from '../../proto/enrollment/exchange.ts';
 import type { Role } from '../../proto/enrollment/join-token.ts';
-import { enrolledUnit, serverNameOf, serviceUriPrefix } from '../../proto/rpc/tls.ts';
-import { backdateMs as nodeBackdateMs } from './renewal.ts';
+import { enrolledUnit, remoteUriPrefix, serverNameOf, serviceUriPrefix } from '../../proto/rpc/tls.ts';
 
 export interface KeyPair {
   /** The certificate as PEM. */
@@ -37,6 +37,8 @@ export interface NodeCertificateOptions {
   readonly publicKey: string;
   /** Patterns for the services that the host may register. Default: any. */
   readonly services?: readonly string[] | undefined;
+  /** The site of a remote host. Default: none. */
+  readonly site?: string | undefined;
   readonly ttlMs: number;
 }
 
@@ -93,16 +95,19 @@ export async function issueCertificate(
  */
 export async function issueNodeCertificate(
   ca: CertificateAuthority,
-  { node, role, datacenter, publicKey, ttlMs, services = [] }: NodeCertificateOptions,
+  { node, role, datacenter, publicKey, ttlMs, services = [], site = '' }: NodeCertificateOptions,
 ): Promise<string> {
   const cert = await sign(ca, {
     subject: [{ OU: [enrolledUnit] }, { CN: [node] }],
     publicKey: new x509.PublicKey(Buffer.from(publicKey, 'base64')),
     ttlMs,
     earlierMs: nodeBackdateMs,
-    dnsNames: [role === 'server' ? serverNameOf(datacenter) : `client.${datacenter}.rollcall`],
+    dnsNames: [role === 'server' ? serverNameOf(datacenter) : `${role}.${datacenter}.rollcall`],
     ipAddresses: [],
-    uris: services.map((pattern) => serviceUriPrefix + pattern),
+    uris: [
+      ...services.map((pattern) => serviceUriPrefix + pattern),
+      ...(role === 'remote' ? [remoteUriPrefix + site] : []),
+    ],
     usages: role === 'server' ? ['server', 'client'] : ['client'],
   });
   return `${cert.toString('pem')}\n`;

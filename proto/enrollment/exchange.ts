@@ -23,6 +23,12 @@ import { tryParseJson } from '../text/try-parse-json.ts';
  */
 export const enrollmentByte = 0x45;
 
+/**
+ * How far certificates are backdated when they are signed, so that hosts with a slow clock accept a renewed
+ * certificate.
+ */
+export const backdateMs = 24 * 3_600_000;
+
 export interface Greeting {
   /** The cluster's CA certificate, in PEM format. */
   readonly ca: string;

@@ -1,6 +1,6 @@
 /**
  * Formats and parses join tokens: `rollcall1-ROLE-DATA`. DATA is the base64url encoding of the CA certificate's SHA-256
- * fingerprint, the secret, the RPC addresses of servers, and a checksum. The checksum distinguishes a damaged token
+ * fingerprint, the secret, the addresses of servers, and a checksum. The checksum distinguishes a damaged token
  * from an unknown token.
  */
 import { createHash, X509Certificate } from 'node:crypto';
@@ -8,20 +8,26 @@ import { ExpectedError } from '../errors.ts';
 import type { Random } from '../host.ts';
 import { programVersion } from '../version.ts';
 
-export const roles = ['client', 'server'] as const;
+export const roles = ['client', 'server', 'remote'] as const;
 export type Role = (typeof roles)[number];
+
+/** Returns what people call a host with this role, such as `client` or `remote agent of the site lisbon`. */
+export function roleText(role: Role, site?: string): string {
+  if (role !== 'remote') return role;
+  return site ? `remote agent of the site ${site}` : 'remote agent';
+}
 
 export interface JoinToken {
   /**
-   * Whether the token enrolls a client agent or a server. This field only informs the host: the servers use the role
-   * that they stored when the token was created.
+   * Whether the token enrolls a client agent, a server or a remote agent. This field only informs the host: the servers
+   * use the role that they stored when the token was created.
    */
   readonly role: Role;
   /** SHA-256 fingerprint of the CA certificate, in hexadecimal. */
   readonly caFingerprint: string;
   /** The secret that allows a host to enroll, in hexadecimal. */
   readonly secret: string;
-  /** RPC addresses (`HOST:PORT`) of one or more servers. */
+  /** RPC addresses (`HOST:PORT`) of one or more servers. For the role `remote`, the URLs of their remote ports. */
   readonly servers: readonly string[];
 }
 
@@ -44,7 +50,8 @@ export function fingerprintOf(pem: string): string {
 }
 
 export function formatJoinToken({ role, caFingerprint, secret, servers }: JoinToken): string {
-  const data = Buffer.concat([Buffer.from(caFingerprint + secret, 'hex'), Buffer.from(servers.join())]);
+  const list = servers.join(separatorOf(role));
+  const data = Buffer.concat([Buffer.from(caFingerprint + secret, 'hex'), Buffer.from(list)]);
   return `rollcall1-${role}-${Buffer.concat([data, checksumOf(role, data)]).toString('base64url')}`;
 }
 
@@ -77,8 +84,13 @@ export function parseJoinToken(given: string): JoinToken {
     role: role as Role,
     caFingerprint: data.toString('hex', 0, fingerprintBytes),
     secret: data.toString('hex', fingerprintBytes, serversAt),
-    servers: data.toString('utf8', serversAt).split(','),
+    servers: data.toString('utf8', serversAt).split(separatorOf(role)),
   };
+}
+
+/** A URL may contain a comma, but no space. */
+function separatorOf(role: string): string {
+  return role === 'remote' ? ' ' : ',';
 }
 
 function checksumOf(role: string, data: Uint8Array): Buffer {

@@ -35,6 +35,12 @@ export interface PeerCertificate {
    * that have lost the host's enrollment use this list.
    */
   readonly services?: readonly string[];
+  /** Set if the certificate was issued for a remote agent. Like `enrolledAs`, it is only a claim unless the CA has signed it. */
+  readonly remote?: {
+    /** The host's site, or '' if it has none. */
+    readonly site: string;
+    readonly issuedWallMs: number;
+  };
 }
 
 export interface ByteStream {

@@ -8,7 +8,7 @@
 import { X509Certificate } from 'node:crypto';
 import type net from 'node:net';
 import tls from 'node:tls';
-import { enrollmentByte } from '../enrollment/exchange.ts';
+import { backdateMs, enrollmentByte } from '../enrollment/exchange.ts';
 import { ExpectedError } from '../errors.ts';
 import type { Endpoint } from '../host.ts';
 import { type BudgetedConnection, connectionKey } from '../listeners/connection-budget.ts';
@@ -56,11 +56,29 @@ export const enrolledUnit = 'enrolled node';
 /** A certificate from enrollment has one URI with this prefix for each pattern of the services that its host may register. */
 export const serviceUriPrefix = 'rollcall:service/';
 
+/** The certificate of a remote agent has one URI with this prefix, followed by the name of its site if it has one. */
+export const remoteUriPrefix = 'rollcall:remote/';
+
 /** Reads `PeerCertificate.services` from the subject alternative names, in the form in which Node.js lists them. */
 export function servicesIn(altNames = ''): Pick<PeerCertificate, 'services'> {
-  const prefix = `URI:${serviceUriPrefix}`;
-  const uris = altNames.split(', ').filter((name) => name.startsWith(prefix));
-  return uris.length === 0 ? {} : { services: uris.map((uri) => uri.slice(prefix.length)) };
+  const services = urisIn(altNames, serviceUriPrefix);
+  return services.length === 0 ? {} : { services };
+}
+
+/** Reads `PeerCertificate.remote`. */
+export function remoteIn({
+  subjectAltName = '',
+  validFrom,
+}: X509Certificate): Pick<PeerCertificate, 'remote'> {
+  const [site] = urisIn(subjectAltName, remoteUriPrefix);
+  if (site === undefined) return {};
+  return { remote: { site, issuedWallMs: Date.parse(validFrom) + backdateMs } };
+}
+
+/** Returns the URIs that begin with `prefix`, without it. */
+function urisIn(altNames: string, prefix: string): string[] {
+  const start = `URI:${prefix}`;
+  return altNames.split(', ').flatMap((name) => (name.startsWith(start) ? name.slice(start.length) : []));
 }
 
 /** Returns a function that returns the other side's certificate. The certificate is parsed only on the first call. */
@@ -73,7 +91,7 @@ function certificateOf(socket: net.Socket, isServer: boolean): () => PeerCertifi
     if (raw === undefined) return null;
     try {
       const enrolledAs = subject?.OU === enrolledUnit ? String(subject.CN) : null;
-      parsed ??= { ...describeKey(raw), isVerified, isServer, enrolledAs, ...servicesIn(subjectaltname) };
+      parsed ??= { ...describe(raw), isVerified, isServer, enrolledAs, ...servicesIn(subjectaltname) };
     } catch {
       // Node.js throws for public keys of a type that it cannot export. Enrolled hosts never use such keys, so treat
       // the certificate as missing.
@@ -83,9 +101,11 @@ function certificateOf(socket: net.Socket, isServer: boolean): () => PeerCertifi
   };
 }
 
-function describeKey(raw: Buffer): Pick<PeerCertificate, 'publicKey' | 'isP256'> {
-  const { publicKey } = new X509Certificate(raw);
+function describe(raw: Buffer): Pick<PeerCertificate, 'publicKey' | 'isP256' | 'remote'> {
+  const certificate = new X509Certificate(raw);
+  const { publicKey } = certificate;
   return {
+    ...remoteIn(certificate),
     publicKey: publicKey.export({ type: 'spki', format: 'der' }).toString('base64'),
     isP256: publicKey.asymmetricKeyDetails?.namedCurve === 'prime256v1',
   };

@@ -99,7 +99,14 @@ export const aclToken = tokenInput
     /**
      * The node and purpose of a token that was created by enrollment. Such tokens are deleted when the node is removed.
      */
-    enrolled: z.object({ node: z.string(), purpose: z.enum(['agent', 'dns', 'admin']) }).optional(),
+    enrolled: z
+      .object({
+        node: z.string(),
+        purpose: z.enum(['agent', 'dns', 'admin']),
+        /** Set if the node is a remote host, whose tokens read only that node. */
+        isRemote: z.literal(true).optional(),
+      })
+      .optional(),
     ...indexes,
   });
 export type AclToken = Readonly<z.infer<typeof aclToken>>;

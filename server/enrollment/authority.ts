@@ -1,4 +1,5 @@
 /** The certificate authority of a cluster that was set up with `rollcall init`, as a server uses it. */
+import { roleText } from '../../proto/enrollment/join-token.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Random } from '../../proto/host.ts';
 import type { PeerCertificate } from '../../proto/rpc/byte-stream.ts';
@@ -19,7 +20,7 @@ export interface Authority {
    * Issues a certificate for a node and returns it in PEM format. `publicKey` is the SubjectPublicKeyInfo of a P-256
    * key, in base64.
    */
-  issue(subject: Pick<EnrolledNode, 'node' | 'role' | 'publicKey' | 'services'>): Promise<string>;
+  issue(subject: Pick<EnrolledNode, 'node' | 'role' | 'publicKey' | 'services' | 'site'>): Promise<string>;
 }
 
 export function makeAccessorIds(random: Random): EnrolledNode['accessorIds'] {
@@ -35,20 +36,56 @@ export function requireInitialized(state: Readonly<EnrollmentState>): void {
 }
 
 /**
- * Throws a `HandshakeError` if the certificate belongs to a removed node, or to a node other than `node`. `state` is
- * null while this server is in no cluster.
+ * For how long after its expiry the certificate of a remote agent is accepted, so that a host that was off for months can renew it. The
+ * expiry protects little there, because the remote port accepts only enrolled keys, and a new certificate has the same key.
+ */
+const expiredMsMax = 366 * 24 * 3_600_000;
+
+/** Whether our CA has issued the certificate to a remote agent, and the certificate has not expired more than a year ago. */
+export function isRemoteCertificate(
+  { remote, validUntilWallMs }: PeerCertificate,
+  nowWallMs: number,
+): boolean {
+  return (
+    remote !== undefined && validUntilWallMs !== undefined && nowWallMs < validUntilWallMs + expiredMsMax
+  );
+}
+
+/**
+ * Throws a `HandshakeError` if the certificate is not for this port, belongs to a removed node or to a node other than `node`, or states
+ * another role or site than the host has now. `state` is null while this server is in no cluster. `remotePort` is given for a connection
+ * to the remote port.
  */
 export function checkCertificate(
   state: Readonly<EnrollmentState> | null,
   node: string,
-  { publicKey, enrolledAs }: PeerCertificate,
+  certificate: PeerCertificate,
+  remotePort?: { readonly nowWallMs: number },
 ): void {
+  const { publicKey, enrolledAs, remote } = certificate;
+  const refused = (text: string) => new HandshakeError('tls', 'PROTOCOL', text);
+  if (remotePort && !isRemoteCertificate(certificate, remotePort.nowWallMs))
+    throw refused(
+      'this port accepts only the certificates of remote agents, up to a year after their expiry',
+    );
+  if (!remotePort && remote)
+    throw refused('this port accepts no remote agents: they connect to the remote port');
   const revoked = state?.revokedKeys.get(publicKey);
   if (revoked !== undefined) {
-    const text = `${revoked} was removed from the cluster, and its certificate is revoked: to add the host again, run \`rollcall join-token create\` on a server and \`rollcall enroll TOKEN\` on the host`;
+    const text = `${revoked} was removed from the cluster, and its certificate is revoked: to add the host again, run \`rollcall join-token create${remote ? ' --role remote' : ''}\` on a server and \`rollcall enroll TOKEN\` on the host`;
     throw new HandshakeError('tls', 'NODE_REMOVED', text);
   }
-  if (enrolledAs === null || enrolledAs === node) return;
-  const text = `${JSON.stringify(node)} showed the certificate of ${enrolledAs}: each host needs its own \`rollcall enroll\``;
-  throw new HandshakeError('tls', 'PROTOCOL', text);
+  if (enrolledAs !== null && enrolledAs !== node)
+    throw refused(
+      `${JSON.stringify(node)} showed the certificate of ${enrolledAs}: each host needs its own \`rollcall enroll\``,
+    );
+  // A server that lags behind must accept servers and client agents whose enrollment it has not seen. A remote agent can wait.
+  const row = state?.enrolledNodes.get(node);
+  const site = row?.publicKey === publicKey && row.role === 'remote' ? (row.site ?? '') : undefined;
+  if (site === remote?.site) return;
+  throw refused(
+    remote
+      ? `this server does not know ${node} as a ${roleText('remote', remote.site)}`
+      : `${node} has become a remote agent, so its earlier certificate is no longer valid: restart its agent`,
+  );
 }

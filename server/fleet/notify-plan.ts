@@ -19,7 +19,7 @@ import { joinNames } from '../../proto/text/join-names.ts';
 import { formatPath, type Path } from '../../proto/text/key-path.ts';
 import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import { isRecord } from '../../proto/type-guards.ts';
-import { notFinalizedText } from '../fsm/command-level.ts';
+import { notFinalizedText } from '../../proto/version.ts';
 import type { State } from '../fsm/state.ts';
 import { hideSecrets, withStoredSecrets } from './notify-secrets.ts';
 

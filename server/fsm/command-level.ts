@@ -17,8 +17,3 @@ export function checkLevel(level: number, where: string): void {
     `the cluster has finalized an upgrade to a newer version of rollcall (${where} needs command level ${level}, and this server supports ${supported}): upgrade it and start it again. No data is lost.`,
   );
 }
-
-/** Returns the message that refuses something new, such as a command, while an upgrade is not finalized. */
-export function notFinalizedText(subject: string): string {
-  return `${subject} is new in this version of rollcall, and the upgrade is not finalized: upgrade all servers, and then run \`rollcall operator finalize-upgrade\``;
-}

@@ -1,17 +1,12 @@
 /** `rollcall init`: prepares the first server of a secure cluster, and prints the commands for the other hosts. */
 import { randomBytes } from 'node:crypto';
 import { Command } from 'commander';
-import {
-  fingerprintOf,
-  formatJoinToken,
-  makeJoinSecret,
-  type Role,
-} from '../../../proto/enrollment/join-token.ts';
+import { fingerprintOf, formatJoinToken, makeJoinSecret } from '../../../proto/enrollment/join-token.ts';
 import { hostRandom } from '../../../proto/host-random.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import { addressToSave, savedAddressPath } from '../../address/saved-address.ts';
 import { type EnrollmentPlan, planEnrollment } from '../../config/enrollment-file.ts';
-import { type InitFile, initialServerUses, loadAuthority } from '../../daemon/authority.ts';
+import { type InitFile, type InitialRole, initialServerUses, loadAuthority } from '../../daemon/authority.ts';
 import { publicKeyOf } from '../../daemon/own-certificate.ts';
 import { createCa } from '../../enrollment/x509.ts';
 import { lockOwner } from '../../host/folder-lock.ts';
@@ -190,7 +185,7 @@ async function printResult(
 ) {
   const caFingerprint = fingerprintOf((await files.read(files.paths.ca))!);
   const servers = [formatAddress({ host: config.advertise.host, port: config.ports.server })];
-  const tokenFor = (role: Role) =>
+  const tokenFor = (role: InitialRole) =>
     formatJoinToken({ role, caFingerprint, servers, secret: init.joinSecrets[role] });
   const isValid = init.expiresWallMs > Date.now();
   const expires = `${new Date(init.expiresWallMs).toISOString().slice(0, 19)}Z`;

@@ -4,7 +4,13 @@
  */
 import { Command, Option } from 'commander';
 import { hashSecret } from '../../../proto/acl/secret.ts';
-import { joinTokenId, parseJoinToken, type Role, roles } from '../../../proto/enrollment/join-token.ts';
+import {
+  joinTokenId,
+  parseJoinToken,
+  type Role,
+  roles,
+  roleText,
+} from '../../../proto/enrollment/join-token.ts';
 import type { ApiRevokedHosts } from '../../../proto/schema/api/join-tokens.ts';
 import type { CreatedJoinToken } from '../../http/enrollment/join-tokens-schemas.ts';
 import {
@@ -22,6 +28,7 @@ import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
 interface CreateOptions extends SharedOptions {
   readonly role: Role;
+  readonly site?: string;
   readonly ttl: string;
   readonly service?: readonly string[];
   readonly uses?: number;
@@ -40,12 +47,23 @@ export function command(io: Io): Command {
   joinToken.addCommand(
     withAgent(new Command('create'))
       .description('Create a token. Only the token goes to standard output, and it is shown only once.')
-      .addOption(new Option('--role <role>', 'what its hosts become').choices(roles).default('client'))
+      .addOption(
+        new Option(
+          '--role <role>',
+          'what its hosts become; a remote agent only dials out, and works behind NAT',
+        )
+          .choices(roles)
+          .default('client'),
+      )
+      .option(
+        '--site <name>',
+        'for the role remote: the group of hosts that share one link, such as a branch office',
+      )
       .option('--ttl <time>', 'time until it expires, such as 30m or 7d', inHours, '24h')
       .option('--uses <number>', 'number of hosts that can use it (default: any number)', wholeNumber)
       .option(
         '--service <name>',
-        'a service that its hosts may register, or a pattern such as web-*; can be repeated (default: any)',
+        'a service that its hosts may register, or a pattern such as web-*; can be repeated (default: any, or none for the role remote)',
         collectServices('--service shop --service blog'),
       )
       .option('--description <text>', 'shown in the list')
@@ -68,9 +86,10 @@ export function command(io: Io): Command {
 
 async function create(options: CreateOptions, io: Io): Promise<void> {
   const api = apiOf(options, io);
-  const { role, ttl, uses, description, service } = options;
+  const { role, site, ttl, uses, description, service } = options;
   const body = JSON.stringify({
     Role: role,
+    Site: site,
     TTL: ttl,
     MaxUses: uses,
     Description: description,
@@ -79,8 +98,10 @@ async function create(options: CreateOptions, io: Io): Promise<void> {
   const created = parseJson<CreatedJoinToken>(await api.put('/v1/join-tokens', {}, body), api.base);
   if (options.format === 'json') return printJson(io, created);
   await io.print(`${stripControlChars(created.Token)}\n`);
-  const hosts = uses === undefined ? `any number of ${role}s` : `${uses} ${role}${uses === 1 ? '' : 's'}`;
-  const limit = service === undefined ? '' : ` Its hosts may register these services: ${service.join(' ')}.`;
+  const hosts = `${uses ?? 'any number of'} ${roleText(role)}${uses === 1 ? '' : 's'}${site ? ` of the site ${site}` : ''}`;
+  const byDefault = role === 'remote' ? ' Its hosts may register no services; --service allows some.' : '';
+  const limit =
+    service === undefined ? byDefault : ` Its hosts may register these services: ${service.join(' ')}.`;
   await io.printError(
     `Token ${created.ID} is for ${hosts} until ${timeOf(created.Expires)}.${limit} On each host, run: rollcall enroll TOKEN\n`,
   );
@@ -91,11 +112,11 @@ async function list(options: SharedOptions, io: Io): Promise<void> {
   if (options.format === 'json') return printJson(io, tokens);
   if (tokens.length === 0) return io.print('There are no join tokens.\n');
   const rows = tokens.map(
-    ({ ID, Role, State, Uses, MaxUses, Expires, Services, Description, Hosts, HostCount }) => {
+    ({ ID, Role, Site, State, Uses, MaxUses, Expires, Services, Description, Hosts, HostCount }) => {
       const hosts = Hosts.map(({ Node, InCatalog }) => (InCatalog ? Node : `${Node} (not in the catalog)`));
       return [
         ID,
-        Role,
+        Site ? `${Role} (site ${Site})` : Role,
         State,
         MaxUses === null ? `${Uses}` : `${Uses} of ${MaxUses}`,
         timeOf(Expires),

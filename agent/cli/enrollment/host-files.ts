@@ -173,7 +173,7 @@ export class HostFiles {
       dns: await hashOf(paths.dnsToken),
       admin: await hashOf(this.adminTokenPath(role)),
     };
-    if (role === 'client') await this.write(paths.tokenHashes, JSON.stringify(secretHashes, null, 2));
+    if (role !== 'server') await this.write(paths.tokenHashes, JSON.stringify(secretHashes, null, 2));
     return { key, secretHashes };
   }
 

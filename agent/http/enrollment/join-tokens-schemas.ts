@@ -6,7 +6,7 @@ import { servicePatterns } from '../../../proto/schema/api/allowed-services.ts';
 import { text } from '../../../proto/schema/api/fields.ts';
 import { joinToken } from '../../../proto/schema/api/join-tokens.ts';
 import { duration } from '../../../proto/schema/definitions/duration.ts';
-import { joinTokenMsMax } from '../../../proto/schema/rpc/enrollment.ts';
+import { joinTokenMsMax, siteName } from '../../../proto/schema/rpc/enrollment.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
 
 export const joinTokenBody = z.strictObject({
@@ -20,7 +20,10 @@ export const joinTokenBody = z.strictObject({
   services: servicePatterns
     .unwrap()
     .optional()
-    .describe('Patterns for the services that its hosts may register. Default: any.'),
+    .describe(
+      'Patterns for the services that its hosts may register. Default: any, or none for the role `remote`.',
+    ),
+  site: siteName.optional().describe('The site of its hosts. Only for the role `remote`. Default: none.'),
 });
 
 const createdJoinToken = joinToken.extend({

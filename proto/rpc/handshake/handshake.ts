@@ -193,7 +193,8 @@ async function answer(stream: ByteStream, reader: HandshakeReader, host: Handsha
     checkProof('caller', transcript, await reader.next('proof'), host);
     await admit(hello, own.nonce, host);
     stream.write(encodeFrame('proof', 0, makeProof('listener', transcript, host)));
-    return describe(hello, protocol);
+    const result = describe(hello, protocol);
+    return stream.isRemote ? { ...result, peer: { ...result.peer, isRemote: true } } : result;
   } catch (error) {
     if (isRpc && error instanceof HandshakeError) {
       stream.write(encodeFrame('rejection', 0, encodeHandshakeError(error)));

@@ -14,6 +14,9 @@ export const servicePatterns = z
 /** How the API shows a host or join token that has no list. */
 export const anyService = ['*'] as const;
 
+/** The list of a remote host whose join token has none. */
+export const noService = ['!*'] as const;
+
 export const listedPatterns = z
   .array(text)
   .describe('Patterns for the names of the services that a host may register. `*` allows any name.');
@@ -26,12 +29,12 @@ export type ApiChangedHost = JsonOf<typeof changedHost>;
 
 export const allowedServicesOperations = {
   'GET /v1/enrollment/services': operation({
-    summary: 'Lists the enrolled client hosts, each with the services that it may register.',
+    summary: 'Lists the enrolled client hosts and remote hosts, each with the services that it may register.',
     answer: z.array(host),
   }),
   'PUT /v1/enrollment/services/{node}': operation({
     summary:
-      'Sets the services that an enrolled client host may register, and removes its other services from the catalog.',
+      'Sets the services that an enrolled client host or remote host may register, and removes its other services from the catalog.',
     query: {
       services: validated(servicePatterns.unwrap())(
         'service',

@@ -11,6 +11,7 @@ export const listedHostsMax = 100;
 export const joinToken = z.object({
   ID: text,
   Role: z.enum(roles),
+  Site: text.optional().describe('The site of its hosts. Only a token with the role `remote` can have one.'),
   State: z.enum(['valid', 'expired', 'used', 'revoked']),
   Uses: count,
   MaxUses: count.nullable().describe('Null: any number of hosts.'),

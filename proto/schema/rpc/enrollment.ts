@@ -16,6 +16,11 @@ const nodeName = z
   .string()
   .max(128)
   .regex(/^[A-Za-z0-9._-]{1,128}$/);
+/** A site is a node, so its name follows the same rule. */
+export const siteName = z
+  .string()
+  .max(128)
+  .regex(/^[A-Za-z0-9._-]{1,128}$/, 'must be a node name: letters, digits, dots, dashes and underscores');
 /** SubjectPublicKeyInfo in base64. */
 const publicKey = z.base64().max(256);
 
@@ -29,8 +34,10 @@ export const joinTokenDraft = z.object({
   expiresWallMs: z.number(),
   /** Maximum number of hosts that may enroll with the token, or null for no limit. */
   usesMax: z.int().positive().nullable(),
-  /** The services that the hosts of this token may register. Default: any. */
+  /** The services that the hosts of this token may register. Default: any, or none for the role `remote`. */
   services: servicePatterns.optional(),
+  /** The site of the hosts of this token. Only for the role `remote`. Default: none. */
+  site: siteName.optional(),
 });
 export type JoinTokenDraft = z.infer<typeof joinTokenDraft>;
 
@@ -73,8 +80,10 @@ export const enrolledNode = enrollingHost.extend({
    * never` has left. Until its name is taken, the node may still come back.
    */
   isReplaceable: z.boolean(),
-  /** The services that the host may register. Default: any. */
+  /** The services that the host may register. Default: any. A remote host always has a list. */
   services: servicePatterns.optional(),
+  /** The site of a remote host. Default: none. */
+  site: siteName.optional(),
 });
 export type EnrolledNode = Readonly<z.infer<typeof enrolledNode>>;
 
@@ -114,6 +123,16 @@ export interface InitialEnrollment {
   readonly joinTokens: readonly JoinTokenDraft[];
 }
 
+const newJoinToken = joinTokenDraft
+  .omit({ expiresWallMs: true })
+  .extend({ ttlMs: z.int().positive().max(joinTokenMsMax) });
+
+interface CreatedJoinToken {
+  readonly token: ApiJoinToken;
+  readonly caFingerprint: string;
+  readonly servers: readonly string[];
+}
+
 export const enrollmentRpc = {
   ...joinTokenOperations,
   ...allowedServicesOperations,
@@ -122,15 +141,22 @@ export const enrollmentRpc = {
    * secret into the token's text. Rejects with BAD_REQUEST if the cluster does not use enrollment.
    */
   'joinToken.create': call(
-    joinTokenDraft.omit({ expiresWallMs: true }).extend({ ttlMs: z.int().positive().max(joinTokenMsMax) }),
-  ).returns<{ token: ApiJoinToken; caFingerprint: string; servers: readonly string[] }>(),
+    newJoinToken.omit({ site: true }).extend({ role: role.exclude(['remote']) }),
+  ).returns<CreatedJoinToken>(),
+  /**
+   * Like `joinToken.create`, for the role `remote`. It returns the URLs of the servers' remote ports. Rejects with BAD_REQUEST if no
+   * server has such a URL, if the site has the name of another node, or if the upgrade from 1.0 is not finalized.
+   */
+  'joinToken.createRemote': call(newJoinToken.omit({ role: true })).returns<CreatedJoinToken>(),
+  /** Returns the `remote.advertise_url` of the server that is asked, or null if it has none. */
+  'server.remoteUrl': call(z.object({})).returns<{ url: string | null }>(),
   /**
    * Records the enrollment of a host. It is called by the server that the host has contacted. Repeating the call
    * changes nothing.
    */
   'enrollment.enroll': call(
     z.object({ host: enrollingHost, joinSecretHash: secretHash, clusterId: z.string().max(64) }),
-  ).returns<{ refusal: Refusal | null } & Pick<EnrolledNode, 'services'>>(),
+  ).returns<{ refusal: Refusal | null } & Pick<EnrolledNode, 'services' | 'site'>>(),
   /**
    * Confirms that a node is still enrolled with this public key. A server calls this when a rejoining host asks it for
    * the gossip keys.
@@ -145,8 +171,17 @@ export const enrollmentRpc = {
   'enrollment.readmit': call(
     z.object({ host: enrollingHost, services: servicePatterns.optional() }),
   ).returns<{ refusal: RejoinRefusal | null }>(),
+  /** The same for a remote agent. `site` and `issuedWallMs` also come from its certificate. */
+  'enrollment.readmitRemote': call(
+    z.object({
+      host: enrollingHost.extend({ role: z.literal('remote') }),
+      services: servicePatterns,
+      site: siteName.optional(),
+      issuedWallMs: z.number(),
+    }),
+  ).returns<{ refusal: RejoinRefusal | null }>(),
   /**
-   * Issues a new certificate, in PEM format, for the enrolled key of a client agent. Rejects with NOT_FOUND if the node
+   * Issues a new certificate, in PEM format, for the enrolled key of a client agent or remote agent. Rejects with NOT_FOUND if the node
    * is not enrolled.
    */
   'enrollment.renew': call(z.object({ node: nodeName })).returns<{ certificate: string }>(),

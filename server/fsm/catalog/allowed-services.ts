@@ -10,7 +10,7 @@ import type { CheckInput } from './checks.ts';
 
 /** The part of the enrollment table that has the allowed services of each host. */
 export interface AllowedServices {
-  readonly enrolledNodes: ReadonlyMap<string, Pick<EnrolledNode, 'services'>>;
+  readonly enrolledNodes: ReadonlyMap<string, Pick<EnrolledNode, 'services' | 'site'>>;
 }
 
 /** Whether the node may have an instance of the service `name`. Case is ignored, as in DNS. */

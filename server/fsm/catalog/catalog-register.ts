@@ -9,6 +9,7 @@ import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { WireBody } from '../../../proto/schema/command.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
+import { siteNamed } from '../enrollment/site-names.ts';
 import type { ApplyResult, CommandError } from '../outcome.ts';
 import { reject } from '../outcome.ts';
 import { type AllowedServices, mayRegister, refusalText } from './allowed-services.ts';
@@ -169,6 +170,7 @@ function enrolledHostError(
   // As an external node, the host would never count as failed, and its revocation would not remove its checks.
   if (row === undefined && state.enrolledNodes.has(name))
     return `${name} is an enrolled host, so only its agent can add it to the catalog`;
+  if (row === undefined && siteNamed(state, name) !== undefined) return `${name} is the name of a site`;
   // A write that was authorized just before the revocation can be applied after it. Such a write has `skipUpdate`.
   if (skipUpdate && !row?.external && state.revokedNames.has(name))
     return `${name} was removed from the cluster`;

@@ -14,14 +14,14 @@ import type { EnrollmentState } from './state.ts';
 
 export const servicesBody = z.object({ node: boundedName, services: servicePatterns });
 
-/** Applies the command `enrollment.services`. Rejects with NOT_FOUND unless the node is an enrolled client agent. */
+/** Applies the command `enrollment.services`. Rejects with NOT_FOUND unless the node is an enrolled client agent or remote agent. */
 export function applyServices(
   change: Change<EnrollmentState & ProblemsState>,
   { node, services }: z.infer<typeof servicesBody>,
 ): ApplyResult<{ removed: string[] }> {
   const { enrolledNodes } = change.state;
   const row = enrolledNodes.get(node);
-  if (row?.role !== 'client')
+  if (row === undefined || row.role === 'server')
     return reject(
       'NOT_FOUND',
       `${node} is not an enrolled client host: see \`rollcall allowed-services list\``,

@@ -4,13 +4,15 @@
  */
 
 import type { Refusal, RejoinRefusal } from '../../../proto/enrollment/exchange.ts';
-import { joinTokenId } from '../../../proto/enrollment/join-token.ts';
+import { joinTokenId, roleText } from '../../../proto/enrollment/join-token.ts';
+import { noService } from '../../../proto/schema/api/allowed-services.ts';
 import type { ApiJoinToken } from '../../../proto/schema/api/join-tokens.ts';
-import type { EnrollingHost, JoinTokenRow } from '../../../proto/schema/rpc/enrollment.ts';
+import type { EnrolledNode, EnrollingHost, JoinTokenRow } from '../../../proto/schema/rpc/enrollment.ts';
 import type { AclState } from '../acl/state.ts';
 import type { CoreState } from '../core-state.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { sharedLimits } from '../shared-limits.ts';
+import { siteNamed, siteProblem } from './site-names.ts';
 import { type EnrollmentState, revokedKeysMax } from './state.ts';
 
 type State = Readonly<CoreState & EnrollmentState & ProblemsState & { acl: AclState }>;
@@ -37,17 +39,25 @@ export function isRepetition(state: State, { host, joinSecretHash }: Applicant):
   return row?.publicKey === host.publicKey && row.joinTokenId === joinTokenId(joinSecretHash);
 }
 
-/**
- * Returns the patterns for the services that the host may register after it has enrolled with `token`; undefined for any service. A host
- * that enrolls again keeps its list, unless it brings another join token that has a list.
- */
-export function servicesOfApplicant(
+/** Returns the site of the host and the services that it may register, after it has enrolled with `token`. */
+export function limitsOfApplicant(
+  state: State,
+  applicant: Applicant,
+  token: JoinTokenRow,
+): Pick<EnrolledNode, 'services' | 'site'> {
+  const services =
+    servicesOfApplicant(state, applicant, token) ?? (token.role === 'remote' ? noService : undefined);
+  return { ...(services && { services }), ...(token.site && { site: token.site }) };
+}
+
+/** A host that enrolls again with the same role keeps its list of services, unless it brings another join token that has a list. */
+function servicesOfApplicant(
   state: State,
   applicant: Applicant,
   token: JoinTokenRow,
 ): JoinTokenRow['services'] {
   const row = state.enrolledNodes.get(applicant.host.node);
-  if (row?.publicKey !== applicant.host.publicKey) return token.services;
+  if (row?.publicKey !== applicant.host.publicKey || row.role !== token.role) return token.services;
   return isRepetition(state, applicant) ? row.services : (token.services ?? row.services);
 }
 
@@ -68,19 +78,33 @@ export function refusalOf(state: State, applicant: Applicant, nowWallMs: number)
   const isRevoked = state.revokedKeys.has(host.publicKey);
   const message =
     (isSameHost ? roleProblem(row, host) : nameProblem(state, host)) ??
+    siteProblem(state, state.joinTokens.get(joinTokenId(applicant.joinSecretHash))!.site, host.node) ??
     (isRevoked ? null : secretProblem(state, host));
   if (message !== null) return { outcome: 'refused', message, isEnrolled: false };
   // Check for a revoked key last, because that response makes the host delete its secrets.
   return isRevoked ? { outcome: 'keyRevoked' } : null;
 }
 
-/** Returns why a host may not fetch the gossip keys, or null if its node is enrolled with this public key. */
+/** Returns why a host may not fetch the gossip keys, or null if it is a client agent or server that is enrolled with this public key. */
 export function rejoinRefusalOf(
   { revokedKeys, enrolledNodes }: Readonly<EnrollmentState>,
   { node, publicKey }: Pick<EnrollingHost, 'node' | 'publicKey'>,
 ): RejoinRefusal | null {
   if (revokedKeys.has(publicKey)) return 'removed';
-  return enrolledNodes.get(node)?.publicKey === publicKey ? null : 'notEnrolled';
+  const row = enrolledNodes.get(node);
+  // A client agent that has become a remote agent may have kept its old certificate.
+  return row?.publicKey === publicKey && row.role !== 'remote' ? null : 'notEnrolled';
+}
+
+/** Returns why a host may not use the remote port, or null if it is enrolled as a remote agent with this public key and site. */
+export function remoteRefusalOf(
+  { revokedKeys, enrolledNodes }: Readonly<EnrollmentState>,
+  { node, publicKey }: Pick<EnrollingHost, 'node' | 'publicKey'>,
+  site: string | undefined,
+): RejoinRefusal | null {
+  if (revokedKeys.has(publicKey)) return 'removed';
+  const row = enrolledNodes.get(node);
+  return row?.publicKey === publicKey && row.role === 'remote' && row.site === site ? null : 'notEnrolled';
 }
 
 /**
@@ -89,9 +113,29 @@ export function rejoinRefusalOf(
  * the backup from which they were restored. That conclusion is wrong once old revoked keys have been forgotten.
  */
 export function mayReadmit(state: State, host: EnrollingHost): boolean {
+  return host.role === 'client' && isLost(state, host);
+}
+
+/**
+ * Like `mayReadmit`, for a remote agent whose certificate states `site`. The servers may also have lost only the step in which a known
+ * host became a remote agent or moved to that site. The certificate is then newer than the host's enrollment.
+ */
+export function mayReadmitRemote(
+  state: State,
+  { host, site, issuedWallMs }: { host: EnrollingHost; site?: string | undefined; issuedWallMs: number },
+): boolean {
+  if (siteProblem(state, site, host.node) !== null) return false;
+  const row = state.enrolledNodes.get(host.node);
+  if (row?.publicKey !== host.publicKey) return isLost(state, host);
+  if (row.role === 'server' || (row.role === 'remote' && row.site === site)) return false;
+  const enrolledWallMs = state.acl.tokens.get(row.accessorIds.agent)?.createdWallMs;
+  return enrolledWallMs !== undefined && enrolledWallMs < issuedWallMs && secretProblem(state, host) === null;
+}
+
+function isLost(state: State, host: EnrollingHost): boolean {
   const { enrolledNodes, revokedKeys, catalog, servers } = state;
-  if (host.role !== 'client' || revokedKeys.has(host.publicKey) || revokedKeys.size >= revokedKeysMax)
-    return false;
+  if (revokedKeys.has(host.publicKey) || revokedKeys.size >= revokedKeysMax) return false;
+  if (siteNamed(state, host.node) !== undefined) return false;
   if (enrolledNodes.size >= sharedLimits.enrolled_nodes.max || secretProblem(state, host) !== null)
     return false;
   const lowerName = host.node.toLowerCase();
@@ -125,9 +169,10 @@ function tokenProblem(state: State, applicant: Applicant, nowWallMs: number): st
   }
 }
 
+/** A client agent can become a remote agent, and the reverse. Both keep their node. */
 function roleProblem({ node, role }: EnrollingHost, host: EnrollingHost): string | null {
-  if (role === host.role) return null;
-  return `this host is enrolled as a ${role}, and the token is for a ${host.role}: to change that, stop its agent and run \`rollcall force-leave ${node}\` on a server first`;
+  if ((role === 'server') === (host.role === 'server')) return null;
+  return `this host is enrolled as a ${roleText(role)}, and the token is for a ${roleText(host.role)}: to change that, stop its agent and run \`rollcall force-leave ${node}\` on a server first`;
 }
 
 /**
@@ -139,6 +184,8 @@ function nameProblem(state: State, { node }: EnrollingHost): string | null {
   const isSame = (name: string) => name.toLowerCase() === lowerName;
   const taken = (name: string) =>
     `the node name ${name} is taken: choose another one with --node, or if that host is gone for good, run \`rollcall force-leave ${name}\` on a server first`;
+  const site = siteNamed(state, node);
+  if (site !== undefined) return `${site} is the name of a site: choose another one with --node`;
   let hasRoom = state.enrolledNodes.size < sharedLimits.enrolled_nodes.max;
   for (const row of state.enrolledNodes.values()) {
     if (isSame(row.node) && !row.isReplaceable) return taken(row.node);

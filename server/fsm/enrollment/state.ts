@@ -67,7 +67,8 @@ export function putEnrolledNode(change: EnrollmentChange, row: EnrolledNode, dat
   else revokeNode(change, node);
   state.enrolledNodes.set(node, row);
   ensureReadPolicy(change);
-  const reads = { policyIds: [readPolicy.id], nodeIdentities: [] };
+  const isRemote = role === 'remote';
+  const reads = { policyIds: isRemote ? [] : [readPolicy.id], nodeIdentities: [] };
   const writesNode = { ...reads, nodeIdentities: [{ name: node, datacenter }] };
   const tokens = {
     agent: { ...writesNode, description: `Agent of ${node}` },
@@ -82,7 +83,7 @@ export function putEnrolledNode(change: EnrollmentChange, row: EnrolledNode, dat
       ...tokens[purpose],
       accessorId: accessorIds[purpose],
       secretHash: secretHashes[purpose],
-      enrolled: { node, purpose },
+      enrolled: { node, purpose, ...(isRemote && { isRemote }) },
       serviceIdentities: [],
       local: false,
       createdWallMs: wallMs,

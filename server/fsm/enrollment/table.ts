@@ -5,16 +5,21 @@
 
 import { z } from 'zod';
 import type { Refusal } from '../../../proto/enrollment/exchange.ts';
-import { joinTokenId } from '../../../proto/enrollment/join-token.ts';
+import { joinTokenId, roleText } from '../../../proto/enrollment/join-token.ts';
+import { servicePatterns } from '../../../proto/schema/api/allowed-services.ts';
 import { listedHostsMax } from '../../../proto/schema/api/join-tokens.ts';
 import { boundedName } from '../../../proto/schema/bounded.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import {
+  type EnrolledNode,
   enrolledNode,
   enrollingHost,
+  type InitialEnrollment,
+  type JoinTokenDraft,
   joinTokenDraft,
   joinTokenRow,
   type RevokedHosts,
+  siteName,
 } from '../../../proto/schema/rpc/enrollment.ts';
 import { type AclState, removeToken } from '../acl/state.ts';
 import type { NodeExitsState } from '../catalog/node-exits.ts';
@@ -28,7 +33,15 @@ import type { SilencesState } from '../silences/table.ts';
 import { commandList, defineTable, type RestoreContext } from '../table.ts';
 import { applyServices, removeForbiddenServices, servicesBody } from './limit-services.ts';
 import { applyRetire, retireBody } from './retire-node.ts';
-import { isRepetition, joinTokenState, mayReadmit, refusalOf, servicesOfApplicant } from './rules.ts';
+import {
+  type Applicant,
+  isRepetition,
+  joinTokenState,
+  limitsOfApplicant,
+  mayReadmit,
+  mayReadmitRemote,
+  refusalOf,
+} from './rules.ts';
 import { type EnrollmentState, ensureReadPolicy, putEnrolledNode, revokeNode } from './state.ts';
 
 type TableChange = Change<
@@ -38,19 +51,38 @@ type TableChange = Change<
 /** The fields that the leader adds to an enrollment command, from which the host's ACL tokens are created. */
 const tokenFields = z.object({ accessorIds: enrolledNode.shape.accessorIds, datacenter: boundedName });
 
+type TokenFields = z.infer<typeof tokenFields>;
+type Readmission = TokenFields & Pick<Applicant, 'host'> & Pick<EnrolledNode, 'services' | 'site'>;
+
+// The commands of level 1 know neither the role `remote` nor sites.
+const gossipRole = { role: z.enum(['client', 'server']) };
+const gossipHost = enrollingHost.extend(gossipRole);
+const gossipToken = joinTokenDraft.omit({ site: true }).extend(gossipRole);
+const remoteRole = { role: z.literal('remote') };
+const remoteHost = enrollingHost.extend(remoteRole);
+
 const initBody = tokenFields.extend({
-  host: enrollingHost,
+  host: gossipHost,
   caFingerprint: boundedName,
-  joinTokens: commandList(joinTokenDraft),
+  joinTokens: commandList(gossipToken),
 });
-const enrollBody = tokenFields.extend({ host: enrollingHost, joinSecretHash: boundedName });
-const readmitBody = tokenFields.extend({ host: enrollingHost, services: enrolledNode.shape.services });
+const enrollBody = tokenFields.extend({ host: gossipHost, joinSecretHash: boundedName });
+const enrollRemoteBody = enrollBody.extend({ host: remoteHost });
+const readmitBody = tokenFields.extend({ host: gossipHost, services: enrolledNode.shape.services });
+const readmitRemoteBody = tokenFields.extend({
+  host: remoteHost,
+  services: servicePatterns,
+  site: siteName.optional(),
+  /** When the host's certificate was issued. */
+  issuedWallMs: z.number(),
+});
 const admitBody = z.object({
   node: boundedName,
   /** The token with which the agent has called, or '' for a caller that needs none, such as a server. */
   accessorId: boundedName,
 });
-const tokenCreateBody = z.object({ token: joinTokenDraft });
+const tokenCreateBody = z.object({ token: gossipToken });
+const remoteTokenCreateBody = z.object({ token: joinTokenDraft.extend(remoteRole) });
 const tokenRevokeBody = z.object({ id: boundedName, withHosts: z.boolean().optional() });
 
 export const enrollmentTable = defineTable({
@@ -108,6 +140,19 @@ export const enrollmentTable = defineTable({
     'enrollment.services': { level: 1, version: 1, schema: servicesBody, apply: applyServices },
     'joinToken.create': { level: 1, version: 1, schema: tokenCreateBody, apply: applyTokenCreate },
     'joinToken.revoke': { level: 1, version: 1, schema: tokenRevokeBody, apply: applyTokenRevoke },
+    'joinToken.createRemote': {
+      level: 2,
+      version: 1,
+      schema: remoteTokenCreateBody,
+      apply: applyTokenCreate,
+    },
+    'enrollment.enrollRemote': { level: 2, version: 1, schema: enrollRemoteBody, apply: applyEnroll },
+    'enrollment.readmitRemote': {
+      level: 2,
+      version: 1,
+      schema: readmitRemoteBody,
+      apply: applyReadmitRemote,
+    },
   },
   onEvent: onNodeEvent,
 });
@@ -151,7 +196,7 @@ function restoreEnrollment(
  * Stores the CA fingerprint, first host and join tokens that `rollcall init` prepared. This takes effect only once per
  * cluster, so that tokens that were deleted later do not come back.
  */
-function applyInit(change: TableChange, body: z.infer<typeof initBody>): ApplyResult {
+function applyInit(change: TableChange, body: TokenFields & InitialEnrollment): ApplyResult {
   const { state } = change;
   if (state.caFingerprint !== '') return unchanged;
   state.caFingerprint = body.caFingerprint;
@@ -165,7 +210,7 @@ function applyInit(change: TableChange, body: z.infer<typeof initBody>): ApplyRe
 
 function applyEnroll(
   change: TableChange,
-  body: z.infer<typeof enrollBody>,
+  body: TokenFields & Applicant,
 ): ApplyResult<{ refusal: Refusal | null }> {
   const { state } = change;
   const refusal = refusalOf(state, body, change.wallMs);
@@ -174,19 +219,19 @@ function applyEnroll(
   const id = joinTokenId(body.joinSecretHash);
   const token = state.joinTokens.get(id)!;
   if (!isRepetition(state, body)) state.joinTokens.set(id, { ...token, uses: token.uses + 1 });
-  const services = servicesOfApplicant(state, body, token);
+  const limits = limitsOfApplicant(state, body, token);
   putEnrolledNode(
     change,
-    { ...host, accessorIds, joinTokenId: id, isReplaceable: false, ...(services && { services }) },
+    { ...host, accessorIds, joinTokenId: id, isReplaceable: false, ...limits },
     datacenter,
   );
-  if (services !== undefined) removeForbiddenServices(change, host.node);
+  if (limits.services !== undefined) removeForbiddenServices(change, host.node);
   change.emit({
     Kind: 'node.enrolled',
     Node: host.node,
-    Output: `enrolled as a ${host.role} with the join token ${id}`,
+    Output: `enrolled as a ${roleText(host.role, limits.site)} with the join token ${id}`,
     Cause: 'join',
-    Evidence: { Role: host.role, JoinToken: id },
+    Evidence: { Role: host.role, JoinToken: id, ...(limits.site && { Site: limits.site }) },
   });
   for (const row of state.enrolledNodes.values()) {
     if (state.enrolledNodes.size <= sharedLimits.enrolled_nodes.max) break;
@@ -196,12 +241,24 @@ function applyEnroll(
 }
 
 /** Enrolls a client agent again whose enrollment the servers have lost; see `mayReadmit`. */
-function applyReadmit(change: TableChange, body: z.infer<typeof readmitBody>): ApplyResult {
-  const { host, accessorIds, datacenter, services } = body;
-  if (!mayReadmit(change.state, host)) return unchanged;
+function applyReadmit(change: TableChange, body: Readmission): ApplyResult {
+  return mayReadmit(change.state, body.host) ? readmit(change, body) : unchanged;
+}
+
+/** Enrolls a remote agent again with the site and services of its certificate; see `mayReadmitRemote`. */
+function applyReadmitRemote(change: TableChange, body: z.infer<typeof readmitRemoteBody>): ApplyResult {
+  if (!mayReadmitRemote(change.state, body)) return unchanged;
+  readmit(change, body);
+  removeForbiddenServices(change, body.host.node);
+  return {};
+}
+
+function readmit(change: TableChange, body: Readmission): ApplyResult {
+  const { host, accessorIds, datacenter, services, site } = body;
+  const limits = { ...(services && { services }), ...(site && { site }) };
   putEnrolledNode(
     change,
-    { ...host, accessorIds, joinTokenId: '', isReplaceable: false, ...(services && { services }) },
+    { ...host, accessorIds, joinTokenId: '', isReplaceable: false, ...limits },
     datacenter,
   );
   change.emit({
@@ -210,12 +267,12 @@ function applyReadmit(change: TableChange, body: z.infer<typeof readmitBody>): A
     Output:
       'enrolled again by its certificate, because the servers were restored to a time before its enrollment',
     Cause: 'join',
-    Evidence: { Role: host.role, JoinToken: '' },
+    Evidence: { Role: host.role, JoinToken: '', ...(site && { Site: site }) },
   });
   return {};
 }
 
-function applyTokenCreate(change: TableChange, { token }: z.infer<typeof tokenCreateBody>): ApplyResult {
+function applyTokenCreate(change: TableChange, { token }: { token: JoinTokenDraft }): ApplyResult {
   const { joinTokens, enrolledNodes } = change.state;
   const id = joinTokenId(token.secretHash);
   if (joinTokens.has(id)) return unchanged;
@@ -293,7 +350,7 @@ function onNodeEvent(change: TableChange, { Kind, Node, Cause }: HealthEvent): b
   // A host whose leave is unconfirmed is expected back, and keeps its name.
   const isReplaceable =
     hasLeft &&
-    row.role === 'client' &&
+    row.role !== 'server' &&
     node?.settings?.missingAfterMs === null &&
     !state.absentNodes.has(Node);
   if (isReplaceable === row.isReplaceable) return false;

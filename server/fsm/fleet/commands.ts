@@ -149,8 +149,11 @@ export function takenName(
   const freed = new Set(remove.flatMap(({ kind, name }) => (kind === 'fleet_checks' ? [] : [name])));
   // Also check the enrolled hosts, because a host whose agent has never started is not in the catalog.
   const enrolled = new Map([...enrolledNodes.keys()].map((node) => [node.toLowerCase(), node]));
+  const sites = new Set([...enrolledNodes.values()].map(({ site }) => site?.toLowerCase()));
   for (const { kind, name } of put) {
     if (kind === 'fleet_checks') continue;
+    if (sites.has(name.toLowerCase()))
+      return `${kind}: the name "${name}" is taken by a site: choose another name`;
     const row = catalog.nodeIgnoringCase(name);
     const host = enrolled.get(name.toLowerCase());
     if (row === undefined && host !== undefined)

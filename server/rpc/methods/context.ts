@@ -11,6 +11,7 @@ import type { TokenAccess } from '../../acl/token-access.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
 import type { ForwardToLeader } from '../../consensus/forward-to-leader.ts';
 import type { Authority } from '../../enrollment/authority.ts';
+import type { RemoteUrls } from '../../enrollment/remote-urls.ts';
 import type { GossipView } from '../../gossip-view.ts';
 import type { AgentConnection } from '../../host.ts';
 import type { LeaderTasks } from '../../leader-tasks.ts';
@@ -64,6 +65,7 @@ export interface MethodContext {
    * The cluster's certificate authority; null unless this server was set up with `rollcall init` or `rollcall enroll`.
    */
   readonly authority: Authority | null;
+  readonly remoteUrls: RemoteUrls;
   readonly testPorts: PortTester;
   /** Aborted when this server stops. */
   readonly stopping: AbortSignal;

@@ -4,18 +4,28 @@ import { isDeepStrictEqual } from 'node:util';
 import { fingerprintOf, joinTokenId } from '../../../proto/enrollment/join-token.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { isFormerCluster, sameCluster } from '../../../proto/rpc/handshake/handshake.ts';
-import { anyService } from '../../../proto/schema/api/allowed-services.ts';
+import { anyService, noService } from '../../../proto/schema/api/allowed-services.ts';
 import { type ApiJoinToken, listedHostsMax } from '../../../proto/schema/api/join-tokens.ts';
-import { enrollmentRpc, type JoinTokenRow } from '../../../proto/schema/rpc/enrollment.ts';
+import {
+  enrollmentRpc,
+  type JoinTokenDraft,
+  type JoinTokenRow,
+} from '../../../proto/schema/rpc/enrollment.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
+import { notFinalizedText } from '../../../proto/version.ts';
 import { type Authority, makeAccessorIds, requireInitialized } from '../../enrollment/authority.ts';
+import { levelOf } from '../../fsm/command.ts';
 import {
   isRepetition,
   joinTokenState,
   mayReadmit,
+  mayReadmitRemote,
   refusalOf,
   rejoinRefusalOf,
+  remoteRefusalOf,
 } from '../../fsm/enrollment/rules.ts';
+import { siteProblem } from '../../fsm/enrollment/site-names.ts';
+import type { EnrollmentState } from '../../fsm/enrollment/state.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import type { MethodContext } from './context.ts';
 
@@ -23,6 +33,11 @@ type Hosts = Array<ApiJoinToken['Hosts'][number]>;
 
 /** Maximum number of server addresses in a join token. More would make the token too long to copy. */
 const addressesMax = 5;
+
+const needsAclsText =
+  'remote agents need access control, which limits what a stolen host can do: set `acl.enabled: true` on the servers';
+const noUrlText =
+  'no running server has a URL for remote agents. On at least one server, set `ports: { remote: 8443 }` and `remote: { advertise_url: "https://NAME:8443" }` with a name or address that the remote hosts can reach, and restart that server';
 
 // Managing join tokens needs `acl:write` instead of `operator:write`, because enrolling creates ACL tokens, and a join
 // token for a server grants all permissions.
@@ -32,7 +47,7 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
     runsOn: 'leader',
     idempotency: 'idempotent',
     handle: async ({ ttlMs, ...draft }, { context, consensus: { raftNode } }) => {
-      const { ca } = authorityOf(context);
+      const caFingerprint = fingerprintOf(authorityOf(context).ca);
       if (draft.role === 'server' && draft.services !== undefined)
         throw new ExpectedError(
           'BAD_REQUEST',
@@ -43,12 +58,36 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
       await raftNode.propose({ kind: 'joinToken.create', v: 1, token });
       const { addresses } = raftNode.status().membership;
       const servers = [context.id, ...context.otherServers()].flatMap((id) => addresses[id] || []);
-      return {
-        token: listed({ ...token, uses: 0, isRevoked: false, createdWallMs: nowWallMs }, nowWallMs),
-        caFingerprint: fingerprintOf(ca),
-        servers: servers.slice(0, addressesMax),
-      };
+      return { token: listedNew(token, nowWallMs), caFingerprint, servers: servers.slice(0, addressesMax) };
     },
+  },
+  'joinToken.createRemote': {
+    access: 'acl:write',
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    handle: async ({ ttlMs, ...draft }, request) => {
+      const { context } = request;
+      const { raftNode, fsm } = request.consensus;
+      const caFingerprint = fingerprintOf(authorityOf(context).ca);
+      if (fsm.state.level < levelOf('joinToken.createRemote'))
+        throw new ExpectedError('BAD_REQUEST', notFinalizedText('the role remote'));
+      const urls = await context.remoteUrls.refresh();
+      request.authorize();
+      const problem =
+        (context.tokens === null ? needsAclsText : null) ??
+        (urls.length === 0 ? noUrlText : siteProblem(fsm.state, draft.site));
+      if (problem !== null) throw new ExpectedError('BAD_REQUEST', problem);
+      const nowWallMs = context.clock.wallMs();
+      const token = { ...draft, role: 'remote', expiresWallMs: nowWallMs + ttlMs } as const;
+      await raftNode.propose({ kind: 'joinToken.createRemote', v: 1, token });
+      return { token: listedNew(token, nowWallMs), caFingerprint, servers: urls.slice(0, addressesMax) };
+    },
+  },
+  'server.remoteUrl': {
+    access: 'servers',
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: (_, { context }) => ({ url: context.remoteUrls.own }),
   },
   'GET /v1/join-tokens': {
     ...leaderRead,
@@ -87,7 +126,7 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
     ...leaderRead,
     handle: (_, { consensus }) =>
       [...consensus.fsm.state.enrolledNodes.values()]
-        .filter(({ role }) => role === 'client')
+        .filter(({ role }) => role !== 'server')
         .map(({ node, services }) => ({ Node: node, Services: services ?? anyService }))
         .sort((a, b) => (a.Node < b.Node ? -1 : 1)),
   },
@@ -116,7 +155,7 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
       const refusal = refusalOf(state, applicant, context.clock.wallMs());
       if (refusal !== null && refusal.outcome !== 'keyRevoked') return { refusal };
       const { host } = applicant;
-      const isFormer = host.role === 'client' && isFormerCluster(identity, clusterId);
+      const isFormer = host.role !== 'server' && isFormerCluster(identity, clusterId);
       if (!sameCluster(identity.clusterId, clusterId) && !isFormer) {
         const text =
           'the data directory of this host belongs to another cluster: empty it, or choose another --data-dir';
@@ -126,19 +165,11 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
       const isKnown = Object.values(host.secretHashes).every((hash) => state.acl.accessors.has(hash));
       const isSame =
         isKnown && isDeepStrictEqual(state.enrolledNodes.get(host.node)?.secretHashes, host.secretHashes);
-      const granted = () => {
-        const services = fsm.state.enrolledNodes.get(host.node)?.services;
-        return { refusal: null, ...(services && { services }) };
-      };
+      const granted = () => ({ refusal: null, ...limitsOf(fsm.state, host.node) });
       if (isSame && isRepetition(state, applicant)) return granted();
-      const accessorIds = makeAccessorIds(context.random);
-      const result = await raftNode.propose({
-        kind: 'enrollment.enroll',
-        v: 1,
-        ...applicant,
-        accessorIds,
-        datacenter,
-      });
+      const body = { v: 1, ...applicant, accessorIds: makeAccessorIds(context.random), datacenter } as const;
+      const kind = host.role === 'remote' ? 'enrollment.enrollRemote' : 'enrollment.enroll';
+      const result = await raftNode.propose({ kind, ...body });
       return result.refusal === null ? granted() : { refusal: result.refusal };
     },
   },
@@ -166,16 +197,39 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
       return { refusal: rejoinRefusalOf(fsm.state, host) };
     },
   },
-  // `node:write` is enough, because the certificate is useless without the host's enrolled private key. Only client
-  // agents use this method; servers sign their own certificates.
+  'enrollment.readmitRemote': {
+    access: 'servers',
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    readBarrier: 'default',
+    handle: async (params, { context, consensus: { raftNode, fsm } }) => {
+      const { datacenter } = authorityOf(context);
+      requireInitialized(fsm.state);
+      if (mayReadmitRemote(fsm.state, params)) {
+        const accessorIds = makeAccessorIds(context.random);
+        await raftNode.propose({
+          kind: 'enrollment.readmitRemote',
+          v: 1,
+          ...params,
+          accessorIds,
+          datacenter,
+        });
+      }
+      return { refusal: remoteRefusalOf(fsm.state, params.host, params.site) };
+    },
+  },
+  // `node:write` is enough, because the certificate is useless without the host's enrolled private key. Servers do
+  // not use this method, because they sign their own certificates.
   'enrollment.renew': {
     access: ({ node }, { caller }) => caller.access().require('node:write', node),
-    runsOn: 'any',
+    // A follower that lags behind could state an earlier site, which `enrollment.readmitRemote` would take for the newer one.
+    runsOn: ({ node }, { consensus }) =>
+      consensus.fsm.state.enrolledNodes.get(node)?.role === 'remote' ? 'leader' : 'any',
     idempotency: 'read',
     handle: async ({ node }, { context, consensus }) => {
       const authority = authorityOf(context);
       const row = consensus.fsm.state.enrolledNodes.get(node);
-      if (row?.role !== 'client')
+      if (row === undefined || row.role === 'server')
         throw new ExpectedError('NOT_FOUND', `${node} is not an enrolled client agent`);
       return { certificate: await authority.issue(row) };
     },
@@ -188,16 +242,26 @@ function authorityOf({ authority, name }: MethodContext): Authority {
   throw new ExpectedError('BAD_REQUEST', text);
 }
 
+function limitsOf({ enrolledNodes }: Readonly<EnrollmentState>, node: string) {
+  const { services, site } = enrolledNodes.get(node) ?? {};
+  return { ...(services && { services }), ...(site && { site }) };
+}
+
+function listedNew(token: JoinTokenDraft, nowWallMs: number): ApiJoinToken {
+  return listed({ ...token, uses: 0, isRevoked: false, createdWallMs: nowWallMs }, nowWallMs);
+}
+
 function listed(row: JoinTokenRow, nowWallMs: number, all: Hosts = []): ApiJoinToken {
   return {
     ID: joinTokenId(row.secretHash),
     Role: row.role,
+    ...(row.site && { Site: row.site }),
     State: joinTokenState(row, nowWallMs),
     Uses: row.uses,
     MaxUses: row.usesMax,
     Expires: isoTime(row.expiresWallMs),
     Description: row.description,
-    Services: row.services ?? anyService,
+    Services: row.services ?? (row.role === 'remote' ? noService : anyService),
     Hosts: all.sort((a, b) => Number(a.InCatalog) - Number(b.InCatalog)).slice(0, listedHostsMax),
     HostCount: all.length,
   };
