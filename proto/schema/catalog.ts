@@ -28,6 +28,14 @@ export const agentSettings = z.object({
   appliedChecks: z
     .object({ enabled: z.boolean(), allow: z.array(z.string().max(64)).max(64).readonly() })
     .optional(),
+  /** The settings `remote.failed_after` and `remote.sleeps`, and the version of the agent. Kept only for a host that is enrolled as remote. */
+  remote: z
+    .object({
+      failedAfterMs: z.number().nonnegative(),
+      sleeps: z.boolean(),
+      version: z.string().max(64).optional(),
+    })
+    .optional(),
 });
 
 export const nodeRow = z.object({
@@ -40,6 +48,11 @@ export const nodeRow = z.object({
   taggedAddresses: boundedTexts.nullable(),
   meta: boundedTexts.nullable(),
   settings: agentSettings.optional(),
+  /**
+   * Set for a remote host. Its agent does not gossip, so the servers judge its presence by its connection. `site` is '' for a host
+   * without a site. See `server/fsm/catalog/host-fields.ts`.
+   */
+  remote: z.object({ site: boundedName, failedAfterMs: z.number(), sleeps: z.boolean() }).optional(),
   state: nodeState,
   /** True for a node that was registered over HTTP and has no agent, so gossip does not know it. */
   external: z.boolean(),
@@ -74,6 +87,11 @@ export const nodeRow = z.object({
   modifyIndex: index,
 });
 export type NodeRow = z.infer<typeof nodeRow>;
+export type RemoteRow = NodeRow & { readonly remote: NonNullable<NodeRow['remote']> };
+
+export function isRemoteHost(row: NodeRow | undefined): row is RemoteRow {
+  return row?.remote !== undefined;
+}
 
 export const serviceRow = z.object({
   node: boundedName,

@@ -150,3 +150,6 @@ export function targetCheckId(target: string, check: string): string {
 
 /** For how long after a boot the wall clock of a host may still be wrong, because NTP has not set the clock yet. */
 export const clockSetMs = 120_000;
+
+/** How long a remote host may be silent before it has failed (`remote.failed_after`), in milliseconds. */
+export const remoteFailedAfterMs = { default: 60_000, min: 15_000 } as const;

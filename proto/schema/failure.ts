@@ -69,7 +69,8 @@ const gossipDetails = z.object({
 });
 export type GossipDetails = z.infer<typeof gossipDetails>;
 
-export const failureEvidence = z.object({
+/** The keys that the evidence of every failure has. */
+export const gossipEvidence = z.object({
   Reason: z
     .enum(['timeout', 'refused', 'error', 'replaced', 'unknown'])
     .describe(
@@ -88,5 +89,25 @@ export const failureEvidence = z.object({
     .describe(
       'What the agent in `DeclaredBy` saw in gossip: its probes of the node, how long it suspected the node, and which members confirmed the suspicion. Null if these details are not known.',
     ),
+});
+
+/** Only the servers write the further keys, and only about a remote host. */
+export const failureEvidence = gossipEvidence.extend({
+  LastContact: z
+    .string()
+    .nullable()
+    .optional()
+    .describe(
+      'Only for a remote host: when the server in `Server` last received data from the agent. Null if no running server remembers a contact.',
+    ),
+  Server: z
+    .string()
+    .optional()
+    .describe("Only for a remote host: the server that heard the agent last, or ''."),
+  Site: z.string().optional().describe("Only for a remote host: its site, or ''."),
+  ReachedInSite: z
+    .number()
+    .optional()
+    .describe('Only for a remote host: the number of other hosts of its site that answered the servers.'),
 });
 export type FailureEvidence = z.infer<typeof failureEvidence>;

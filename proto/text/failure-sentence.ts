@@ -19,7 +19,9 @@ export function isFailureEvidence(evidence: unknown): evidence is FailureEvidenc
 }
 
 /** For example: `web-3 got no answer from 10.0.0.5:8301, and neither did web-2.` */
-export function failureSentence({ Reason, Detail, Address, DeclaredBy, Witnesses }: FailureEvidence): string {
+export function failureSentence(evidence: FailureEvidence): string {
+  if (evidence.Site !== undefined) return remoteSentence(evidence);
+  const { Reason, Detail, Address, DeclaredBy, Witnesses } = evidence;
   const witnesses = joinNames(Witnesses);
   switch (Reason) {
     case 'refused':
@@ -37,4 +39,14 @@ export function failureSentence({ Reason, Detail, Address, DeclaredBy, Witnesses
     case 'unknown':
       return 'The agent did not run, or could not be reached.';
   }
+}
+
+/** For example: `No server hears the remote agent. s1 last heard it at 2027-03-01T10:00:00Z. 11 other hosts of site lisbon answer.` */
+function remoteSentence({ LastContact, Server, Site, ReachedInSite = 0 }: FailureEvidence): string {
+  const contact = LastContact ? ` ${Server} last heard it at ${LastContact.replace(/\.\d+Z$/, 'Z')}.` : '';
+  const others =
+    ReachedInSite > 1
+      ? `${ReachedInSite} other hosts of site ${Site} answer`
+      : `${ReachedInSite === 0 ? 'No' : '1'} other host of site ${Site} answers`;
+  return `No server hears the remote agent.${contact}${Site === '' ? '' : ` ${others}.`}`;
 }

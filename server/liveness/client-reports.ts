@@ -5,7 +5,7 @@
 
 import type { Observation } from '../../proto/rpc.ts';
 import type { GossipDetails } from '../../proto/schema/failure.ts';
-import { type FailureEvidence, failureEvidence } from '../../proto/schema/failure.ts';
+import { type FailureEvidence, gossipEvidence } from '../../proto/schema/failure.ts';
 import { parseUntrusted } from '../../proto/schema/parse-untrusted.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import type { LivenessContext } from './context.ts';
@@ -74,7 +74,7 @@ export class ClientReports {
   #evidenceOf({ node, evidence }: Observation): FailureEvidence | null {
     if (evidence === null || JSON.stringify(evidence).length > evidenceLengthMax) return null;
     const { catalog } = this.#context.state();
-    const given = parseUntrusted(failureEvidence, evidence).data;
+    const given = parseUntrusted(gossipEvidence, evidence).data;
     if (given === undefined) return null;
     const port = Number(/:(\d{1,5})$/.exec(given.Address)?.[1] ?? 0);
     const address = formatAddress({ host: catalog.node(node)?.address ?? '', port });

@@ -15,7 +15,8 @@ import { reject } from '../outcome.ts';
 import { type AllowedServices, mayRegister, refusalText } from './allowed-services.ts';
 import type { CheckInput, EventMeta } from './checks.ts';
 import { putCheck } from './checks.ts';
-import { deleteNode, fleetNodeError, type RevokedNames, sameTexts } from './nodes.ts';
+import { sameTexts } from './host-fields.ts';
+import { deleteNode, fleetNodeError, type RevokedNames } from './nodes.ts';
 import { hasService, putService } from './services.ts';
 import {
   checkGrowth,

@@ -1,7 +1,7 @@
 /** Makes the `Output` and the `Evidence` of the events in which a node fails or returns. */
 
 import { absenceEvidence, type HealthEvent } from '../../../proto/schema/event.ts';
-import { type FailureEvidence, failureEvidence } from '../../../proto/schema/failure.ts';
+import { type FailureEvidence, failureEvidence, gossipEvidence } from '../../../proto/schema/failure.ts';
 import { absenceSentence } from '../../../proto/text/absence-sentence.ts';
 import { failureSentence, noEvidence } from '../../../proto/text/failure-sentence.ts';
 
@@ -9,8 +9,11 @@ import { failureSentence, noEvidence } from '../../../proto/text/failure-sentenc
  * The fields of `node.failed` and `node.evidence`. An agent can send any JSON as evidence, but subscribers rely on one shape.
  * So evidence in another shape is replaced by the reason `unknown`. The failure itself is always written.
  */
-export function failureFields(evidence: unknown): { Output: string; Evidence: FailureEvidence } {
-  const Evidence = failureEvidence.safeParse(evidence).data ?? noEvidence;
+export function failureFields(
+  evidence: unknown,
+  isRemote = false,
+): { Output: string; Evidence: FailureEvidence } {
+  const Evidence = (isRemote ? failureEvidence : gossipEvidence).safeParse(evidence).data ?? noEvidence;
   return { Output: failureSentence(Evidence), Evidence };
 }
 

@@ -9,15 +9,15 @@ import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
 import type { CommandError } from '../outcome.ts';
 import { reject } from '../outcome.ts';
-import { isSameData } from '../plain-data.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { writeCheck } from './checks.ts';
+import { type EnrolledRoles, type HostFields, hasHostFields, hostFieldsOf } from './host-fields.ts';
 import { maintenanceOfAbsent } from './maintenance-limits.ts';
 import { returnFields } from './node-event-fields.ts';
 import { putConsulService } from './servers.ts';
 
-/** The part of the enrollment table that keeps revoked hosts out of the catalog. */
-export type RevokedNames = { readonly revokedNames: { has(node: string): boolean } };
+/** The part of the enrollment table that keeps revoked hosts out of the catalog, and says which hosts are remote. */
+export type RevokedNames = EnrolledRoles & { readonly revokedNames: { has(node: string): boolean } };
 
 /** The outputs of the check `serfHealth`. Clients of Consul know the first two, so they must not change. */
 export const aliveOutput = 'Agent alive and reachable';
@@ -73,16 +73,17 @@ export function upsertAgentNode(
   const row = catalog.node(identity.node);
   const isForeign = row !== undefined && (row.external || row.id !== identity.nodeId);
   const former = catalog.nodeById(identity.nodeId);
+  const host = hostFieldsOf(change.state, identity);
   const journal = former ?? { journalId: '', revision: 0 };
   if (former !== undefined && former.name !== identity.node) deleteNode(change, former, 'join');
-  if (row !== undefined && !isForeign) return refreshNode(change, row, identity);
+  if (row !== undefined && !isForeign) return refreshNode(change, row, host);
   if (row !== undefined) catalog.clearNode(row.name, change.index);
   return comeAlive(
     change,
     row,
     {
       name: identity.node,
-      ...hostOf(identity),
+      ...host,
       id: identity.nodeId,
       state: 'alive',
       external: false,
@@ -195,31 +196,10 @@ function resumeMaintenance(change: Change<ProblemsState>, node: string): void {
   }
 }
 
-function refreshNode(change: Change, row: NodeRow, identity: AgentIdentity): NodeRow {
-  const host = hostOf(identity);
-  const isSame =
-    row.address === host.address &&
-    row.datacenter === host.datacenter &&
-    sameTexts(row.taggedAddresses, host.taggedAddresses) &&
-    isSameData(row.settings, host.settings) &&
-    sameTexts(row.meta, host.meta);
-  if (isSame) return row;
-  const { settings: _, ...kept } = row;
+function refreshNode(change: Change, row: NodeRow, host: HostFields): NodeRow {
+  if (hasHostFields(row, host)) return row;
+  const { settings: _, remote: _remote, ...kept } = row;
   const next = withKeys(kept, { modifyIndex: change.index, ...host });
   change.catalog.putNode(next);
   return next;
-}
-
-function hostOf(identity: AgentIdentity) {
-  const { address, datacenter, taggedAddresses, meta, settings } = identity;
-  return { address, datacenter, taggedAddresses, meta, ...(settings && { settings }) };
-}
-
-export function sameTexts(
-  a: Readonly<Record<string, string>> | null,
-  b: Readonly<Record<string, string>> | null,
-): boolean {
-  if (a === null || b === null) return a === b;
-  const keys = Object.keys(a);
-  return keys.length === Object.keys(b).length && keys.every((key) => a[key] === b[key]);
 }

@@ -3,7 +3,7 @@ import type { ParamsOf } from '../../../proto/rpc.ts';
 import type { CheckRow, NodeRow } from '../../../proto/schema/catalog.ts';
 import type { CatalogCommand, WireBody } from '../../../proto/schema/command.ts';
 import { hasReservedId } from '../../catalog/reserved-writes.ts';
-import { sameTexts } from '../../fsm/catalog/nodes.ts';
+import { sameTexts } from '../../fsm/catalog/host-fields.ts';
 import type { MethodRequest } from '../method.ts';
 
 /**

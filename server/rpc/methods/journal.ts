@@ -10,7 +10,6 @@ import {
   isLivenessCheckId,
   isReservedServiceId,
 } from '../../../proto/schema/built-in-checks.ts';
-import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import { comparedRowsMax } from '../../../proto/schema/limits.ts';
 import { hashRowsInSteps } from '../../../proto/schema/rows-digest.ts';
@@ -18,6 +17,7 @@ import { journalRpc, type ServiceRefusal } from '../../../proto/schema/rpc/journ
 import { runAtOnce, runSliced, type Work } from '../../../proto/slices/scheduler.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import { dataSize } from '../../catalog/data-size.ts';
+import { hasHostFields, hostFieldsOf } from '../../fsm/catalog/host-fields.ts';
 import type { CommandBody } from '../../fsm/command.ts';
 import { requireOwnNode } from '../caller.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
@@ -77,7 +77,12 @@ export const journalMethods = defineMethods(journalRpc, {
       const row = catalog.node(identity.node);
       const isCurrent =
         row?.state === 'alive' && row.journalId === journalId && row.revision === revision && !row.external;
-      const same = isCurrent && digest === (await digestOf(context, catalog, row, caller.owner));
+      // The row of a remote host differs from the identity that its agent has hashed, so the identity is compared separately.
+      const same =
+        isCurrent &&
+        row.id === identity.nodeId &&
+        hasHostFields(row, hostFieldsOf(consensus.fsm.state, identity)) &&
+        digest === (await digestOf(context, catalog, identity, caller.owner));
       if (same) context.leaderTasks()?.agentWatch.compared(identity.node);
       const isOwnRow = row?.id === identity.nodeId && row.journalId === journalId;
       if (same || !isOwnRow || row.revision < revision) return { same, index };
@@ -197,45 +202,25 @@ const quickDigestBytesMax = 128 * 1024;
 function digestOf(
   { clock }: MethodContext,
   catalog: Catalog,
-  row: NodeRow,
+  identity: AgentIdentity,
   owner: string,
 ): string | Promise<string> {
-  const work = digestSteps(catalog, row);
-  return catalog.sizeOf(row.name).bytes <= quickDigestBytesMax
+  const work = digestSteps(catalog, identity);
+  return catalog.sizeOf(identity.node).bytes <= quickDigestBytesMax
     ? runAtOnce(work)
     : runSliced(clock, work, owner);
 }
 
-function digestSteps(catalog: Catalog, row: NodeRow): Work<string> {
+function digestSteps(catalog: Catalog, identity: AgentIdentity): Work<string> {
   const services = catalog
-    .servicesOf(row.name)
+    .servicesOf(identity.node)
     .filter(({ id }) => !isReservedServiceId(id))
     .map(({ node: _node, createIndex: _created, modifyIndex: _modified, ...own }) => own);
   const checks = catalog
-    .checksOf(row.name)
+    .checksOf(identity.node)
     .filter(({ id }) => !isLivenessCheckId(id))
     .map(({ id, name, notes, status, serviceId, type, definition }) => {
       return { id, name, notes, status, serviceId, type, definition };
     });
-  return hashRowsInSteps(identityOf(row), services, checks);
-}
-
-function identityOf({
-  name,
-  id,
-  address,
-  datacenter,
-  taggedAddresses,
-  meta,
-  settings,
-}: NodeRow): AgentIdentity {
-  return {
-    node: name,
-    nodeId: id,
-    address,
-    datacenter,
-    taggedAddresses: taggedAddresses ?? {},
-    meta: meta ?? {},
-    ...(settings && { settings }),
-  };
+  return hashRowsInSteps(identity, services, checks);
 }
