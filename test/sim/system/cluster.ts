@@ -113,7 +113,14 @@ export class WholeSystem {
 
   /** Does not start the host. */
   addHost(name: string, isServer: boolean): SystemHost {
-    const host = new SystemHost({
+    const host = this.newHost(name, isServer);
+    this.hosts.push(host);
+    return host;
+  }
+
+  /** Creates a host that is not in `hosts`, so that the faults and checkers for gossip members leave it alone. */
+  newHost(name: string, isServer: boolean): SystemHost {
+    return new SystemHost({
       host: new SimHost(this, { name, site: this.newSite() }),
       clock: this.clock,
       network: this.network,
@@ -126,8 +133,6 @@ export class WholeSystem {
       onReturn: () => this.truth.sample(),
       onEnd: (ended, error) => this.onEnd(ended, error),
     });
-    this.hosts.push(host);
-    return host;
   }
 
   start(): void {

@@ -4,7 +4,6 @@
  */
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
 import { hashSecret } from '../../../proto/acl/secret.ts';
-import { roles } from '../../../proto/enrollment/join-token.ts';
 import type { EnrollingHost } from '../../../proto/schema/rpc/enrollment.ts';
 import type { Authority } from '../../../server/enrollment/authority.ts';
 import { wallStartMs } from '../machine/clock.ts';
@@ -55,26 +54,35 @@ async function waitFor({ clock }: WholeSystem, isDone: () => boolean): Promise<v
   }
 }
 
-async function install(system: WholeSystem, host: SystemHost, options: EnrollmentOptions): Promise<void> {
-  const { name, isServer, serverPorts } = host;
-  const isFirst = host === system.hosts[0];
+/** The configuration of an enrolled host whose file has these further keys. */
+export async function enrolledConfig(node: string, keys: object): Promise<AgentConfig> {
   const file = {
-    server: isServer,
-    ...(isFirst ? { bootstrap_expect: 1 } : { retry_join: system.servers.map((each) => each.host.site) }),
     enrollment: { directory: '/data/enrollment' },
-    encrypt: Buffer.from(gossipKey).toString('base64'),
     tls: {
       internal_rpc: {
         ...{ ca_file: '/ca.pem', cert_file: '/cert.pem', key_file: '/key.pem' },
         ...{ verify_incoming: true, verify_outgoing: true, verify_server_hostname: true },
       },
     },
-    acl: { enabled: true, default_policy: 'deny', tokens: { agent: tokenOf(name, 'agent') } },
-    ...options.fileOf?.(host),
+    acl: { enabled: true, default_policy: 'deny' },
+    ...keys,
   };
   const key = JSON.stringify(file);
   const config = configs.get(key) ?? (await configOf({}, file));
   configs.set(key, config);
+  return { ...config, aclTokens: { ...config.aclTokens, agent: tokenOf(node, 'agent') } };
+}
+
+async function install(system: WholeSystem, host: SystemHost, options: EnrollmentOptions): Promise<void> {
+  const { name, isServer, serverPorts } = host;
+  const isFirst = host === system.hosts[0];
+  const file = {
+    server: isServer,
+    ...(isFirst ? { bootstrap_expect: 1 } : { retry_join: system.servers.map((each) => each.host.site) }),
+    encrypt: Buffer.from(gossipKey).toString('base64'),
+    ...options.fileOf?.(host),
+  };
+  const config = await enrolledConfig(name, file);
   host.configure = () => config;
   host.keys = options.isEncrypted === false ? [] : [file.encrypt];
   host.serverPorts = (process) => ({
@@ -105,7 +113,7 @@ function initialEnrollment(first: SystemHost, { services = {} }: EnrollmentOptio
     host: enrollingHost(first),
     caFingerprint: hashSecret('ca'),
     joinTokens: [
-      ...roles.map((role) => ({ ...token, role, secretHash: hashSecret(role) })),
+      ...(['client', 'server'] as const).map((role) => ({ ...token, role, secretHash: hashSecret(role) })),
       ...Object.entries(services).map(([node, patterns]) => ({
         ...token,
         role: 'client' as const,
@@ -116,7 +124,7 @@ function initialEnrollment(first: SystemHost, { services = {} }: EnrollmentOptio
   };
 }
 
-function enrollingHost({ name, isServer }: SystemHost): EnrollingHost {
+export function enrollingHost({ name, isServer }: SystemHost): EnrollingHost {
   const [agent, dns, admin] = tokenPurposes.map((purpose) => hashSecret(tokenOf(name, purpose)));
   return {
     node: name,

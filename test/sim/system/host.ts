@@ -9,6 +9,7 @@ import type { AgentConfig } from '../../../agent/config/agent-config.ts';
 import { type ServerHostPorts, startServer } from '../../../agent/daemon/start-server.ts';
 import type { HttpContext } from '../../../agent/http/context.ts';
 import type { AgentLogger } from '../../../agent/logger.ts';
+import type { AgentHost } from '../../../agent/start/context.ts';
 import { isExpected } from '../../../proto/errors.ts';
 import type { Clock, Disk, Endpoint } from '../../../proto/host.ts';
 import { parseCheckDefinition } from '../../../proto/schema/definitions.ts';
@@ -67,6 +68,8 @@ export class SystemHost {
   keys: readonly string[] = [];
   /** Replaces ports of the server at the next start. */
   serverPorts: (process: VirtualProcess) => Partial<ServerHostPorts> = () => ({});
+  /** Replaces ports of the agent at the next start. */
+  hostPorts: (process: VirtualProcess) => Partial<AgentHost> = () => ({});
   /** The logger at the next start. */
   logger: AgentLogger;
   /** The agent has ended because of an error, and the service manager will start it again. */
@@ -268,7 +271,10 @@ export class SystemHost {
     try {
       const agent = await startAgent({
         config: this.#config(),
-        host: agentPorts({ ...this.#ports, process, disk, random, isListening, canTry, onApi, onGossip }),
+        host: {
+          ...agentPorts({ ...this.#ports, process, disk, random, isListening, canTry, onApi, onGossip }),
+          ...this.hostPorts(process),
+        },
         folder,
         logger: this.logger,
         startServer: this.isServer

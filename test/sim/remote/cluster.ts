@@ -1,0 +1,248 @@
+/** A simulated enrolled cluster with remote hosts and sites. The agents and servers are the real ones. See README.md. */
+import { hashSecret } from '../../../proto/acl/secret.ts';
+import type { PeerCertificate } from '../../../proto/rpc/byte-stream.ts';
+import { SimHost } from '../machine/host.ts';
+import type { VirtualProcess } from '../machine/process.ts';
+import { callLeader } from '../system/applying.ts';
+import { WholeSystem } from '../system/cluster.ts';
+import { enrolledConfig, enrollingHost, startEnrolled } from '../system/enrollment.ts';
+import type { SystemHost } from '../system/host.ts';
+import { Internet } from './internet.ts';
+import { Observer } from './observer.ts';
+import { remoteNetwork } from './remote-network.ts';
+import { ReverseProxy } from './reverse-proxy.ts';
+import type { Uplink } from './uplink.ts';
+
+export interface RemoteHostOptions {
+  /** Default: none, and the host has a link of its own. */
+  readonly site?: string;
+  /** Further keys of the configuration file. `remote` is merged with the URLs. */
+  readonly file?: { readonly remote?: object; readonly [key: string]: unknown };
+  /** The patterns of `--service`. Default: none. */
+  readonly services?: string[];
+}
+
+export interface RemoteClusterOptions {
+  readonly seed: number | string;
+  /** Default: 3. */
+  readonly servers?: number;
+  /** Client agents in the data center. Default: 0. */
+  readonly clients?: number;
+  /** True gives each server a URL of its own. Default: the servers share the URL of a reverse proxy. */
+  readonly isDirect?: boolean;
+  /** The remote hosts, by name. */
+  readonly hosts?: Readonly<Record<string, RemoteHostOptions>>;
+  /** Further keys of the configuration file of the servers. `notify` is merged with the default: all problems go to `ops`. */
+  readonly serverFile?: { readonly notify?: object; readonly [key: string]: unknown };
+}
+
+const certificateMs = 30 * 86_400_000;
+export const sharedName = 'rollcall.example.com';
+
+/** Returns the entries of `hosts` for a site whose hosts are called `PREFIX-1` and so on. */
+export function siteOf(site: string, count: number, prefix = site): Record<string, RemoteHostOptions> {
+  return Object.fromEntries(Array.from({ length: count }, (_, n) => [`${prefix}-${n + 1}`, { site }]));
+}
+
+export function webhook(name: string): object {
+  return { type: 'webhook', name, url: 'https://example.com' };
+}
+
+export class RemoteCluster {
+  readonly system: WholeSystem;
+  readonly internet: Internet;
+  readonly proxy: ReverseProxy;
+  readonly observer: Observer;
+  /** They are not in `system.hosts`. Each has the program `shop`, which a check tests every 5 s. */
+  readonly remotes: SystemHost[] = [];
+  readonly #options: RemoteClusterOptions;
+  /** By the name of a host or a site. */
+  readonly #uplinks = new Map<string, Uplink>();
+  readonly #joinSecrets = new Set<string>();
+  readonly #sites = new Map<SystemHost, string>();
+
+  /** Resolves when all hosts have joined and their checks pass. The observer ignores everything before that. */
+  static async start(options: RemoteClusterOptions): Promise<RemoteCluster> {
+    const cluster = await RemoteCluster.create(options);
+    await cluster.start();
+    return cluster;
+  }
+
+  /** Starts nothing, so that the caller can first change the hosts of `system`. */
+  static async create(options: RemoteClusterOptions): Promise<RemoteCluster> {
+    const { seed, servers = 3, clients = 0 } = options;
+    return new RemoteCluster(await WholeSystem.create({ seed, servers, agents: clients }), options);
+  }
+
+  private constructor(system: WholeSystem, options: RemoteClusterOptions) {
+    this.system = system;
+    this.#options = options;
+    this.internet = new Internet(system.clock, system.random.fork('internet'));
+    this.observer = new Observer(system);
+    this.proxy = this.addProxy(sharedName);
+    for (const host of system.hosts) {
+      host.programs = [];
+      this.#followLog(host);
+    }
+    for (const server of system.servers) {
+      this.internet.names.set(`${server.name}.example.com`, server.host.site);
+      server.serverPorts = (process) => ({
+        makeReceiver: async ({ name }) => this.observer.receiver(name, process),
+      });
+      server.hostPorts = (process) => ({ remoteNetwork: this.networkOf(server, process) });
+    }
+  }
+
+  async start(): Promise<void> {
+    const { hosts = {}, serverFile } = this.#options;
+    const fileOf = (server: SystemHost) => ({
+      ports: { remote: 8443 },
+      remote: { advertise_url: this.#urlOf(server) },
+      ...serverFile,
+      notify: { routes: [{ receiver: 'ops' }], receivers: [webhook('ops')], ...serverFile?.notify },
+    });
+    await startEnrolled(this.system, {
+      isEncrypted: false,
+      fileOf: (host) => (host.isServer ? fileOf(host) : {}),
+    });
+    this.observer.subscribe();
+    for (const host of await this.enroll(hosts)) host.start();
+    await this.run(20_000);
+    this.observer.mark();
+  }
+
+  /** Lets virtual time pass. */
+  run(durationMs: number): Promise<void> {
+    return this.system.clock.settleFor(durationMs);
+  }
+
+  /** Starts a reverse proxy in front of all servers, and points the name to it. */
+  addProxy(name: string): ReverseProxy {
+    const { system, internet } = this;
+    const host = new SimHost(system, { name, site: system.newSite() });
+    const servers = () => system.servers.map((server) => server.host.site);
+    const proxy = new ReverseProxy(host, internet, system.random.fork('proxy'), servers);
+    internet.names.set(name, host.site);
+    proxy.start();
+    return proxy;
+  }
+
+  host(name: string): SystemHost {
+    return [...this.remotes, ...this.system.hosts].find((host) => host.name === name)!;
+  }
+
+  hostsOf(site: string): SystemHost[] {
+    return this.remotes.filter((host) => this.siteOf(host) === site);
+  }
+
+  /** '' for a host without a site. */
+  siteOf(host: SystemHost): string {
+    return this.#sites.get(host) ?? '';
+  }
+
+  /** The link of a site or of a remote host. */
+  link(name: string): Uplink {
+    const uplink = this.#uplinks.get(name) ?? this.internet.newUplink();
+    this.#uplinks.set(name, uplink);
+    return uplink;
+  }
+
+  /** Does what `join-token create --role remote` and `enroll` do, and starts no agent. A client agent of that name is converted. */
+  async enroll(hosts: Readonly<Record<string, RemoteHostOptions>>): Promise<SystemHost[]> {
+    const { system } = this;
+    const enrolled: SystemHost[] = [];
+    for (const [name, { site, services }] of Object.entries(hosts)) {
+      const token = { ...(site && { site }), ...(services && { services }) };
+      const secretHash = hashSecret(JSON.stringify(token));
+      if (!this.#joinSecrets.has(secretHash)) {
+        const limits = { usesMax: null, ttlMs: 3_600_000 };
+        await callLeader(system, 'joinToken.createRemote', {
+          ...token,
+          ...limits,
+          secretHash,
+          description: '',
+        });
+        this.#joinSecrets.add(secretHash);
+      }
+      const index = system.hosts.findIndex((each) => each.name === name);
+      const host = index === -1 ? system.newHost(name, false) : system.hosts.splice(index, 1)[0]!;
+      const { refusal } = await callLeader(system, 'enrollment.enroll', {
+        host: { ...enrollingHost(host), role: 'remote' },
+        joinSecretHash: secretHash,
+        clusterId: '',
+      });
+      if (refusal !== null) throw new Error(`${name} cannot enroll: ${JSON.stringify(refusal)}`);
+      if (index === -1) host.programs = [{ name: 'shop', port: 80, isUp: true }];
+      await this.install(host, hosts[name]!);
+      enrolled.push(host);
+    }
+    return enrolled;
+  }
+
+  /** Gives a host the configuration and the certificate of a remote agent with its name, and puts the host behind NAT. */
+  async install(host: SystemHost, { site = '', file }: RemoteHostOptions): Promise<void> {
+    const { system } = this;
+    const { name } = host;
+    const urls = [...new Set(system.servers.map((server) => this.#urlOf(server)))];
+    const config = await enrolledConfig(name, { ...file, remote: { urls, ...file?.remote } });
+    const forbidden = (what: string) => () => {
+      system.violations.add('a remote agent only dials its URLs', `${name} ${what}`);
+      return Promise.reject(new Error(`${name} ${what}`));
+    };
+    host.configure = () => config;
+    host.keys = [];
+    host.hostPorts = (process) => ({
+      remoteNetwork: { ...this.networkOf(host, process), listen: forbidden('opens a remote port') },
+      network: { dial: forbidden('dials an internal address'), listen: forbidden('opens a port') },
+      startGossip: forbidden('starts gossip'),
+    });
+    const certificate: PeerCertificate = {
+      publicKey: enrollingHost(host).publicKey,
+      isP256: true,
+      isVerified: true,
+      isServer: false,
+      enrolledAs: name,
+      remote: { site, issuedWallMs: system.clock.wallMs() },
+      validUntilWallMs: system.clock.wallMs() + certificateMs,
+    };
+    system.tcp.certificates.set(host.host.site, certificate);
+    this.#uplinks.set(name, this.link(site || name));
+    this.#sites.set(host, site);
+    this.#followLog(host);
+    this.remotes.push(host);
+  }
+
+  /** The network of a process on this host, with the certificate of the host. */
+  networkOf({ host, name, isServer }: SystemHost, process: VirtualProcess) {
+    return remoteNetwork({
+      internet: this.internet,
+      owner: { host, process },
+      uplink: isServer ? null : this.link(name),
+      certificate: this.system.tcp.certificates.get(host.site) ?? null,
+    });
+  }
+
+  /** The state of each node and the status of each `NODE/CHECK`, as the leader has them. */
+  async catalog(): Promise<Record<string, string>> {
+    const params = { query: { of: 'all' }, mode: 'stale', maxStaleMs: null } as const;
+    const { nodes, checks } = (await callLeader(this.system, 'catalog.query', params)).rows;
+    return Object.fromEntries([
+      ...nodes.map(({ name, state }) => [name, state]),
+      ...checks.map(({ node, id, status }) => [`${node}/${id}`, status]),
+    ]);
+  }
+
+  #urlOf(server: SystemHost): string {
+    return `https://${this.#options.isDirect ? `${server.name}.example.com` : sharedName}`;
+  }
+
+  #followLog(host: SystemHost): void {
+    const { system } = this;
+    const note = (text: string) => system.note(`    ${host.name} logs: ${text}`);
+    const error = (text: string, fields?: object) => {
+      note(text);
+      if (text.startsWith('internal error')) system.noteBug(host.name, `${text} ${JSON.stringify(fields)}`);
+    };
+    host.logger = { ...host.logger, info: note, warn: note, error };
+  }
+}
