@@ -22,7 +22,7 @@ export function agentIdentity(
 ): AgentIdentity {
   const family = host.includes(':') ? 'ipv6' : 'ipv4';
   const settings = {
-    ...(commandLevels.supported > 1 && { level: commandLevels.supported }),
+    level: commandLevels.supported,
     ...(missingAfterMs !== missingAfterDefaultMs && { missingAfterMs }),
     ...(enrollment !== null && port > 0 && { gossipPort: port }),
     ...(pendingStatus !== 'critical' && { pendingStatus }),
@@ -36,6 +36,6 @@ export function agentIdentity(
     datacenter,
     taggedAddresses: { lan: host, [`lan_${family}`]: host, wan: host, [`wan_${family}`]: host },
     meta: { 'consul-network-segment': '', ...nodeMeta },
-    ...(Object.keys(settings).length > 0 && { settings }),
+    settings,
   };
 }

@@ -4,7 +4,8 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { issueNodeCertificate } from '../../agent/enrollment/x509.ts';
-import { programVersion } from '../../proto/version.ts';
+import { commandLevels, programVersion } from '../../proto/version.ts';
+import { parseDescription } from '../formats/describe.ts';
 import { contentOf, type Expected, eventsOf, request } from '../formats/fixture-cluster.ts';
 import { ownRelease, pathIn, releasesWith } from '../formats/releases.ts';
 import { type EnrolledHost, EnrolledHosts } from './enrolled-hosts.ts';
@@ -84,6 +85,15 @@ describe.each(releases)('the files of release %s', (release) => {
     expect(await server.run('restore', pathIn(release, 'server.backup'), ...server.flags)).toMatch(/^0 /);
     server.start();
     await expect.poll(() => contentOf(server)).toMatchObject(expected.content);
+
+    // The cluster has the command level of the backup until the upgrade is finalized.
+    const savedLevel = parseDescription(readFileSync(pathIn(release, 'formats.txt'), 'utf8')).get(
+      'command level',
+    );
+    const upgrade = () => request(server, 'GET', 'status/upgrade');
+    await expect.poll(upgrade).toMatchObject({ Finalized: Number(savedLevel) === commandLevels.supported });
+    expect(await server.runInProcess('operator', 'finalize-upgrade')).toMatch(/^0 /);
+    await expect.poll(upgrade).toEqual({ Finalized: true });
   });
 
   test('a new cluster restores the snapshot', async () => {

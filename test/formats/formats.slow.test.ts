@@ -1,5 +1,4 @@
 /** Fails when a format changes without a new version, or in a way that breaks an upgrade. See docs/internals/formats.md. */
-import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { keyLevels } from '../../proto/schema/definitions/key-levels.ts';
@@ -42,10 +41,6 @@ test('each value that an agent keeps in the folder local/ is described', () => {
     .match(/(?<=store\.value(<.*>)?\(')[\w-]+/g)!
     .map((key) => `file local/${key}.state.json`);
   expect([...current.keys()].filter((name) => name.endsWith('.state.json'))).toEqual(kept.sort());
-});
-
-test('the build with a new command, which the tests on hosts upgrade to, still fits the sources', () => {
-  execFileSync(process.execPath, ['test/hosts/next-version.js', '--check'], { cwd: root });
 });
 
 describe('the rules', () => {

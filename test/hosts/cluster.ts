@@ -65,13 +65,13 @@ export async function leaderName(server: Host): Promise<string | undefined> {
   return (await raftServers(server)).find(({ Status }) => Status === 'leader')?.Name;
 }
 
-/** Resolves with the whole event log. */
-export async function eventLog(server: Host): Promise<HealthEvent[]> {
+/** Resolves with the whole event log. With `stale`, it is the copy of this server. */
+export async function eventLog(server: Host, mode?: 'stale'): Promise<HealthEvent[]> {
   const events: HealthEvent[] = [];
   for (;;) {
     const page = await get<HealthEvent[]>(
       server,
-      `/v1/events?after=${events.at(-1)?.Offset ?? 0}&limit=1000`,
+      `/v1/events?after=${events.at(-1)?.Offset ?? 0}&limit=1000${mode ? `&${mode}` : ''}`,
     );
     events.push(...page);
     if (page.length < 1000) return events;

@@ -1,11 +1,14 @@
 /** Keeps a cluster busy with changes that page nobody, and remembers those that were confirmed. */
 import { setTimeout } from 'node:timers/promises';
-import { put } from './cluster.ts';
+import { expect } from 'vitest';
+import type { HealthEvent } from '../../proto/schema/event.ts';
+import { eventLog, put } from './cluster.ts';
 import type { Host } from './host.ts';
+import type { Subscriber } from './receivers.ts';
 
 export class Load {
   /** The ids of the services whose registration an agent has confirmed. Each must get an event. */
-  readonly confirmed: string[] = [];
+  readonly #confirmed: string[] = [];
   #isStopped = false;
   readonly #running: Promise<void>;
 
@@ -17,6 +20,32 @@ export class Load {
   stop(): Promise<void> {
     this.#isStopped = true;
     return this.#running;
+  }
+
+  /**
+   * Stops, and resolves with the event log. Rejects unless each confirmed registration is in the log exactly once, and all servers and
+   * the subscriber have the same events.
+   */
+  async stopAndVerify(servers: readonly Host[], subscriber: Subscriber): Promise<HealthEvent[]> {
+    await this.stop();
+    expect(this.#confirmed.length).toBeGreaterThan(30);
+    let events: HealthEvent[] = [];
+    const lost = async () => {
+      events = await eventLog(servers[0]!);
+      const withEvent = new Set(events.map(({ Service }) => Service));
+      return this.#confirmed.filter((id) => !withEvent.has(id));
+    };
+    await expect.poll(lost, { message: 'registrations without an event' }).toEqual([]);
+    expect(doubledIn(events)).toEqual([]);
+    expect(events.map(({ Offset }) => Offset)).toEqual(events.map((_, at) => at + 1));
+    for (const server of servers)
+      await expect
+        .poll(async () => (await eventLog(server, 'stale')).slice(0, events.length))
+        .toEqual(events);
+    // A subscriber gets an event again if its agent stops before the cursor is stored.
+    const received = async () => new Map((await subscriber.events()).map((event) => [event.Offset, event]));
+    await expect.poll(async () => [...(await received()).values()].slice(0, events.length)).toEqual(events);
+    return events;
   }
 
   async #run(hosts: readonly Host[]): Promise<void> {
@@ -32,8 +61,18 @@ export class Load {
             Service: { ...service, Service: 'external' },
           }));
       // A request fails while the agent of its host restarts.
-      if (exitCode === 0) this.confirmed.push(service.ID);
+      if (exitCode === 0) this.#confirmed.push(service.ID);
       await setTimeout(300);
     }
   }
+}
+
+/** Returns the events that repeat the previous event of their service. A service is registered again after its agent has left. */
+function doubledIn(events: readonly HealthEvent[]): HealthEvent[] {
+  const lastKinds = new Map<string, string>();
+  return events.filter(({ Service, Kind }) => {
+    const isRepeated = Service.startsWith('load-') && lastKinds.get(Service) === Kind;
+    lastKinds.set(Service, Kind);
+    return isRepeated;
+  });
 }

@@ -7,9 +7,8 @@ import { root } from '../docs/documents.ts';
 import { documentedBlock } from './documents.ts';
 import type { Host } from './host.ts';
 
-// `npm run test:chaos` builds into folders of its own, so that it can run at the same time as `npm run test:hosts`.
-const ownBuilds = process.env.ROLLCALL_HOSTS_PACKAGES;
-export const packageFolder = ownBuilds ? `${ownBuilds}/current` : `${root}dist/package`;
+// `npm run test:chaos` builds into a folder of its own, so that it can run at the same time as `npm run test:hosts`.
+export const packageFolder = process.env.ROLLCALL_HOSTS_PACKAGES ?? `${root}dist/package`;
 
 const isArm = process.arch === 'arm64';
 const formats = {
@@ -38,9 +37,9 @@ export interface Release {
 
 export const currentRelease: Release = { version: programVersion, packages: packageFolder };
 
-/** Returns the release that `build-next-version` has built. */
-export function nextRelease(): Release {
-  const packages = ownBuilds ? `${ownBuilds}/next` : `${root}.rollcall/next-version`;
+/** Returns the release that the script `previous-release` has built. */
+export function previousRelease(): Release {
+  const packages = process.env.ROLLCALL_HOSTS_PREVIOUS_RELEASE!;
   return { version: readFileSync(`${packages}/VERSION`, 'utf8').trim(), packages };
 }
 
@@ -56,8 +55,8 @@ export async function copyPackage(
 }
 
 /** Copies the package into the home folder of `admin`, who then runs the commands of the guide. */
-export async function install(host: Host, format: Format = 'deb'): Promise<void> {
-  await copyPackage(host, currentRelease, format);
+export async function install(host: Host, format: Format = 'deb', release = currentRelease): Promise<void> {
+  await copyPackage(host, release, format);
   const commands = documentedBlock('docs/how-to/install.md', formats[format].heading, 'sh').trim();
   // The RPM database of a Debian system is empty, so rpm does not know that the libraries are installed.
   await host.run(format === 'rpm' ? `${commands} --nodeps` : commands, { user: 'admin' });

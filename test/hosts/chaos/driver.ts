@@ -8,7 +8,7 @@ import { expect } from 'vitest';
 import { SeededRandom } from '../../sim/machine/random.ts';
 import { get, leaderName } from '../cluster.ts';
 import type { Host } from '../host.ts';
-import { nextRelease } from '../packages.ts';
+import { currentRelease } from '../packages.ts';
 import { type Fault, save } from './saved-run.ts';
 import { type Cluster, jobIntervalMs, jobs, paths, setClockOffset } from './setup.ts';
 
@@ -63,7 +63,7 @@ export class Driver {
     this.#lastFaultMs = Date.now() + durationMs;
     const random = new SeededRandom(seed);
     const sequences = [
-      this.#failHosts(random.fork('hosts'), durationMs),
+      this.#failHosts(random.fork('hosts')),
       this.#stepClocks(random.fork('clocks')),
       this.#pauseJob(random.fork('job')),
       ...this.#cluster.clients.map((host) => this.#failService(random.fork(host.name), host)),
@@ -97,19 +97,17 @@ export class Driver {
     }
   }
 
-  async #failHosts(random: SeededRandom, durationMs: number): Promise<void> {
-    const faults = inRandomRounds(random, hostFaults);
-    const failUntil = async (untilMs: number) => {
-      while (await this.#pause(random.between(5_000, 40_000), untilMs)) {
-        const [kind, victims] = faults.next().value;
-        const hosts = await this.#choose(random, victims);
-        const action = { ...this.#actionsOf(kind, hosts), lastsMs: shortOrLongMs(random) };
-        await this.#inject(kind, hosts, victims, action);
-      }
-    };
-    await failUntil(Date.now() + durationMs * random.between(0.3, 0.6));
+  /** The upgrade comes first, because the faults of hosts are meant to test this version, and not the previous release. */
+  async #failHosts(random: SeededRandom): Promise<void> {
+    await this.#pause(random.between(5_000, 40_000));
     await this.#upgrade();
-    await failUntil(Number.POSITIVE_INFINITY);
+    const faults = inRandomRounds(random, hostFaults);
+    while (await this.#pause(random.between(5_000, 40_000))) {
+      const [kind, victims] = faults.next().value;
+      const hosts = await this.#choose(random, victims);
+      const action = { ...this.#actionsOf(kind, hosts), lastsMs: shortOrLongMs(random) };
+      await this.#inject(kind, hosts, victims, action);
+    }
   }
 
   #actionsOf(kind: HostFaultKind, hosts: readonly Host[]): Omit<Action, 'lastsMs'> {
@@ -166,7 +164,7 @@ export class Driver {
   /** Follows the guide: one server at a time while all are healthy, then the clients, then finalizes. Clocks, services and the job go on failing. */
   async #upgrade(): Promise<void> {
     const first = this.#cluster.servers[0]!;
-    const { version } = nextRelease();
+    const { version } = currentRelease;
     const waitForServers = () =>
       expect
         .poll(() => get(first, '/v1/operator/autopilot/health'))
@@ -222,8 +220,8 @@ export class Driver {
   }
 
   /** Waits before the next fault. Resolves with false if that fault would begin too late. */
-  async #pause(pauseMs: number, untilMs = Number.POSITIVE_INFINITY): Promise<boolean> {
-    const leftMs = () => Math.min(untilMs, this.#lastFaultMs) - Date.now();
+  async #pause(pauseMs: number): Promise<boolean> {
+    const leftMs = () => this.#lastFaultMs - Date.now();
     await sleep(Math.max(0, Math.min(pauseMs, leftMs() + 100)));
     return leftMs() > 0;
   }

@@ -52,7 +52,7 @@ export function readEvents({ subscribers, logs, endedMs, lastOffset }: SavedRun)
         violate(Offset > last ? 'lost' : 'doubled', `has offset ${Offset} after ${last}`);
       last = Math.max(last, Offset);
       const known = first.get(Offset) ?? { event: record, atMs };
-      if (!isDeepStrictEqual(withoutNewKey(known.event), withoutNewKey(record)))
+      if (!isDeepStrictEqual(known.event, record))
         violate('inconsistent', `has another event with offset ${Offset}`);
       first.set(Offset, { event: known.event, atMs: Math.min(known.atMs, atMs) });
     }
@@ -156,14 +156,6 @@ export function readWebhook(deliveries: readonly Delivery[]): Reading & { readon
     }
   }
   return { reports, violations, repeated: deliveries.length - byKey.size };
-}
-
-/**
- * The package for the upgrade adds the key `NewKey` to the evidence of an event, as a minor release may (see `next-version.js`).
- * During the upgrade, only the upgraded servers write that key.
- */
-function withoutNewKey(event: LogEvent): LogEvent {
-  return { ...event, Evidence: { ...(event.Evidence as object | null), NewKey: undefined } };
 }
 
 function isAboutQuorum({ Kind }: Delivery['body']): boolean {

@@ -5,7 +5,7 @@ import { json } from 'node:stream/consumers';
 import { expect } from 'vitest';
 import { checksOf, enroll, start, waitUntilHealthy } from '../cluster.ts';
 import type { Host } from '../host.ts';
-import { copyPackage, install, nextRelease } from '../packages.ts';
+import { copyPackage, currentRelease, install, previousRelease } from '../packages.ts';
 import type { Router } from '../router.ts';
 import { type Delivery, save } from './saved-run.ts';
 
@@ -84,8 +84,8 @@ export async function setClockOffset(host: Host, seconds: number): Promise<void>
 }
 
 async function prepareHost(host: Host): Promise<void> {
-  await install(host);
-  await copyPackage(host, nextRelease());
+  await install(host, 'deb', previousRelease());
+  await copyPackage(host, currentRelease);
   await mkdir(`${host.disk}/usr/local/lib`, { recursive: true });
   await copyFile(process.env.ROLLCALL_CHAOS_LIBFAKETIME!, `${host.disk}${paths.libfaketime}`);
   await setClockOffset(host, 0);

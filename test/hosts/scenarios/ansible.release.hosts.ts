@@ -1,24 +1,22 @@
 /**
- * The playbook of examples/ansible sets up three servers and a client agent over SSH. Under load, the servers are then upgraded
- * by hand to a version with a new Raft command, and go back. The playbook upgrades all hosts again, and the upgrade is finalized.
+ * The playbook of examples/ansible sets up three servers and a client agent with the previous release, over SSH. It then upgrades all
+ * hosts to this version under load, and the upgrade is finalized.
  */
 import { mkdtempSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, expect } from 'vitest';
-import type { Diagnosis } from '../../../agent/doctor/finding.ts';
 import { blocksOf, read, root } from '../../docs/documents.ts';
-import { agentPid, eventLog, failuresIn, get, leaderName, put, waitUntilHealthy } from '../cluster.ts';
+import { agentPid, eventLog, failuresIn, get, waitUntilHealthy } from '../cluster.ts';
 import { attempt, type Outcome, run, stdoutOf } from '../commands.ts';
 import { documentedCommand, follow } from '../documents.ts';
-import type { Host } from '../host.ts';
 import { Load } from '../load.ts';
 import {
   copyPackage,
   currentRelease as current,
-  nextRelease,
   packageVersion,
+  previousRelease,
   type Release,
 } from '../packages.ts';
 import { Subscriber, Webhook } from '../receivers.ts';
@@ -37,16 +35,16 @@ const subscriber = new Subscriber(rpmHost);
 const guide = 'docs/how-to/upgrade.md';
 let load: Load | undefined;
 afterAll(() => load?.stop());
-/** The number of events before the first upgrade. */
+/** The number of events before the upgrade. */
 let eventsBefore = 0;
 
 /** The operator's copy of examples/ansible. */
 const folder = mkdtempSync(`${tmpdir()}/ansible-`);
-const next = nextRelease();
+const previous = previousRelease();
 
 step('with --check on new hosts, it reports changes and makes none', async () => {
   await prepareInventory();
-  const output = stdoutOf(await playbook(current, '--check'), 'the playbook');
+  const output = stdoutOf(await playbook(previous, '--check'), 'the playbook');
   expect(changedHosts(output)).toEqual(['rpm-1', 'server-1', 'server-2', 'server-3']);
   for (const host of hosts) expect((await host.attempt('command -v rollcall')).exitCode).toBe(1);
 });
@@ -55,12 +53,12 @@ step(
   'it sets up a cluster, and no token appears in its output, a journal or a list of processes',
   async () => {
     await webhook.start(router, servers);
-    const running = playbook(current, '-vvv');
+    const running = playbook(previous, '-vvv');
     const commandLines = await commandLinesUntil(running);
     const output = stdoutOf(await running, 'the playbook');
     await waitUntilHealthy(servers, [rpmHost]);
     expect(await rpmHost.run('rpm --query --queryformat %{VERSION} rollcall')).toBe(
-      packageVersion(current.version),
+      packageVersion(previous.version),
     );
 
     // These lines show that the sampling works.
@@ -83,13 +81,13 @@ step(
 
 step('a second run changes nothing', async () => {
   const pids = await Promise.all(hosts.map(agentPid));
-  expect(changedHosts(stdoutOf(await playbook(current), 'the playbook'))).toEqual([]);
+  expect(changedHosts(stdoutOf(await playbook(previous), 'the playbook'))).toEqual([]);
   expect(await Promise.all(hosts.map(agentPid))).toEqual(pids);
 });
 
 step('it changes the metadata of enrolled hosts', async () => {
   const options = `--limit server-3,rpm-1 --extra-vars '{"rollcall_meta": {"rack": 4}}'`;
-  expect(changedHosts(stdoutOf(await playbook(current, options), 'the playbook'))).toEqual([
+  expect(changedHosts(stdoutOf(await playbook(previous, options), 'the playbook'))).toEqual([
     'rpm-1',
     'server-3',
   ]);
@@ -99,66 +97,35 @@ step('it changes the metadata of enrolled hosts', async () => {
 });
 
 step('with --check and a higher version, it reports the upgrade', async () => {
-  const output = stdoutOf(await playbook(next, '--check --limit server-2,rpm-1'), 'the playbook');
+  const output = stdoutOf(await playbook(current, '--check --limit server-2,rpm-1'), 'the playbook');
   expect(changedHosts(output)).toEqual(['rpm-1', 'server-2']);
-  for (const host of hosts) expect(await host.run('rollcall --version')).toContain(current.version);
+  for (const host of hosts) expect(await host.run('rollcall --version')).toContain(previous.version);
 });
 
 step('it upgrades no server while another one is down', async () => {
   await server3.run('systemctl stop rollcall');
   await expect.poll(() => get(server1, '/v1/operator/autopilot/state')).toMatchObject({ Healthy: false });
-  const { exitCode, output } = await playbook(next, '--extra-vars rollcall_health_attempts=1');
+  const { exitCode, output } = await playbook(current, '--extra-vars rollcall_health_attempts=1');
   expect(output).toContain('Unhealthy servers: server-3.');
   expect(exitCode).toBe(2);
   expect(changedHosts(output)).toEqual([]);
 });
 
 step('without a new version, it starts the stopped server', async () => {
-  expect(changedHosts(stdoutOf(await playbook(current, '--limit rollcall_servers'), 'the playbook'))).toEqual(
-    ['server-3'],
-  );
+  expect(
+    changedHosts(stdoutOf(await playbook(previous, '--limit rollcall_servers'), 'the playbook')),
+  ).toEqual(['server-3']);
 });
 
-step('while a new server leads old ones, its new command is refused', async () => {
+step('the playbook upgrades one host after the other, the servers first', async () => {
   await waitUntilHealthy(servers, [rpmHost]);
   eventsBefore = (await eventLog(server1)).length;
   await subscriber.start(server1);
   load = new Load(servers);
-  await follow(server1, guide, 'Prepare');
-  await installByGuide(server1, next, 'Upgrade the servers');
-  await lead(server2);
-  expect((await putNote()).output).toContain('RPC method note.put is not supported');
-  await lead(server1);
-  expect((await putNote()).output).toContain('the upgrade is not finalized');
-
-  const versions = `${current.version} on rpm-1, server-2, server-3; ${next.version} on server-1`;
-  const members = await byGuide(server2, 'Upgrade the client agents', /^sudo rollcall members/);
-  expect(members.output).toContain(versions);
-  expect(members.output).toContain('The upgrade is not finalized');
-  const { Findings }: Diagnosis = JSON.parse((await put(server3, '/v1/agent/doctor')).output);
-  expect(Findings.filter(({ Subject }) => Subject === 'versions')).toMatchObject([
-    { Status: 'warning', Message: expect.stringContaining(versions) },
-    { Status: 'warning', Message: expect.stringContaining('not finalized') },
-  ]);
-  expect(await finalize()).toMatchObject({
-    exitCode: 1,
-    output: expect.stringContaining(`server-2 runs rollcall ${current.version}, server-3 runs`),
-  });
-});
-
-step('all servers are upgraded, and go back before the finalization', async () => {
-  for (const server of [server2, server3]) await installByGuide(server, next, 'Upgrade the servers');
-  await expect.poll(() => get(server1, '/v1/status/upgrade')).toHaveProperty('FinalizesInMs');
-  expect((await putNote()).output).toContain('the upgrade is not finalized');
-  for (const server of servers) await installByGuide(server, current, 'Go back');
-  await expect.poll(() => get(server1, '/v1/status/upgrade')).toEqual({ Finalized: true });
-});
-
-step('the playbook upgrades one host after the other, the servers first', async () => {
-  stdoutOf(await playbook(next), 'the playbook');
+  stdoutOf(await playbook(current), 'the playbook');
   await waitUntilHealthy(servers, [rpmHost]);
   for (const host of hosts)
-    expect(await get(host, '/v1/agent/info')).toMatchObject({ Version: next.version });
+    expect(await get(host, '/v1/agent/info')).toMatchObject({ Version: current.version });
 
   const times = [];
   for (const host of hosts) {
@@ -169,49 +136,31 @@ step('the playbook upgrades one host after the other, the servers first', async 
   expect(times).toEqual(times.toSorted((a, b) => a - b));
 });
 
-step('after the finalization the new command works, no event was lost, and nobody was paged', async () => {
-  expect(await finalize()).toMatchObject({ exitCode: 0, output: expect.stringContaining('is finalized') });
-  // A client agent can still go back, and then passes the new kind of event on to its subscriber.
-  await copyPackage(rpmHost, current, 'rpm');
+step('after the finalization, no event is lost or doubled, and nobody was paged', async () => {
+  await follow(server2, guide, 'Finalize');
+  // A client agent can still go back.
+  await copyPackage(rpmHost, previous, 'rpm');
   await rpmHost.run('rpm --upgrade --oldpackage --nodeps /home/admin/rollcall-*.rpm');
   await waitUntilHealthy(servers, [rpmHost]);
-  await load!.stop();
-  expect(await putNote()).toMatchObject({ exitCode: 0 });
-  await expect.poll(async () => (await subscriber.events()).map(({ Kind }) => Kind)).toContain('note.added');
-
-  const events = await eventLog(server1);
-  const withEvent = new Set(events.map(({ Service }) => Service));
-  expect(load!.confirmed.length).toBeGreaterThan(30);
-  expect(load!.confirmed.filter((id) => !withEvent.has(id))).toEqual([]);
-  // A subscriber gets an event again if its agent stops before the cursor is stored.
-  const received = async () => [...new Set((await subscriber.events()).map(({ Offset }) => Offset))];
-  await expect
-    .poll(async () => (await received()).slice(0, events.length))
-    .toEqual(events.map((_, at) => at + 1));
+  const events = await load!.stopAndVerify(servers, subscriber);
   expect(failuresIn(events.slice(eventsBefore))).toEqual([]);
   expect(webhook.heard).toEqual([]);
-});
-
-step('apply names the client agent that is too old for a fleet check', async () => {
-  await server1.write('/root/fleet.yaml', 'fleet_checks: [{id: new, udp: "localhost:514", interval: 1m}]\n');
-  const { output } = await server1.attempt('rollcall apply --dry-run /root/fleet.yaml');
-  expect(output).toContain('will not run on rpm-1, because the version of rollcall on the host is too old');
 });
 
 step('a server that goes back too late stops once, and changes no data', async () => {
   const checksums = () => server3.run('find /var/lib/rollcall -type f | sort | xargs sha256sum');
   await server3.run('systemctl stop rollcall');
   const before = await checksums();
-  await copyPackage(server3, current);
+  await copyPackage(server3, previous);
   await follow(server3, guide, 'Go back');
   expect((await server3.attempt('systemctl start rollcall')).exitCode).toBe(1);
   // A unit that waits for its restart has the state `activating`.
   expect(await server3.run('systemctl show --value --property=ActiveState rollcall')).toBe('failed');
-  expect(await server3.journal('--unit=rollcall')).toContain(`to rollcall ${next.version} is finalized`);
+  expect(await server3.journal('--unit=rollcall')).toContain(`to rollcall ${current.version} is finalized`);
   expect(await checksums()).toBe(before);
 
-  await copyPackage(server3, next);
-  await byGuide(server3, 'Upgrade the servers', /^sudo dpkg/);
+  await copyPackage(server3, current);
+  await server3.run(documentedCommand(guide, 'Upgrade the servers', /^sudo dpkg/), { user: 'admin' });
   await follow(server3, 'docs/reference/upgrades.md', 'Going back');
   await waitUntilHealthy(servers, [rpmHost]);
 });
@@ -221,7 +170,7 @@ step('a first server that was reinstalled joins the cluster, and creates no seco
   // The command fails until the other servers have a leader, and know that this one has stopped.
   await expect.poll(() => server2.attempt('rollcall force-leave server-1')).toMatchObject({ exitCode: 0 });
   await waitUntilHealthy([server2, server3], [rpmHost]);
-  stdoutOf(await playbook(next, '--limit server-1'), 'the playbook');
+  stdoutOf(await playbook(current, '--limit server-1'), 'the playbook');
   await waitUntilHealthy(servers, [rpmHost]);
 });
 
@@ -230,45 +179,10 @@ step(
   async () => {
     const pid = await agentPid(rpmHost);
     await rpmHost.run('rm /etc/rollcall.d/enrollment.yaml');
-    expect((await playbook(next, '--limit rpm-1')).output).toContain('was set up by hand');
+    expect((await playbook(current, '--limit rpm-1')).output).toContain('was set up by hand');
     expect(await agentPid(rpmHost)).toBe(pid);
   },
 );
-
-/** Runs the command under a heading of the upgrade guide that matches the pattern. */
-function byGuide(host: Host, heading: string, pattern: RegExp): Promise<Outcome> {
-  return host.attempt(documentedCommand(guide, heading, pattern), { user: 'admin' });
-}
-
-/** Installs a release on a server with the command under this heading, and then waits exactly as the guide says. */
-async function installByGuide(server: Host, release: Release, heading: string): Promise<void> {
-  await copyPackage(server, release);
-  expect(await byGuide(server, heading, /^sudo dpkg/)).toMatchObject({ exitCode: 0 });
-  const states = async () => {
-    const { output } = await byGuide(server, 'Upgrade the servers', /^sudo rollcall operator raft/);
-    return output.match(/leader|follower|Warning/g)?.sort();
-  };
-  await expect.poll(states).toEqual(['follower', 'follower', 'leader']);
-  expect(await get(server, '/v1/agent/info')).toMatchObject({ Version: release.version });
-}
-
-function finalize(): Promise<Outcome> {
-  return byGuide(server2, 'Finalize', /^sudo rollcall operator/);
-}
-
-/** Asks for the Raft command that only the next release has. */
-function putNote(): Promise<Outcome> {
-  return put(server1, '/v1/operator/note?text=hello');
-}
-
-async function lead(server: Host): Promise<void> {
-  await expect
-    .poll(async () => {
-      await server.attempt(`rollcall operator raft transfer-leader ${server.name}`);
-      return leaderName(server);
-    })
-    .toBe(server.name);
-}
 
 async function prepareInventory(): Promise<void> {
   await run(['cp', '--recursive', `${root}examples/ansible/.`, folder]);

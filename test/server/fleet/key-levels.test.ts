@@ -11,10 +11,8 @@ import { defaultFleetPolicy } from '../../../proto/schema/fleet-rights.ts';
 import { effectsOf } from '../../../server/fleet/effects.ts';
 import { planApply } from '../../../server/fleet/plan.ts';
 import { FsmHarness, identityOf } from '../fsm-harness.ts';
-import { useHigherCommandLevel } from '../higher-command-level.ts';
 import { finish } from './sources.ts';
 
-useHigherCommandLevel();
 const added = { 'check.udp': 2, 'check.method=PATCH': 2, 'targets.from.spread': 2 };
 beforeAll(() => void Object.assign(keyLevels, added));
 afterAll(() => {
