@@ -76,7 +76,7 @@ const folderOf: Readonly<Record<string, RegExp>> = {
   jose: /^server\/acl\//,
   nodemailer: /^server\/notify\/receivers\//,
   'sorted-btree': /^server\/fsm\/kv\//,
-  ws: /^agent\/http\//,
+  ws: /^(agent\/http|proto\/remote)\//,
 };
 
 const cores = /^(agent\/gossip|server\/(raft|fsm|catalog))\//;

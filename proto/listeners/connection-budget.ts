@@ -13,6 +13,11 @@ export interface BudgetLimits {
   readonly connectionsMax: number;
   /** Maximum memory in bytes for all unauthenticated connections together. */
   readonly bytesMax: number;
+  /**
+   * How long a TLS connection may take to authenticate before it can be closed to make room for a waiting connection.
+   * Without this grace period, no handshake in a large burst would finish. Default: 2 s.
+   */
+  readonly tlsGraceMs?: number;
 }
 
 /**
@@ -55,11 +60,6 @@ const tlsBytes = 64 * 1024;
  * handshake that has just begun to be closed.
  */
 const tlsShare = 7 / 8;
-/**
- * How long a TLS connection may take to authenticate before it can be closed to make room for a waiting connection.
- * Without this grace period, no handshake in a large burst would finish.
- */
-const tlsGraceMs = 2_000;
 /**
  * Maximum data that a caller may send while it waits for its TLS handshake. A legitimate caller sends only its
  * ClientHello, of about 2 KiB.
@@ -216,6 +216,7 @@ export class ConnectionBudget {
         continue;
       }
       const oldest = first(this.#withTls);
+      const { tlsGraceMs = 2_000 } = this.#limits();
       const graceLeftMs = oldest.tlsSinceMs + tlsGraceMs - performance.now();
       if (
         graceLeftMs > 0 &&

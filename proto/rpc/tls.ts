@@ -17,7 +17,7 @@ import { HandshakeError } from './handshake/handshake-error.ts';
 import { dialTcp, listenTcp, type OnSocket, SocketStream } from './tcp.ts';
 
 /** First byte of a TLS handshake; plain RPC starts with `R`. */
-const tlsHandshakeByte = 0x16;
+export const tlsHandshakeByte = 0x16;
 /** Timeout for the first byte and for the TLS handshake. */
 const handshakeTimeoutMs = 5_000;
 
@@ -82,7 +82,7 @@ function urisIn(altNames: string, prefix: string): string[] {
 }
 
 /** Returns a function that returns the other side's certificate. The certificate is parsed only on the first call. */
-function certificateOf(socket: net.Socket, isServer: boolean): () => PeerCertificate | null {
+export function certificateOf(socket: net.Socket, isServer: boolean): () => PeerCertificate | null {
   const { raw, subject, subjectaltname } =
     (socket instanceof tls.TLSSocket && socket.getPeerCertificate()) || {};
   const isVerified = socket instanceof tls.TLSSocket && socket.authorized;

@@ -3,12 +3,10 @@
  * of Go's `http.ProxyFromEnvironment`.
  */
 
-import { once } from 'node:events';
-import type { IncomingMessage } from 'node:http';
 import { BlockList, isIP, type Socket } from 'node:net';
 import { NetworkError } from '../../../proto/check-host.ts';
+import { requestTunnel } from '../../../proto/http-tunnel.ts';
 import type { LightAbortSignal } from '../../../proto/light-abort.ts';
-import { nodeHttp } from '../../../proto/node-http.ts';
 import { unlessAborted } from './deadline.ts';
 
 /** Returns the proxy to use for a URL, or null to connect directly. */
@@ -74,24 +72,6 @@ function familyOf(address: string): 'ipv4' | 'ipv6' {
   return isIP(address) === 6 ? 'ipv6' : 'ipv4';
 }
 
-/** Returns the Proxy-Authorization header if the proxy's URL contains a user or password. */
-export function proxyHeaders(proxy: URL): Record<string, string> {
-  const credentials = basicAuthorization(proxy);
-  return credentials === null ? {} : { 'Proxy-Authorization': credentials };
-}
-
-/**
- * Builds the Basic authorization value from the user and password in a URL, or returns null if the URL has neither. The
- * credentials may contain any bytes, not only UTF-8.
- */
-export function basicAuthorization({ username, password }: URL): string | null {
-  if (username === '' && password === '') return null;
-  const bytes = `${username}:${password}`.replace(/%([0-9a-f]{2})/gi, (_, hex) =>
-    String.fromCharCode(Number.parseInt(hex, 16)),
-  );
-  return `Basic ${Buffer.from(bytes, 'latin1').toString('base64')}`;
-}
-
 /**
  * Asks the proxy at the other end of `socket` to open a tunnel to `target` (`host:port`). Afterwards the socket is
  * connected to the target.
@@ -102,16 +82,7 @@ export async function openTunnel(
   proxy: URL,
   signal: LightAbortSignal,
 ): Promise<void> {
-  const headers = { Host: target, ...proxyHeaders(proxy) };
-  const request = nodeHttp.request({
-    method: 'CONNECT',
-    path: target,
-    headers,
-    createConnection: () => socket,
-  });
-  request.on('error', () => {});
-  request.end();
-  const [response] = (await unlessAborted(signal, once(request, 'connect'))) as [IncomingMessage];
+  const response = await unlessAborted(signal, requestTunnel(socket, target, proxy));
   if (response.statusCode === 200) return;
   const { statusCode, statusMessage } = response;
   // The statuses 403 and 407 mean that the proxy refuses this host, which says nothing about the checked

@@ -1,0 +1,138 @@
+/** One attempt to connect to a remote port, step by step; see `dialSteps`. */
+import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
+import net from 'node:net';
+import tls from 'node:tls';
+import { WebSocket } from 'ws';
+import { requestTunnel } from '../http-tunnel.ts';
+import type { ByteStream } from '../rpc/byte-stream.ts';
+import { formatAddress } from '../text/address.ts';
+import { failureOfConnect, failureOfError, failureOfUpgrade, otherCluster, type Route } from './failures.ts';
+import { type Credentials, connectTls, handshakeOf } from './inner-tls.ts';
+import type { Addresses, Names } from './names.ts';
+import { type DialStep, RemoteDialError } from './network.ts';
+import { endpointOf } from './url.ts';
+import { streamOf, webSocketOptions } from './websocket-stream.ts';
+
+/** How long one address of a name may take before the next is tried. The default of Node.js is too short for a slow link. */
+const addressTimeoutMs = 2_500;
+
+export class Attempt {
+  step: DialStep = 'dns';
+  /** The result of `run`. */
+  stream: ByteStream | undefined;
+  /** Whether the proxy has answered that it cannot reach the server. */
+  hasProxyFailed = false;
+  /** Rejects when `cancel` is called. */
+  readonly cancelled: Promise<never>;
+  readonly #url: string;
+  readonly #route: Route;
+  readonly #names: Names;
+  readonly #address: string | undefined;
+  readonly #socket = new net.Socket().on('error', () => {});
+  #reject: (error: Error) => void = () => {};
+
+  /** `address` is what the proxy is asked for instead of the host of the URL. */
+  constructor(url: string, route: Route, names: Names, address?: string) {
+    this.#url = url;
+    this.#route = route;
+    this.#names = names;
+    this.#address = address;
+    this.cancelled = new Promise((_, reject) => {
+      this.#reject = reject;
+    });
+    this.cancelled.catch(() => {});
+  }
+
+  /** Rejects with a `RemoteDialError`. Call `cancel` afterwards, unless the stream is used. */
+  async run(subprotocol: string, credentials: Credentials): Promise<ByteStream> {
+    const { url, proxy } = this.#route;
+    try {
+      const { host, port } = endpointOf(proxy ?? url);
+      const addresses = await this.#do('dns', this.#names.resolve(host));
+      await this.#do('tcp', this.#connect(host, port, addresses));
+      const remote = { host: this.#socket.remoteAddress ?? host, port };
+      let socket = this.#socket;
+      // The proxy gets a password, so its certificate is verified. The certificate of the URL protects no secret.
+      if (proxy?.protocol === 'https:') socket = await this.#do('proxy', secure(socket, proxy, true));
+      if (proxy !== null) await this.#do('proxy', this.#openTunnel(socket, proxy));
+      if (url.protocol === 'https:') socket = await this.#do('https', secure(socket, url, false));
+      const bytes = await this.#do('websocket', this.#upgrade(socket, subprotocol));
+      const stream = await this.#do('tls', connectTls(bytes, remote, credentials));
+      if (stream === null) {
+        const failure = otherCluster(url.host, 'with a certificate that is not that of a server of this cluster');
+        throw new RemoteDialError(this.#url, failure);
+      }
+      this.#names.keep(host, addresses);
+      this.stream = stream;
+      return stream;
+    } catch (error) {
+      if (error instanceof RemoteDialError) throw error;
+      throw new RemoteDialError(this.#url, failureOfError(this.step, error, this.#route));
+    }
+  }
+
+  /** Ends the attempt, or closes its stream. */
+  cancel(): void {
+    this.#reject(Object.assign(new Error('cancelled'), { code: 'ABORT_ERR' }));
+    this.#socket.destroy();
+  }
+
+  #do<T>(step: DialStep, work: Promise<T>): Promise<T> {
+    this.step = step;
+    return Promise.race([this.cancelled, work]);
+  }
+
+  async #connect(host: string, port: number, addresses: Addresses): Promise<void> {
+    this.#socket.setNoDelay().connect({
+      host,
+      port,
+      lookup: (_name, _options, done) => process.nextTick(done, null, addresses),
+      autoSelectFamily: true,
+      autoSelectFamilyAttemptTimeout: addressTimeoutMs,
+    });
+    await once(this.#socket, 'connect');
+  }
+
+  /** Uses CONNECT also for an `http://` URL, because proxies drop the upgrade from a request that they forward. */
+  async #openTunnel(socket: net.Socket, proxy: URL): Promise<void> {
+    const { url } = this.#route;
+    const { host, port } = endpointOf(url);
+    const answer = await requestTunnel(socket, formatAddress({ host: this.#address ?? host, port }), proxy);
+    if (answer.statusCode === 200) return;
+    this.hasProxyFailed = answer.statusCode! >= 500;
+    throw new RemoteDialError(this.#url, failureOfConnect(answer, url, proxy));
+  }
+
+  #upgrade(socket: net.Socket, subprotocol: string) {
+    return new Promise<ReturnType<typeof streamOf>>((resolve, reject) => {
+      const webSocket = new WebSocket(this.#route.url.href, subprotocol, {
+        ...webSocketOptions,
+        createConnection: () => socket,
+        // Some web application firewalls refuse a request without this header.
+        headers: { 'User-Agent': 'rollcall' },
+      });
+      webSocket.on('error', reject);
+      webSocket.once('open', () => resolve(streamOf(webSocket)));
+      webSocket.once('unexpected-response', (_, answer: IncomingMessage) => {
+        // A Squid that inspects TLS accepts every CONNECT, and reports its failure here.
+        this.hasProxyFailed = answer.statusCode! >= 500 && 'x-squid-error' in answer.headers;
+        reject(new RemoteDialError(this.#url, failureOfUpgrade(answer, this.#route)));
+      });
+    });
+  }
+}
+
+async function secure(socket: net.Socket, url: URL, rejectUnauthorized: boolean): Promise<tls.TLSSocket> {
+  const { host } = endpointOf(url);
+  const secured = tls.connect({
+    socket,
+    host,
+    ...(net.isIP(host) === 0 && { servername: host }),
+    rejectUnauthorized,
+    // An empty list keeps Node.js from loading its root certificates, which cost memory.
+    ...(!rejectUnauthorized && { ca: [] }),
+  });
+  await handshakeOf(secured, 'secureConnect');
+  return secured;
+}

@@ -1,0 +1,128 @@
+/** Says for each failed step of a connection who answered, and what to change. */
+import type { IncomingMessage } from 'node:http';
+import { messageOf } from '../errors.ts';
+import { replaceControlChars } from '../text/control-chars.ts';
+import type { DialFailure, DialStep } from './network.ts';
+import { type Refusal, refusalHeader } from './upgrade.ts';
+import { endpointOf } from './url.ts';
+
+export type HttpAnswer = Pick<IncomingMessage, 'statusCode' | 'statusMessage' | 'headers'>;
+
+export interface Route {
+  readonly url: URL;
+  readonly proxy: URL | null;
+}
+
+const errorTexts: Readonly<Record<string, string>> = {
+  ABORT_ERR: 'no answer in time',
+  ETIMEDOUT: 'no answer in time',
+  ECONNREFUSED: 'connection refused',
+  ECONNRESET: 'the connection was closed',
+  EPIPE: 'the connection was closed',
+  EHOSTUNREACH: 'no route to host',
+  ENETUNREACH: 'no route to host',
+  ENOTFOUND: 'the name is unknown',
+  EAI_AGAIN: 'no name server answered',
+  ERR_SSL_WRONG_VERSION_NUMBER: 'the answer is not TLS',
+  ERR_SSL_PACKET_LENGTH_TOO_LONG: 'the answer is not TLS',
+  HPE_INVALID_CONSTANT: 'the answer is not HTTP',
+};
+
+const checkTheUrl = 'check that the URL leads to `ports.remote` of a server';
+const passUpgrades =
+  'let the proxy pass WebSockets: nginx needs `proxy_http_version 1.1` and `proxy_set_header` for Upgrade and Connection, and a Squid that inspects TLS needs `http_upgrade_request_protocols websocket allow all`';
+const proxyPassword = 'put the right user and password into the address of the proxy (`remote.proxy`, or `--proxy` of `rollcall enroll`)';
+
+/** Describes a step that ended without an HTTP answer. */
+export function failureOfError(step: DialStep, error: unknown, { url, proxy }: Route): DialFailure {
+  const { code = '' } = error as { code?: string };
+  const text = errorTexts[code] ?? printable(messageOf(error));
+  const nextHop = proxy === null ? url.host : `the proxy ${proxy.host}`;
+  const server = proxy === null ? url.host : `${url.host} through ${nextHop}`;
+  const failure = (who: string, advice: string) => ({ step, answeredBy: null, detail: `${who}: ${text}`, advice });
+  const proxyAddress = 'check the address of the proxy, and that the proxy runs';
+  if (step === 'dns') return failure((proxy ?? url).hostname, 'check the name, and the DNS servers of this host');
+  if (step === 'proxy') return failure(nextHop, `${proxyAddress} and can reach ${url.host}`);
+  if (step === 'tcp' && proxy !== null) return failure(nextHop, proxyAddress);
+  if (step === 'tcp' && code === 'ECONNREFUSED')
+    return failure(server, `check that the server or its reverse proxy runs, and ${checkTheUrl.slice('check '.length)}`);
+  if (step === 'tcp')
+    return failure(server, 'check the link and the firewalls; if only a proxy leads out of this network, set `remote.proxy`, or `--proxy` of `rollcall enroll`');
+  if (code.startsWith('ERR_SSL') && step === 'https')
+    return failure(server, 'check that this port speaks HTTPS, and that its reverse proxy has a certificate for this name');
+  return failure(server, `check that the servers run, and ${checkTheUrl.slice('check '.length)}`);
+}
+
+/** Describes a refused CONNECT. The proxy has refused, whatever the status: tinyproxy answers a wrong password with 401. */
+export function failureOfConnect(answer: HttpAnswer, url: URL, proxy: URL): DialFailure {
+  const { statusCode = 0 } = answer;
+  const port = endpointOf(url).port === 443 ? '' : ', or move the URL to port 443, the only one that many proxies allow';
+  const advice = () => {
+    if (statusCode === 401 || statusCode === 407) return proxyPassword;
+    if (statusCode >= 500) return `check that the proxy can resolve and reach ${url.host}, and that the server runs`;
+    return `let the proxy allow CONNECT to ${url.host}${port}`;
+  };
+  return { step: 'proxy', answeredBy: `the proxy ${proxy.host}`, detail: describe(answer), advice: advice() };
+}
+
+/** Describes an answer other than 101 to the request for a WebSocket. */
+export function failureOfUpgrade(answer: HttpAnswer, { url, proxy }: Route): DialFailure {
+  const { statusCode = 0, headers } = answer;
+  const refusal = headers[refusalHeader];
+  if (typeof refusal === 'string') return failureOfRefusal(refusal as Refusal, answer, url);
+  const program = headers.server === undefined ? 'a web server or proxy' : printable(headers.server);
+  const failure = (advice: string, answeredBy = `${program} at ${url.host}`): DialFailure => ({
+    step: 'websocket',
+    answeredBy,
+    detail: describe(answer),
+    advice,
+  });
+  const squidError = headers['x-squid-error'];
+  const outgoingProxy = proxy === null ? 'a proxy on the way' : `the proxy ${proxy.host}`;
+  if (statusCode === 407) return failure(proxyPassword, outgoingProxy);
+  if (squidError !== undefined) {
+    const advice = squidError.includes('ERR_SECURE_CONNECT_FAIL')
+      ? `the proxy inspects TLS: give ${url.host} a certificate that the proxy trusts, or exempt that name from the inspection`
+      : `let the proxy reach ${url.host}, and check that the server runs`;
+    return failure(advice, outgoingProxy);
+  }
+  if (statusCode >= 500 && statusCode !== 511) {
+    const advice = 'check that the reverse proxy reaches `ports.remote` of a server that has a leader, and its limit on connections';
+    return { ...failure(advice), isRetryableAtOnce: statusCode === 502 };
+  }
+  const noLogin = 'if a login is demanded, exempt this URL or this host from it';
+  if (statusCode >= 300 && statusCode < 400)
+    return failure(`agents follow no redirect: use the final URL as \`remote.advertise_url\`; ${noLogin}`);
+  if (statusCode === 429) return failure('raise the rate limit of the reverse proxy for this URL');
+  if (statusCode === 400 || statusCode === 426) return failure(`${checkTheUrl}, and ${passUpgrades}`);
+  if (statusCode === 404) return failure(checkTheUrl);
+  return failure(`${checkTheUrl}; ${noLogin}`);
+}
+
+function failureOfRefusal(refusal: Refusal, answer: HttpAnswer, url: URL): DialFailure {
+  const answeredBy = `the remote port at ${url.host}`;
+  if (refusal === 'unknown-subprotocol') return otherCluster(answeredBy, 'that it belongs to another cluster');
+  const missing = { 'missing-upgrade': 'Upgrade', 'missing-connection': 'Connection', 'missing-subprotocol': 'Sec-WebSocket-Protocol' };
+  const detail = `${describe(answer)}, because a proxy has dropped the header ${missing[refusal] ?? printable(refusal)}`;
+  const advice = refusal === 'missing-subprotocol' ? 'let the proxy pass that header' : passUpgrades;
+  return { step: 'websocket', answeredBy, detail, advice };
+}
+
+export function otherCluster(answeredBy: string, detail: string): DialFailure {
+  const advice = 'check the URL; if the cluster was set up again, enroll this host with a new join token';
+  return { step: 'cluster', answeredBy, detail, advice };
+}
+
+function describe({ statusCode, statusMessage = '', headers }: HttpAnswer): string {
+  const { location, 'x-squid-error': squidError, 'content-type': type = '' } = headers;
+  const status = `${statusCode} ${printable(statusMessage)}`.trim();
+  if (squidError !== undefined) return `${status} (X-Squid-Error: ${printable(String(squidError))})`;
+  // The query of a login page may hold a session.
+  if (location !== undefined) return `${status}, a redirect to ${printable(location.split('?')[0]!)}`;
+  return statusCode === 200 && type.includes('html') ? `${status} with a web page, perhaps a login page` : status;
+}
+
+/** Makes a text from the network fit for one line of a log. */
+function printable(text: string): string {
+  return replaceControlChars(text.slice(0, 120), () => ' ').trim();
+}

@@ -1,0 +1,93 @@
+/** HTTP and HTTPS on the remote port, up to the request for a WebSocket. No answer names the program or the server. */
+import type { IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
+import tls from 'node:tls';
+import type { BudgetedConnection } from '../listeners/connection-budget.ts';
+import { nodeHttp } from '../node-http.ts';
+import { remoteHandshakeTimeoutMs } from '../rpc/handshake/handshake.ts';
+import { HandshakeError } from '../rpc/handshake/handshake-error.ts';
+import type { OnSocket } from '../rpc/tcp.ts';
+import { tlsHandshakeByte } from '../rpc/tls.ts';
+import { handshakeOf } from './inner-tls.ts';
+import type { RemotePortEvents } from './network.ts';
+import { healthPath, type Refusal, refusalHeader } from './upgrade.ts';
+
+export type OnUpgrade = (request: IncomingMessage, head: Buffer, budgeted: BudgetedConnection) => void;
+
+const refusals: Readonly<Record<Refusal, readonly [status: number, text: string]>> = {
+  'missing-upgrade': [426, 'The header "Upgrade: websocket" is missing. A proxy may have dropped it.'],
+  'missing-connection': [426, 'The header "Connection: Upgrade" is missing. A proxy may have dropped it.'],
+  'missing-subprotocol': [403, 'The header "Sec-WebSocket-Protocol" is missing.'],
+  'unknown-subprotocol': [403, 'The subprotocol is unknown.'],
+};
+
+/**
+ * Returns the function that takes each accepted socket. A connection serves one request. Port scans and the health
+ * checks of proxies are normal here, so a connection that ends without asking for a WebSocket is not reported.
+ */
+export function acceptHttp(
+  certificate: tls.SecureContextOptions,
+  { hasLeader, onRejected }: Pick<RemotePortEvents, 'hasLeader' | 'onRejected'>,
+  onUpgrade: OnUpgrade,
+): OnSocket {
+  const secureContext = tls.createSecureContext(certificate);
+  /** The connections whose request has not arrived yet. */
+  const waiting = new WeakMap<Socket, { budgeted: BudgetedConnection; timer: NodeJS.Timeout }>();
+  const take = ({ socket }: IncomingMessage) => {
+    const found = waiting.get(socket);
+    if (!waiting.delete(socket)) socket.destroy();
+    return found;
+  };
+  const server = nodeHttp.createServer({ requireHostHeader: false }, (request) => {
+    if (take(request) === undefined) return;
+    const { socket, headers, url = '' } = request;
+    if (headers['sec-websocket-key'] !== undefined) {
+      const refusal = headers.upgrade === undefined ? 'missing-upgrade' : 'missing-connection';
+      const remote = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
+      onRejected(remote, new HandshakeError('invalid', 'PROTOCOL', refusals[refusal][1]));
+      refuseUpgrade(socket, refusal);
+    } else if (url.split('?')[0]!.endsWith(healthPath)) respond(socket, hasLeader() ? 200 : 503);
+    else respond(socket, 404);
+  });
+  server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
+    const found = take(request);
+    if (found === undefined || socket.destroyed) return;
+    clearTimeout(found.timer);
+    onUpgrade(request, head, found.budgeted);
+  });
+  return (socket, budgeted) => {
+    const timer = setTimeout(() => socket.destroy(), remoteHandshakeTimeoutMs);
+    const serve = (connection: Socket) => {
+      waiting.set(connection, { budgeted, timer });
+      server.emit('connection', connection);
+      connection.resume();
+    };
+    socket.on('error', () => {}).once('close', () => clearTimeout(timer));
+    socket.once('data', (chunk: Buffer) => {
+      socket.pause();
+      if (chunk[0] !== tlsHandshakeByte) {
+        socket.unshift(chunk);
+        return serve(socket);
+      }
+      budgeted.queueForTls(chunk, () => {
+        const secured = new tls.TLSSocket(socket, { isServer: true, secureContext });
+        handshakeOf(secured, 'secure').then(
+          () => serve(secured),
+          () => socket.destroy(),
+        );
+      });
+    });
+  };
+}
+
+export function refuseUpgrade(socket: Socket, refusal: Refusal): void {
+  const [status, text] = refusals[refusal];
+  respond(socket, status, `${text}\n`, [`${refusalHeader}: ${refusal}`, 'Content-Type: text/plain']);
+}
+
+/** Writes to the socket itself, because Node.js has no response object for a request with `Upgrade`. */
+function respond(socket: Socket, status: number, body = '', headers: readonly string[] = []): void {
+  const statusLine = `HTTP/1.1 ${status} ${nodeHttp.STATUS_CODES[status]}`;
+  const lines = [statusLine, ...headers, `Content-Length: ${body.length}`, 'Connection: close'];
+  socket.end(`${lines.join('\r\n')}\r\n\r\n${body}`, () => socket.destroy());
+}

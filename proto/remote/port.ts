@@ -1,0 +1,137 @@
+/**
+ * The remote port of a server. It is meant to be open to the internet, so it tells a stranger nothing (`upgrade.ts`).
+ *
+ *     TCP ─▶ TLS, if the first byte says so ─▶ HTTP request ─▶ WebSocket ─▶ mutual TLS ─▶ RPC or enrollment
+ *     └───────────── budget of the port ─────────────────┘    └─── budget for callers that know the CA ───┘
+ *
+ * A budget tells callers apart by their address, and behind a reverse proxy all have the same. With a budget of their
+ * own, the agents do not compete with a flood that comes through the same proxy.
+ */
+import { X509Certificate } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
+import tls from 'node:tls';
+import { type WebSocket, WebSocketServer } from 'ws';
+import { fingerprintOf } from '../enrollment/join-token.ts';
+import { messageOf } from '../errors.ts';
+import type { Endpoint } from '../host.ts';
+import { type BudgetedConnection, ConnectionBudget } from '../listeners/connection-budget.ts';
+import type { StreamServer } from '../rpc/byte-stream.ts';
+import { remoteHandshakeTimeoutMs } from '../rpc/handshake/handshake.ts';
+import { HandshakeError } from '../rpc/handshake/handshake-error.ts';
+import { connectionsMax, listenTcp } from '../rpc/tcp.ts';
+import { acceptHttp, refuseUpgrade } from './http-listener.ts';
+import { type Acceptor, acceptTls, innerTlsVersion } from './inner-tls.ts';
+import type { RemotePortEvents } from './network.ts';
+import { type Purpose, subprotocolOf } from './upgrade.ts';
+import { streamOf, webSocketOptions } from './websocket-stream.ts';
+
+/** Certificates and keys in PEM format. */
+export interface PortCertificates {
+  readonly ca: string;
+  /** For HTTPS. Agents do not verify it. */
+  readonly outer: { readonly cert: string; readonly key: string };
+  /** Signed by the CA, for `remotePortName`. */
+  readonly inner: { readonly cert: string; readonly key: string };
+}
+
+/**
+ * Limits for callers that know the CA but have not authenticated yet. After a reload of a reverse proxy, all its agents
+ * come at once from one address, and wait here for their turn. The three round trips of a turn may take seconds.
+ */
+const limits = {
+  connectionsMax: Math.min(4_096, connectionsMax / 4),
+  bytesMax: 16 * 1024 * 1024,
+  tlsGraceMs: 5_000,
+};
+
+/** Opens the port, or rejects with a Node.js error (`EADDRINUSE` …). */
+export async function listenRemote(
+  at: Endpoint,
+  certificates: PortCertificates,
+  events: RemotePortEvents,
+): Promise<StreamServer> {
+  const port = new RemotePort(certificates, events);
+  const accept = acceptHttp(certificates.outer, events, (request, head, budgeted) =>
+    port.upgrade(request, head, budgeted),
+  );
+  const server = await listenTcp(at, accept, events.onRejected);
+  return {
+    address: server.address,
+    close() {
+      port.budget.closeAll();
+      return server.close();
+    },
+  };
+}
+
+class RemotePort {
+  readonly budget: ConnectionBudget;
+  readonly #events: RemotePortEvents;
+  readonly #acceptor: Acceptor;
+  readonly #purposes: ReadonlyMap<string, Purpose>;
+  readonly #webSockets = new WebSocketServer({ ...webSocketOptions, noServer: true, clientTracking: false });
+
+  constructor({ ca, inner }: PortCertificates, events: RemotePortEvents) {
+    this.#events = events;
+    this.#acceptor = {
+      secureContext: tls.createSecureContext({ ...inner, ca: [], minVersion: innerTlsVersion }),
+      caKey: new X509Certificate(ca).publicKey,
+    };
+    const purposes = ['rpc', 'enroll'] as const;
+    this.#purposes = new Map(purposes.map((each) => [subprotocolOf(each, fingerprintOf(ca)), each]));
+    this.budget = new ConnectionBudget(
+      () => limits,
+      (remote, reason) => events.onRejected(remote, new HandshakeError('too_many_connections', 'BUSY', reason)),
+    );
+  }
+
+  upgrade(request: IncomingMessage, head: Buffer, asStranger: BudgetedConnection): void {
+    const { socket } = request;
+    const remote = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
+    const subprotocol = request.headers['sec-websocket-protocol'];
+    const purpose = this.#purposes.get(subprotocol ?? '');
+    if (purpose === undefined) {
+      refuseUpgrade(socket, subprotocol === undefined ? 'missing-subprotocol' : 'unknown-subprotocol');
+      const text = 'it asked for a WebSocket, but is no agent of this cluster';
+      this.#events.onRejected(remote, new HandshakeError('foreign_cluster', 'FOREIGN_CLUSTER', text));
+      return;
+    }
+    asStranger.release();
+    const budgeted = this.budget.add(socket);
+    const timer = setTimeout(() => socket.destroy(), remoteHandshakeTimeoutMs);
+    socket.once('close', () => clearTimeout(timer));
+    // A caller waits before the upgrade, because then it holds the least memory.
+    budgeted.queueForTls(head, () => {
+      timer.refresh();
+      this.#webSockets.handleUpgrade(request, socket, Buffer.alloc(0), (webSocket) => {
+        void this.#secure(webSocket, socket, remote, budgeted, purpose).finally(() => clearTimeout(timer));
+      });
+    });
+  }
+
+  async #secure(
+    webSocket: WebSocket,
+    socket: Socket,
+    remote: Endpoint,
+    budgeted: BudgetedConnection,
+    purpose: Purpose,
+  ): Promise<void> {
+    const { onStream, onEnrollment, onRejected } = this.#events;
+    const reject = (text: string) => onRejected(remote, new HandshakeError('tls', 'PROTOCOL', text));
+    // Whatever arrives may stay in a buffer of the WebSocket, of TLS or of the RPC handshake.
+    socket.on('data', (chunk: Buffer) => budgeted.hold(chunk.length)).resume();
+    const stream = await acceptTls(streamOf(webSocket), remote, budgeted, this.#acceptor).catch((error) => {
+      socket.destroy();
+      // A connection that just ends is nobody's fault: a proxy has reloaded, or the agent has kept another connection.
+      if (error?.code !== 'ECONNRESET') reject(`TLS: ${messageOf(error).trim()}`);
+    });
+    if (stream === undefined) return;
+    if (purpose === 'enroll') onEnrollment(stream);
+    else if (stream.certificate?.()?.validUntilWallMs !== undefined) onStream(stream);
+    else {
+      stream.destroy();
+      reject('it showed no certificate that the CA of this cluster has signed');
+    }
+  }
+}

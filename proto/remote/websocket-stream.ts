@@ -1,0 +1,47 @@
+/** A WebSocket as a stream of bytes, over which TLS can run. */
+import { Duplex } from 'node:stream';
+import type { WebSocket } from 'ws';
+
+/** Size of the largest message. A receiver holds a whole message in memory before TLS sees its first byte. */
+const messageBytesMax = 32 * 1024;
+
+/** The options of `ws` for both ends. The limits on parts bound the memory of a message that arrives byte by byte. */
+export const webSocketOptions = {
+  maxPayload: messageBytesMax,
+  maxFragments: 256,
+  maxBufferedChunks: 1_024,
+  perMessageDeflate: false,
+};
+
+/**
+ * Unlike `createWebSocketStream` of `ws`, this stream splits a large write into messages, and does not wait for the
+ * closing handshake when it is destroyed, because the other side may be gone.
+ */
+export function streamOf(webSocket: WebSocket): Duplex {
+  const stream = new Duplex({
+    allowHalfOpen: false,
+    read: () => webSocket.resume(),
+    write(bytes: Buffer, _encoding, done) {
+      let start = 0;
+      for (; bytes.length - start > messageBytesMax; start += messageBytesMax)
+        webSocket.send(bytes.subarray(start, start + messageBytesMax));
+      // A failed send closes the WebSocket, which ends this stream.
+      webSocket.send(bytes.subarray(start), () => done());
+    },
+    final(done) {
+      webSocket.close();
+      done();
+    },
+    destroy(error, done) {
+      webSocket.terminate();
+      done(error);
+    },
+  });
+  webSocket.on('message', (message: Buffer) => {
+    if (!stream.push(message)) webSocket.pause();
+  });
+  // An invalid frame is only the end of the connection. Caddy 2.6 sends one to every server when it reloads.
+  webSocket.on('error', () => webSocket.terminate());
+  webSocket.on('close', () => stream.destroy());
+  return stream;
+}
