@@ -28,6 +28,7 @@ import { startHttp } from '../http/server.ts';
 import type { AgentHost } from '../start/context.ts';
 import { findHostLimits } from './find-limits.ts';
 import { countSurvivedKills, runtimeFolder, takePreviousKill } from './previous-kill.ts';
+import { realRemoteNetwork } from './remote-network.ts';
 import type { TlsReloader } from './tls-reloader.ts';
 
 /** Data directory in the memory disk of `--dev`. */
@@ -36,7 +37,7 @@ const memoryFolder = '/memory';
 export async function openHost(
   config: AgentConfig,
   logger: Logger,
-  { network, https }: Pick<TlsReloader, 'network' | 'https'> = { network: tcp, https: () => null },
+  tls: Pick<TlsReloader, 'network' | 'https' | 'material'> = { network: tcp, https: () => null, material: null },
 ): Promise<{ host: AgentHost; folder: DataFolder }> {
   const clock = hostClock();
   const random = hostRandom();
@@ -64,7 +65,8 @@ export async function openHost(
     clock,
     random,
     disk,
-    network,
+    network: tls.network,
+    remoteNetwork: realRemoteNetwork(config, tls),
     checkHost,
     ...(disk instanceof FallbackDisk && { directDisk: new RealDisk() }),
     bootId: await readBootId(),
@@ -73,7 +75,7 @@ export async function openHost(
     ...(onDiskProblem === undefined ? {} : { onDiskProblem }),
     startGossip,
     startHttp,
-    httpsCertificates: https,
+    httpsCertificates: tls.https,
     startDns,
     defer: setImmediate,
   };

@@ -118,6 +118,7 @@ export async function startServer(
         bytesPerSecond: config.nodeBytesPerSecond,
       },
       enrollment: config.enrollment,
+      remoteUrl: config.ports.remote === -1 ? null : config.remoteAdvertiseUrl,
       acl: config.acl && {
         defaultPolicy: config.acl.defaultPolicy,
         initialManagement: config.aclTokens.initialManagement || null,
@@ -139,13 +140,14 @@ export async function startServer(
           clock,
           random,
           onRefused: context.onRefused,
+          onRemoteRefused: context.onRemoteRefused,
           network: context.network,
           bind,
           advertisedHost: config.advertise.host,
           socketsMax,
           enrollment,
           checkCertificate: (node, certificate, isRemote) =>
-            checkCertificate(state(), node, certificate, isRemote ? { nowWallMs: Date.now() } : undefined),
+            checkCertificate(state(), node, certificate, isRemote ? { nowWallMs: clock.wallMs() } : undefined),
           agentHandlers: context.handlers,
           keys: () => context.keyring().keys,
           onBug: (error, method) => context.onBug(error, method),
@@ -180,6 +182,13 @@ export async function startServer(
   const address = await transport!.start().catch((error: unknown) => {
     throw listenError('server RPC', 'ports.server', bind, error);
   });
+  for (const host of config.ports.remote === -1 ? [] : config.remoteHosts) {
+    const at = { host, port: config.ports.remote };
+    await transport!.listenRemote(context.remoteNetwork!, at, () => hasLeader(server)).catch(async (error: unknown) => {
+      await transport!.stop();
+      throw listenError('remote agents', 'ports.remote', at, error);
+    });
+  }
   return {
     address,
     join: async (membership) => {

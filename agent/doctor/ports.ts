@@ -51,6 +51,7 @@ function listenersOf(config: AgentConfig) {
   const listeners = [
     ['serf_lan', bind.port, [bind.host], ['TCP', 'UDP']],
     ['server', config.server ? ports.server : -1, [bind.host], ['TCP']],
+    ['remote', ports.remote, config.remoteHosts, ['TCP']],
     ['http', ports.http, config.clientHosts, ['TCP']],
     ['https', ports.https, config.httpsHosts, ['TCP']],
     ['read_only', ports.readOnly, config.readOnlyHosts, ['TCP']],

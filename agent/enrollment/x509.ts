@@ -12,6 +12,7 @@ import {
 import * as x509 from '@peculiar/x509';
 import { backdateMs as nodeBackdateMs } from '../../proto/enrollment/exchange.ts';
 import type { Role } from '../../proto/enrollment/join-token.ts';
+import { remotePortName } from '../../proto/remote/inner-tls.ts';
 import { enrolledUnit, remoteUriPrefix, serverNameOf, serviceUriPrefix } from '../../proto/rpc/tls.ts';
 
 export interface KeyPair {
@@ -111,6 +112,19 @@ export async function issueNodeCertificate(
     usages: role === 'server' ? ['server', 'client'] : ['client'],
   });
   return `${cert.toString('pem')}\n`;
+}
+
+/**
+ * Creates the two certificates of a remote port, which name neither the server nor the cluster. Their keys are never
+ * stored, so they last as long as the CA.
+ */
+export async function issuePortCertificates(ca: CertificateAuthority): Promise<{ outer: KeyPair; inner: KeyPair }> {
+  const days = 100 * 365;
+  const names = { commonName: remotePortName, dnsNames: [remotePortName], ipAddresses: [] };
+  return {
+    outer: await createCa('localhost', days),
+    inner: await issueCertificate(ca, { ...names, days, usages: ['server'] }),
+  };
 }
 
 /**

@@ -6,6 +6,7 @@
 import type { Clock, Disk, Endpoint, Random } from '../../proto/host.ts';
 import type { OnRefused } from '../../proto/listeners/connection-budget.ts';
 import type { Logger } from '../../proto/logger.ts';
+import type { RemoteNetwork } from '../../proto/remote/network.ts';
 import type { Handlers, StreamNetwork } from '../../proto/rpc/client.ts';
 import type { Rpc } from '../../proto/rpc.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
@@ -29,7 +30,11 @@ export interface ServerContext {
   readonly random: Random;
   /** Called for each connection that the RPC port refuses. */
   readonly onRefused: OnRefused;
+  /** The same for the remote port. */
+  readonly onRemoteRefused?: OnRefused | undefined;
   readonly network: StreamNetwork;
+  /** Needed if `ports.remote` is set. */
+  readonly remoteNetwork?: RemoteNetwork | undefined;
   /** The ports of this agent's HTTP API. */
   readonly apiPorts: ReadonlySet<number>;
   /** Runs a callback later, see `AgentHost`. */

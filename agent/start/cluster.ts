@@ -128,6 +128,8 @@ export async function startCluster(
       askingServers = [...new Set([address, ...askingServers])].slice(0, askingServersMax);
     },
     onRefused: context.refusals.onPort('server'),
+    onRemoteRefused: config.ports.remote === -1 ? undefined : context.refusals.onPort('remote'),
+    remoteNetwork: host.remoteNetwork,
     onHalt: onEnd,
   });
   if (listening !== undefined) running.onStop(() => listening.stop());

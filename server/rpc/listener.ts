@@ -6,6 +6,7 @@
 
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Endpoint } from '../../proto/host.ts';
+import type { RemoteNetwork } from '../../proto/remote/network.ts';
 import type { ByteStream, StreamServer } from '../../proto/rpc/byte-stream.ts';
 import type { RpcHost } from '../../proto/rpc/client.ts';
 import { RpcConnection } from '../../proto/rpc/connection.ts';
@@ -23,6 +24,8 @@ export const connectionsMax = 16_384;
 
 export interface RejectedConnection {
   readonly remote: Endpoint;
+  /** Whether the connection came to the remote port. */
+  readonly isRemote: boolean;
   readonly reason: HandshakeErrorReason;
   /** The message for the log. */
   readonly detail: string;
@@ -52,7 +55,7 @@ export class RpcListener {
     handshakeErrorReasons.map((reason) => [reason, 0]),
   );
   #accepted = 0;
-  #server: StreamServer | undefined;
+  readonly #servers: StreamServer[] = [];
   #stopping = false;
 
   constructor(host: RpcHost, options: ListenerOptions) {
@@ -62,13 +65,26 @@ export class RpcListener {
 
   /** Starts listening and returns the actual address. Rejects with a Node.js error (`EADDRINUSE` …). */
   async start(): Promise<Endpoint> {
-    this.#server = await this.#host.network.listen(
+    const server = await this.#host.network.listen(
       this.#options.at,
       (stream) => void this.#accept(stream),
-      (remote, error) => this.#countRejected(remote, error),
+      (remote, error) => this.#countRejected({ remote }, error),
       this.#options.onEnrollment,
     );
-    return this.#server.address;
+    this.#servers.push(server);
+    return server.address;
+  }
+
+  /** Also accepts the connections of a remote port. Resolves and rejects like `start`. */
+  async listenRemote(network: RemoteNetwork, at: Endpoint, hasLeader: () => boolean): Promise<Endpoint> {
+    const server = await network.listen(at, {
+      onStream: (stream) => void this.#accept(stream),
+      onEnrollment: this.#options.onEnrollment ?? ((stream) => stream.destroy()),
+      onRejected: (remote, error) => this.#countRejected({ remote, isRemote: true }, error),
+      hasLeader,
+    });
+    this.#servers.push(server);
+    return server.address;
   }
 
   /** The connections that have completed their handshake. */
@@ -93,7 +109,7 @@ export class RpcListener {
   /** Closes all connections; pending calls may finish within `drainMs`. */
   async stop(drainMs = 0): Promise<void> {
     this.#stopping = true;
-    const closed = this.#server?.close();
+    const closed = Promise.all(this.#servers.map((server) => server.close()));
     for (const stream of this.#handshakes) stream.destroy();
     await Promise.all([...this.#connections].map((connection) => connection.close(drainMs)));
     await closed;
@@ -112,12 +128,12 @@ export class RpcListener {
         result.peer.kind === 'server'
           ? new RpcConnection(stream, 'listener', result, this.#host)
           : this.#connectClient(stream, result),
+        stream,
       );
     } catch (error) {
       // Do not count a connection that was closed for exceeding the limits for unauthenticated connections, because the
       // code that enforces those limits reports it itself.
-      if (!(stream.budgeted?.isEvicted && error instanceof HandshakeError))
-        this.#countRejected(stream.remote, error);
+      if (!(stream.budgeted?.isEvicted && error instanceof HandshakeError)) this.#countRejected(stream, error);
     } finally {
       this.#handshakes.delete(stream);
     }
@@ -149,26 +165,28 @@ export class RpcListener {
     const error = new HandshakeError('too_many_connections', 'BUSY', 'too many connections');
     stream.receive({ onData: () => {}, onDrain: () => {}, onClose: () => {} });
     rejectCaller(stream, error);
-    this.#countRejected(stream.remote, error);
+    this.#countRejected(stream, error);
   }
 
-  #add(connection: RpcConnection): void {
+  #add(connection: RpcConnection, stream: ByteStream): void {
     this.#accepted += 1;
     this.#connections.add(connection);
     void connection.closed.then((reason) => {
       this.#connections.delete(connection);
       if (reason instanceof HandshakeError)
-        this.#countRejected(connection.remote, reason, connection.peer.node);
+        this.#countRejected(stream, reason, connection.peer.node);
     });
     if (this.#stopping) void connection.close();
     else this.#options.onConnection?.(connection);
   }
 
-  #countRejected(remote: Endpoint, error: unknown, node: string | null = null): void {
+  #countRejected({ remote, isRemote = false }: Pick<ByteStream, 'remote' | 'isRemote'>, error: unknown, node: string | null = null): void {
     if (!(error instanceof ExpectedError)) throw error;
     if (this.#stopping) return;
     const reason = error instanceof HandshakeError ? error.reason : 'protocol';
+    // On the remote port a connection that just ends is nobody's fault: a proxy reloads, or the agent keeps another one.
+    if (isRemote && reason === 'incomplete') return;
     this.#rejected.set(reason, (this.#rejected.get(reason) ?? 0) + 1);
-    this.#options.onRejected?.({ remote, reason, detail: error.message, node });
+    this.#options.onRejected?.({ remote, isRemote, reason, detail: error.message, node });
   }
 }

@@ -3,6 +3,7 @@
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Endpoint } from '../../proto/host.ts';
 import { type OnRefused, sourceOf } from '../../proto/listeners/connection-budget.ts';
+import type { RemoteNetwork } from '../../proto/remote/network.ts';
 import { type Handlers, makeRpcHost, type RpcConnection, type RpcHost } from '../../proto/rpc/client.ts';
 import type { Rpc, RpcPeer } from '../../proto/rpc.ts';
 import type { ServerUsages } from '../../proto/schema/rpc/self-monitoring.ts';
@@ -21,6 +22,8 @@ const drainMs = 500;
 export interface RpcTransportOptions
   extends Pick<RpcHost, 'clock' | 'random' | 'network' | 'keys' | 'onBug' | 'checkCertificate'> {
   readonly onRefused: OnRefused;
+  /** Called instead of `onRefused` for the remote port. Default: `onRefused`. */
+  readonly onRemoteRefused?: OnRefused | undefined;
   readonly bind: Endpoint;
   readonly advertisedHost: string;
   /** How many sockets the network accepts, which depends on the limit of open files. Default: any number. */
@@ -47,7 +50,7 @@ export class RpcTransport implements ServerTransport {
   #listening: Promise<Endpoint> | null = null;
 
   constructor(options: RpcTransportOptions, host: TransportHost) {
-    const { clock, random, onRefused, network, enrollment } = options;
+    const { clock, random, onRefused, onRemoteRefused = onRefused, network, enrollment } = options;
     this.#enrollment = enrollment;
     this.#advertised = options.advertisedHost;
     this.#connectionsMax = Math.min(connectionsMax, options.socketsMax ?? connectionsMax);
@@ -82,11 +85,11 @@ export class RpcTransport implements ServerTransport {
         if (connection.peer.kind === 'server') this.peerConnections.use(connection);
         else this.#addAgent(connection);
       },
-      onRejected: ({ remote, reason, detail, node }) =>
-        onRefused(
+      onRejected: ({ remote, isRemote, reason, detail, node }) =>
+        (isRemote ? onRemoteRefused : onRefused)(
           `${node ?? sourceOf(remote.host)} ${reason}`,
           node === null
-            ? `refused ${formatAddress(remote)} on the RPC port: ${detail}`
+            ? `refused ${formatAddress(remote)} on the ${isRemote ? 'remote' : 'RPC'} port: ${detail}`
             : `closed the RPC connection of ${node} (${formatAddress(remote)}): ${detail}`,
         ),
     });
@@ -99,6 +102,11 @@ export class RpcTransport implements ServerTransport {
   async start(): Promise<Endpoint> {
     this.#listening ??= this.#listener.start();
     return { host: this.#advertised, port: (await this.#listening).port };
+  }
+
+  /** Opens a remote port. Rejects like `start`. */
+  listenRemote(network: RemoteNetwork, at: Endpoint, hasLeader: () => boolean): Promise<Endpoint> {
+    return this.#listener.listenRemote(network, at, hasLeader);
   }
 
   agents(nodeId: string): readonly AgentConnection[] {

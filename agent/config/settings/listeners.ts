@@ -2,6 +2,7 @@
 import { isIP } from 'node:net';
 import { assert } from '../../../proto/assert.ts';
 import type { Endpoint } from '../../../proto/host.ts';
+import { remoteUrlProblem } from '../../../proto/remote/url.ts';
 import { isUnspecified } from '../../../proto/text/address.ts';
 import { block, combined, setting, value } from '../setting.ts';
 import { integer, text } from './value-types.ts';
@@ -57,6 +58,13 @@ const ports = block(
       schema: port.min(0),
       default: 8300,
     }),
+    remote: value({
+      key: 'ports.remote',
+      description:
+        'Port on which a server accepts remote agents, over HTTP and HTTPS. It serves nothing else, and may be open to the internet; -1 disables it.',
+      schema: port,
+      default: -1,
+    }),
     dns: value({
       key: 'ports.dns',
       description: 'Port of the DNS server, over UDP and TCP; -1 disables it.',
@@ -73,12 +81,22 @@ const clientAddress = value({
   default: '127.0.0.1',
 });
 
-/** Defines the setting for one listener's addresses, which default to `client_addr`. The list is never empty. */
-function hosts({ key, description }: { key: string; description: string }) {
+const bindAddress = value({
+  key: 'bind_addr',
+  description:
+    'IP address on which gossip and server RPC listen. If it is not set and the advertised address is IPv6, they listen on `::`.',
+  schema: address,
+  // Listen on all addresses of the host. `advertise.ts` chooses the address that other members use.
+  default: '0.0.0.0',
+  devDefault: '127.0.0.1',
+});
+
+/** Defines the setting for one listener's addresses, which default to `common`. The list is never empty. */
+function hosts({ key, description }: { key: string; description: string }, common = clientAddress) {
   return combined({
     key,
     from: {
-      common: clientAddress,
+      common,
       ...block(
         'addresses',
         'The addresses on which the agent listens, set separately for each kind of listener.',
@@ -97,15 +115,10 @@ function hosts({ key, description }: { key: string; description: string }) {
 
 export const listenerSettings = {
   /** Address for gossip; servers also listen for RPC on this host. */
-  bind: setting({
+  bind: combined({
     key: 'bind_addr',
-    description:
-      'IP address on which gossip and server RPC listen. If it is not set and the advertised address is IPv6, they listen on `::`.',
-    schema: address,
-    // Listen on all addresses of the host. `advertise.ts` chooses the address that other members use.
-    default: '0.0.0.0',
-    devDefault: '127.0.0.1',
-    convert: (host, context): Endpoint => ({ host, port: ports.serf.read(context) }),
+    from: { host: bindAddress },
+    convert: ({ host }, context): Endpoint => ({ host, port: ports.serf.read(context) }),
     reload: 'restart',
   }),
   /** Address that other members use to reach this agent. It is never `0.0.0.0` or `::`. */
@@ -145,6 +158,24 @@ export const listenerSettings = {
   dnsHosts: hosts({
     key: 'addresses.dns',
     description: 'Addresses of the DNS server; overrides client_addr.',
+  }),
+  remoteHosts: hosts(
+    { key: 'addresses.remote', description: 'Addresses of the port for remote agents; default: bind_addr.' },
+    bindAddress,
+  ),
+  /** Null if remote agents are not told about this server. */
+  remoteAdvertiseUrl: combined({
+    key: 'remote.advertise_url',
+    from: block('remote', 'Settings for remote agents, which only connect out and do not gossip.', {
+      url: value({
+        key: 'remote.advertise_url',
+        description:
+          'On a server: the URL at which remote agents reach `ports.remote`, such as `https://rollcall.example.com`. Several servers may share one URL.',
+        schema: text((url) => remoteUrlProblem(url) ?? ''),
+      }),
+    }),
+    convert: ({ url }) => url ?? null,
+    reload: 'restart',
   }),
   /** The port of each listener. 0 lets the system choose a port, and -1 disables the listener. */
   ports: combined({
