@@ -115,7 +115,8 @@ function checkRemotePort(tree: SourceObject, problems: Problems): void {
   const path = ['ports', 'remote'];
   if (read(tree, path) === -1 || read(tree, ['server']) !== true) return;
   if (valueAt(tree, ['enrollment', 'directory']) === undefined) {
-    const message = 'needs a cluster that was set up with `rollcall init`, because only certificates and ACLs protect this port';
+    const message =
+      'needs a cluster that was set up with `rollcall init`, because only certificates and ACLs protect this port';
     problems.error(placeOfValue(tree, path), path, message);
   } else if (valueAt(tree, ['remote', 'advertise_url']) === undefined) {
     const message = 'is open, but this server tells no remote agent about it: set remote.advertise_url';
@@ -136,13 +137,15 @@ function checkUnusedKeys(tree: SourceObject, problems: Problems): void {
   if (read(tree, ['server']) !== true) {
     for (const key of ['max_events', 'max_age'])
       refuse(['event_log', key], 'on a client agent: set it on the servers');
-    if (read(tree, ['ports', 'remote']) !== -1) refuse(['ports', 'remote'], 'on a client agent: set it on the servers');
+    if (read(tree, ['ports', 'remote']) !== -1)
+      refuse(['ports', 'remote'], 'on a client agent: set it on the servers');
   }
   for (const listener of ['read_only', 'status_page', 'remote']) {
     // An explicit port of -1 counts as set, so that an operator can turn a listener off and keep its address.
     const hasPort = placeOfValue(tree, ['ports', listener]).file !== defaultPlace.file;
     if (!hasPort) refuse(['addresses', listener], `without a port: set ports.${listener}`);
-    if (!hasPort && listener === 'remote') refuse(['remote', 'advertise_url'], 'without a port: set ports.remote on a server');
+    if (!hasPort && listener === 'remote')
+      refuse(['remote', 'advertise_url'], 'without a port: set ports.remote on a server');
   }
 }
 
@@ -150,7 +153,10 @@ function checkUnusedKeys(tree: SourceObject, problems: Problems): void {
 function checkHost(tree: SourceObject, problems: Problems): void {
   const bind = [String(read(tree, ['bind_addr']))];
   const client = (listener: string) =>
-    String(read(tree, ['addresses', listener]) ?? read(tree, [listener === 'remote' ? 'bind_addr' : 'client_addr'])).split(/\s+/);
+    String(
+      read(tree, ['addresses', listener]) ??
+        read(tree, [listener === 'remote' ? 'bind_addr' : 'client_addr']),
+    ).split(/\s+/);
   const listeners = [
     { key: 'serf_lan', hosts: bind, open: true },
     { key: 'server', hosts: bind, open: read(tree, ['server']) === true },

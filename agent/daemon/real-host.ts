@@ -37,7 +37,11 @@ const memoryFolder = '/memory';
 export async function openHost(
   config: AgentConfig,
   logger: Logger,
-  tls: Pick<TlsReloader, 'network' | 'https' | 'material'> = { network: tcp, https: () => null, material: null },
+  tls: Pick<TlsReloader, 'network' | 'https' | 'material'> = {
+    network: tcp,
+    https: () => null,
+    material: null,
+  },
 ): Promise<{ host: AgentHost; folder: DataFolder }> {
   const clock = hostClock();
   const random = hostRandom();

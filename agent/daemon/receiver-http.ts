@@ -12,9 +12,9 @@ import { unlessAborted, withinDeadline } from '../../checks/host/network/deadlin
 import { readBody } from '../../checks/host/network/http-body.ts';
 import { connectToUrl, endpointOf } from '../../checks/host/network/http-connect.ts';
 import type { ProxyFor } from '../../checks/host/network/http-proxy.ts';
-import { basicAuthorization, proxyHeaders } from '../../proto/http-tunnel.ts';
 import { networkError } from '../../checks/host/network/network-error.ts';
 import { NetworkError } from '../../proto/check-host.ts';
+import { basicAuthorization, proxyHeaders } from '../../proto/http-tunnel.ts';
 import type { LightAbortSignal } from '../../proto/light-abort.ts';
 import type { ReceiverHost, ReceiverRequest, ReceiverResponse } from '../../server/notify/receivers/host.ts';
 

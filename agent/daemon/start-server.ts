@@ -147,7 +147,12 @@ export async function startServer(
           socketsMax,
           enrollment,
           checkCertificate: (node, certificate, isRemote) =>
-            checkCertificate(state(), node, certificate, isRemote ? { nowWallMs: clock.wallMs() } : undefined),
+            checkCertificate(
+              state(),
+              node,
+              certificate,
+              isRemote ? { nowWallMs: clock.wallMs() } : undefined,
+            ),
           agentHandlers: context.handlers,
           keys: () => context.keyring().keys,
           onBug: (error, method) => context.onBug(error, method),
@@ -184,10 +189,12 @@ export async function startServer(
   });
   for (const host of config.ports.remote === -1 ? [] : config.remoteHosts) {
     const at = { host, port: config.ports.remote };
-    await transport!.listenRemote(context.remoteNetwork!, at, () => hasLeader(server)).catch(async (error: unknown) => {
-      await transport!.stop();
-      throw listenError('remote agents', 'ports.remote', at, error);
-    });
+    await transport!
+      .listenRemote(context.remoteNetwork!, at, () => hasLeader(server))
+      .catch(async (error: unknown) => {
+        await transport!.stop();
+        throw listenError('remote agents', 'ports.remote', at, error);
+      });
   }
   return {
     address,

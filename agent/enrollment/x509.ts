@@ -118,7 +118,9 @@ export async function issueNodeCertificate(
  * Creates the two certificates of a remote port, which name neither the server nor the cluster. Their keys are never
  * stored, so they last as long as the CA.
  */
-export async function issuePortCertificates(ca: CertificateAuthority): Promise<{ outer: KeyPair; inner: KeyPair }> {
+export async function issuePortCertificates(
+  ca: CertificateAuthority,
+): Promise<{ outer: KeyPair; inner: KeyPair }> {
   const days = 100 * 365;
   const names = { commonName: remotePortName, dnsNames: [remotePortName], ipAddresses: [] };
   return {

@@ -17,69 +17,79 @@ import { streamOf, webSocketOptions } from './websocket-stream.ts';
 /** How long one address of a name may take before the next is tried. The default of Node.js is too short for a slow link. */
 const addressTimeoutMs = 2_500;
 
+export interface AttemptOptions {
+  readonly url: string;
+  readonly proxy: URL | null;
+  /** The address that the proxy is asked for. Default: the host of the URL. */
+  readonly address: string | undefined;
+  readonly subprotocol: string;
+  readonly credentials: Credentials;
+  readonly names: Names;
+}
+
 export class Attempt {
-  step: DialStep = 'dns';
-  /** The result of `run`. */
+  /** Resolves when `stream` is set, or rejects with a `RemoteDialError`. Call `cancel` unless the stream is used. */
+  readonly connected: Promise<Attempt>;
   stream: ByteStream | undefined;
-  /** Whether the proxy has answered that it cannot reach the server. */
-  hasProxyFailed = false;
+  /** Whether the proxy has not reached the server yet, or has answered that it cannot. False once cancelled. */
+  isHeldByProxy = false;
   /** Rejects when `cancel` is called. */
   readonly cancelled: Promise<never>;
   readonly #url: string;
   readonly #route: Route;
-  readonly #names: Names;
-  readonly #address: string | undefined;
   readonly #socket = new net.Socket().on('error', () => {});
+  #step: DialStep = 'dns';
   #reject: (error: Error) => void = () => {};
 
-  /** `address` is what the proxy is asked for instead of the host of the URL. */
-  constructor(url: string, route: Route, names: Names, address?: string) {
-    this.#url = url;
-    this.#route = route;
-    this.#names = names;
-    this.#address = address;
+  /** Starts the attempt. */
+  constructor(options: AttemptOptions) {
+    this.#url = options.url;
+    this.#route = { url: new URL(options.url), proxy: options.proxy };
     this.cancelled = new Promise((_, reject) => {
       this.#reject = reject;
     });
-    this.cancelled.catch(() => {});
+    this.connected = this.#run(options);
   }
 
-  /** Rejects with a `RemoteDialError`. Call `cancel` afterwards, unless the stream is used. */
-  async run(subprotocol: string, credentials: Credentials): Promise<ByteStream> {
+  async #run({ address, subprotocol, credentials, names }: AttemptOptions): Promise<Attempt> {
     const { url, proxy } = this.#route;
     try {
       const { host, port } = endpointOf(proxy ?? url);
-      const addresses = await this.#do('dns', this.#names.resolve(host));
+      const addresses = await this.#do('dns', names.resolve(host));
       await this.#do('tcp', this.#connect(host, port, addresses));
       const remote = { host: this.#socket.remoteAddress ?? host, port };
       let socket = this.#socket;
       // The proxy gets a password, so its certificate is verified. The certificate of the URL protects no secret.
       if (proxy?.protocol === 'https:') socket = await this.#do('proxy', secure(socket, proxy, true));
-      if (proxy !== null) await this.#do('proxy', this.#openTunnel(socket, proxy));
+      if (proxy !== null) await this.#do('proxy', this.#openTunnel(socket, proxy, address));
       if (url.protocol === 'https:') socket = await this.#do('https', secure(socket, url, false));
       const bytes = await this.#do('websocket', this.#upgrade(socket, subprotocol));
       const stream = await this.#do('tls', connectTls(bytes, remote, credentials));
       if (stream === null) {
-        const failure = otherCluster(url.host, 'with a certificate that is not that of a server of this cluster');
+        const failure = otherCluster(
+          url.host,
+          'with a certificate that is not that of a server of this cluster',
+        );
         throw new RemoteDialError(this.#url, failure);
       }
-      this.#names.keep(host, addresses);
+      names.keep(host, addresses);
       this.stream = stream;
-      return stream;
+      return this;
     } catch (error) {
       if (error instanceof RemoteDialError) throw error;
-      throw new RemoteDialError(this.#url, failureOfError(this.step, error, this.#route));
+      throw new RemoteDialError(this.#url, failureOfError(this.#step, error, this.#route));
     }
   }
 
   /** Ends the attempt, or closes its stream. */
   cancel(): void {
+    this.isHeldByProxy = false;
     this.#reject(Object.assign(new Error('cancelled'), { code: 'ABORT_ERR' }));
     this.#socket.destroy();
   }
 
   #do<T>(step: DialStep, work: Promise<T>): Promise<T> {
-    this.step = step;
+    this.#step = step;
     return Promise.race([this.cancelled, work]);
   }
 
@@ -95,12 +105,13 @@ export class Attempt {
   }
 
   /** Uses CONNECT also for an `http://` URL, because proxies drop the upgrade from a request that they forward. */
-  async #openTunnel(socket: net.Socket, proxy: URL): Promise<void> {
+  async #openTunnel(socket: net.Socket, proxy: URL, address?: string): Promise<void> {
     const { url } = this.#route;
     const { host, port } = endpointOf(url);
-    const answer = await requestTunnel(socket, formatAddress({ host: this.#address ?? host, port }), proxy);
+    this.isHeldByProxy = true;
+    const answer = await requestTunnel(socket, formatAddress({ host: address ?? host, port }), proxy);
+    this.isHeldByProxy = answer.statusCode! >= 500;
     if (answer.statusCode === 200) return;
-    this.hasProxyFailed = answer.statusCode! >= 500;
     throw new RemoteDialError(this.#url, failureOfConnect(answer, url, proxy));
   }
 
@@ -116,7 +127,7 @@ export class Attempt {
       webSocket.once('open', () => resolve(streamOf(webSocket)));
       webSocket.once('unexpected-response', (_, answer: IncomingMessage) => {
         // A Squid that inspects TLS accepts every CONNECT, and reports its failure here.
-        this.hasProxyFailed = answer.statusCode! >= 500 && 'x-squid-error' in answer.headers;
+        this.isHeldByProxy = answer.statusCode! >= 500 && 'x-squid-error' in answer.headers;
         reject(new RemoteDialError(this.#url, failureOfUpgrade(answer, this.#route)));
       });
     });

@@ -1,4 +1,5 @@
 /** Connects to the remote port of a server. This module loads `ws`, so import it only when it is needed. */
+import { setTimeout as pause } from 'node:timers/promises';
 import { fingerprintOf } from '../enrollment/join-token.ts';
 import type { ByteStream } from '../rpc/byte-stream.ts';
 import { Attempt } from './attempt.ts';
@@ -24,7 +25,11 @@ export class RemoteDialer {
   }
 
   /** Opens a connection for RPC, see `RemoteNetwork.dial`. */
-  dial(url: string, credentials: Credentials & { readonly ca: string }, signal?: AbortSignal): Promise<ByteStream> {
+  dial(
+    url: string,
+    credentials: Credentials & { readonly ca: string },
+    signal?: AbortSignal,
+  ): Promise<ByteStream> {
     return this.#open(url, subprotocolOf('rpc', fingerprintOf(credentials.ca)), credentials, signal);
   }
 
@@ -40,40 +45,46 @@ export class RemoteDialer {
     return this.#open(url, subprotocolOf('enroll', credentials.caFingerprint), credentials, signal);
   }
 
-  async #open(text: string, subprotocol: string, credentials: Credentials, signal?: AbortSignal): Promise<ByteStream> {
-    const route = { url: new URL(text), proxy: this.#proxy };
-    const attempt = new Attempt(text, route, this.#names);
-    const attempts = [attempt];
-    const giveUp = () => {
-      for (const each of attempts) each.cancel();
+  async #open(url: string, subprotocol: string, credentials: Credentials, signal?: AbortSignal): Promise<ByteStream> {
+    const attempts: Attempt[] = [];
+    const start = (address?: string) => {
+      const attempt = new Attempt({ url, proxy: this.#proxy, address, subprotocol, credentials, names: this.#names });
+      attempts.push(attempt);
+      return attempt;
     };
-    const timers = [setTimeout(giveUp, timeoutMs)];
+    const giveUp = () => {
+      for (const attempt of attempts) attempt.cancel();
+    };
+    const timer = setTimeout(giveUp, timeoutMs);
     signal?.addEventListener('abort', giveUp);
+    const first = start();
     if (signal?.aborted) giveUp();
-    let stream: ByteStream | undefined;
+    let winner: Attempt | undefined;
     try {
-      const byName = attempt.run(subprotocol, credentials);
-      if (route.proxy === null) return (stream = await byName);
-      // A proxy resolves the name itself, and Squid remembers a failed lookup or an old address for a minute.
-      const { host } = endpointOf(route.url);
-      const addresses = this.#names.resolve(host).catch(() => []);
-      const byAddress = async () => {
-        await new Promise<void>((resolve, reject) => {
-          timers.push(setTimeout(() => attempt.step === 'proxy' && resolve(), proxyPatienceMs));
-          byName.catch((error) => (attempt.hasProxyFailed ? resolve() : reject(error)));
-        });
-        const address = (await Promise.race([addresses, attempt.cancelled]))[0]?.address;
-        if (address === undefined || address === host || stream !== undefined) return byName;
-        attempts.push(new Attempt(text, route, this.#names, address));
-        return attempts[1]!.run(subprotocol, credentials);
-      };
-      stream = await Promise.any([byName, byAddress()]).catch(() => byName);
-      void addresses.then((found) => found.length > 0 && this.#names.keep(host, found));
-      return stream;
+      winner = await (this.#proxy === null ? first.connected : this.#throughProxy(url, first, start));
+      return winner.stream!;
     } finally {
+      clearTimeout(timer);
       signal?.removeEventListener('abort', giveUp);
-      for (const timer of timers) clearTimeout(timer);
-      for (const each of attempts) if (stream === undefined || each.stream !== stream) each.cancel();
+      for (const attempt of attempts) if (attempt !== winner) attempt.cancel();
     }
+  }
+
+  /**
+   * A proxy resolves the name itself, and Squid remembers a failed lookup or an old address for a minute. So if the proxy
+   * fails or is slow, this also asks it for the address that this host finds. Rejects with the error for the name.
+   */
+  async #throughProxy(url: string, byName: Attempt, start: (address: string) => Attempt): Promise<Attempt> {
+    const { host } = endpointOf(new URL(url));
+    const addresses = this.#names.resolve(host).catch(() => []);
+    const byAddress = async () => {
+      await Promise.race([byName.connected, pause(proxyPatienceMs, null, { ref: false })]).catch(() => {});
+      if (!byName.isHeldByProxy) return byName.connected;
+      const address = (await Promise.race([addresses, byName.cancelled]))[0]?.address ?? host;
+      return byName.isHeldByProxy && address !== host ? start(address).connected : byName.connected;
+    };
+    const winner = await Promise.any([byName.connected, byAddress()]).catch(() => byName.connected);
+    void addresses.then((found) => found.length > 0 && this.#names.keep(host, found));
+    return winner;
   }
 }

@@ -28,10 +28,12 @@ const errorTexts: Readonly<Record<string, string>> = {
   HPE_INVALID_CONSTANT: 'the answer is not HTTP',
 };
 
-const checkTheUrl = 'check that the URL leads to `ports.remote` of a server';
+const urlLeadsToPort = 'that the URL leads to `ports.remote` of a server';
+const checkTheUrl = `check ${urlLeadsToPort}`;
 const passUpgrades =
   'let the proxy pass WebSockets: nginx needs `proxy_http_version 1.1` and `proxy_set_header` for Upgrade and Connection, and a Squid that inspects TLS needs `http_upgrade_request_protocols websocket allow all`';
-const proxyPassword = 'put the right user and password into the address of the proxy (`remote.proxy`, or `--proxy` of `rollcall enroll`)';
+const proxyPassword =
+  'put the right user and password into the address of the proxy (`remote.proxy`, or `--proxy` of `rollcall enroll`)';
 
 /** Describes a step that ended without an HTTP answer. */
 export function failureOfError(step: DialStep, error: unknown, { url, proxy }: Route): DialFailure {
@@ -39,27 +41,44 @@ export function failureOfError(step: DialStep, error: unknown, { url, proxy }: R
   const text = errorTexts[code] ?? printable(messageOf(error));
   const nextHop = proxy === null ? url.host : `the proxy ${proxy.host}`;
   const server = proxy === null ? url.host : `${url.host} through ${nextHop}`;
-  const failure = (who: string, advice: string) => ({ step, answeredBy: null, detail: `${who}: ${text}`, advice });
+  const failure = (who: string, advice: string) => ({
+    step,
+    answeredBy: null,
+    detail: `${who}: ${text}`,
+    advice,
+  });
   const proxyAddress = 'check the address of the proxy, and that the proxy runs';
-  if (step === 'dns') return failure((proxy ?? url).hostname, 'check the name, and the DNS servers of this host');
+  if (step === 'dns')
+    return failure((proxy ?? url).hostname, 'check the name, and the DNS servers of this host');
   if (step === 'proxy') return failure(nextHop, `${proxyAddress} and can reach ${url.host}`);
   if (step === 'tcp' && proxy !== null) return failure(nextHop, proxyAddress);
   if (step === 'tcp' && code === 'ECONNREFUSED')
-    return failure(server, `check that the server or its reverse proxy runs, and ${checkTheUrl.slice('check '.length)}`);
+    return failure(
+      server,
+      `check that the server or its reverse proxy runs, and ${urlLeadsToPort}`,
+    );
   if (step === 'tcp')
-    return failure(server, 'check the link and the firewalls; if only a proxy leads out of this network, set `remote.proxy`, or `--proxy` of `rollcall enroll`');
+    return failure(
+      server,
+      'check the link and the firewalls; if only a proxy leads out of this network, set `remote.proxy`, or `--proxy` of `rollcall enroll`',
+    );
   if (code.startsWith('ERR_SSL') && step === 'https')
-    return failure(server, 'check that this port speaks HTTPS, and that its reverse proxy has a certificate for this name');
-  return failure(server, `check that the servers run, and ${checkTheUrl.slice('check '.length)}`);
+    return failure(
+      server,
+      'check that this port speaks HTTPS, and that its reverse proxy has a certificate for this name',
+    );
+  return failure(server, `check that the servers run, and ${urlLeadsToPort}`);
 }
 
 /** Describes a refused CONNECT. The proxy has refused, whatever the status: tinyproxy answers a wrong password with 401. */
 export function failureOfConnect(answer: HttpAnswer, url: URL, proxy: URL): DialFailure {
   const { statusCode = 0 } = answer;
-  const port = endpointOf(url).port === 443 ? '' : ', or move the URL to port 443, the only one that many proxies allow';
+  const port =
+    endpointOf(url).port === 443 ? '' : ', or move the URL to port 443, the only one that many proxies allow';
   const advice = () => {
     if (statusCode === 401 || statusCode === 407) return proxyPassword;
-    if (statusCode >= 500) return `check that the proxy can resolve and reach ${url.host}, and that the server runs`;
+    if (statusCode >= 500)
+      return `check that the proxy can resolve and reach ${url.host}, and that the server runs`;
     return `let the proxy allow CONNECT to ${url.host}${port}`;
   };
   return { step: 'proxy', answeredBy: `the proxy ${proxy.host}`, detail: describe(answer), advice: advice() };
@@ -70,7 +89,7 @@ export function failureOfUpgrade(answer: HttpAnswer, { url, proxy }: Route): Dia
   const { statusCode = 0, headers } = answer;
   const refusal = headers[refusalHeader];
   if (typeof refusal === 'string') return failureOfRefusal(refusal as Refusal, answer, url);
-  const program = headers.server === undefined ? 'a web server or proxy' : printable(headers.server);
+  const program = headers.server === undefined ? 'a web server or proxy' : printable(String(headers.server));
   const failure = (advice: string, answeredBy = `${program} at ${url.host}`): DialFailure => ({
     step: 'websocket',
     answeredBy,
@@ -87,7 +106,8 @@ export function failureOfUpgrade(answer: HttpAnswer, { url, proxy }: Route): Dia
     return failure(advice, outgoingProxy);
   }
   if (statusCode >= 500 && statusCode !== 511) {
-    const advice = 'check that the reverse proxy reaches `ports.remote` of a server that has a leader, and its limit on connections';
+    const advice =
+      'check that the reverse proxy reaches `ports.remote` of a server that has a leader, and its limit on connections';
     return { ...failure(advice), isRetryableAtOnce: statusCode === 502 };
   }
   const noLogin = 'if a login is demanded, exempt this URL or this host from it';
@@ -101,8 +121,13 @@ export function failureOfUpgrade(answer: HttpAnswer, { url, proxy }: Route): Dia
 
 function failureOfRefusal(refusal: Refusal, answer: HttpAnswer, url: URL): DialFailure {
   const answeredBy = `the remote port at ${url.host}`;
-  if (refusal === 'unknown-subprotocol') return otherCluster(answeredBy, 'that it belongs to another cluster');
-  const missing = { 'missing-upgrade': 'Upgrade', 'missing-connection': 'Connection', 'missing-subprotocol': 'Sec-WebSocket-Protocol' };
+  if (refusal === 'unknown-subprotocol')
+    return otherCluster(answeredBy, 'that it belongs to another cluster');
+  const missing = {
+    'missing-upgrade': 'Upgrade',
+    'missing-connection': 'Connection',
+    'missing-subprotocol': 'Sec-WebSocket-Protocol',
+  };
   const detail = `${describe(answer)}, because a proxy has dropped the header ${missing[refusal] ?? printable(refusal)}`;
   const advice = refusal === 'missing-subprotocol' ? 'let the proxy pass that header' : passUpgrades;
   return { step: 'websocket', answeredBy, detail, advice };
@@ -119,7 +144,9 @@ function describe({ statusCode, statusMessage = '', headers }: HttpAnswer): stri
   if (squidError !== undefined) return `${status} (X-Squid-Error: ${printable(String(squidError))})`;
   // The query of a login page may hold a session.
   if (location !== undefined) return `${status}, a redirect to ${printable(location.split('?')[0]!)}`;
-  return statusCode === 200 && type.includes('html') ? `${status} with a web page, perhaps a login page` : status;
+  return statusCode === 200 && type.includes('html')
+    ? `${status} with a web page, perhaps a login page`
+    : status;
 }
 
 /** Makes a text from the network fit for one line of a log. */

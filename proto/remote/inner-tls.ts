@@ -55,9 +55,17 @@ export async function connectTls(
   remote: Endpoint,
   { ca, cert, key }: Credentials,
 ): Promise<ByteStream | null> {
-  const secured = tls.connect({ socket, ca, cert, key, minVersion: innerTlsVersion, rejectUnauthorized: false });
+  const secured = tls.connect({
+    socket,
+    ca,
+    cert,
+    key,
+    minVersion: innerTlsVersion,
+    rejectUnauthorized: false,
+  });
   await handshakeOf(secured, 'secureConnect');
-  const certificate = ca === undefined ? undefined : signedCertificate(secured, new X509Certificate(ca).publicKey);
+  const certificate =
+    ca === undefined ? undefined : signedCertificate(secured, new X509Certificate(ca).publicKey);
   if (ca === undefined || certificate?.checkHost(remotePortName, { subject: 'never', wildcards: false }))
     return new RemoteStream(remote, secured);
   secured.destroy();

@@ -82,7 +82,8 @@ class RemotePort {
     this.#purposes = new Map(purposes.map((each) => [subprotocolOf(each, fingerprintOf(ca)), each]));
     this.budget = new ConnectionBudget(
       () => limits,
-      (remote, reason) => events.onRejected(remote, new HandshakeError('too_many_connections', 'BUSY', reason)),
+      (remote, reason) =>
+        events.onRejected(remote, new HandshakeError('too_many_connections', 'BUSY', reason)),
     );
   }
 

@@ -133,7 +133,8 @@ export class RpcListener {
     } catch (error) {
       // Do not count a connection that was closed for exceeding the limits for unauthenticated connections, because the
       // code that enforces those limits reports it itself.
-      if (!(stream.budgeted?.isEvicted && error instanceof HandshakeError)) this.#countRejected(stream, error);
+      if (!(stream.budgeted?.isEvicted && error instanceof HandshakeError))
+        this.#countRejected(stream, error);
     } finally {
       this.#handshakes.delete(stream);
     }
@@ -173,14 +174,17 @@ export class RpcListener {
     this.#connections.add(connection);
     void connection.closed.then((reason) => {
       this.#connections.delete(connection);
-      if (reason instanceof HandshakeError)
-        this.#countRejected(stream, reason, connection.peer.node);
+      if (reason instanceof HandshakeError) this.#countRejected(stream, reason, connection.peer.node);
     });
     if (this.#stopping) void connection.close();
     else this.#options.onConnection?.(connection);
   }
 
-  #countRejected({ remote, isRemote = false }: Pick<ByteStream, 'remote' | 'isRemote'>, error: unknown, node: string | null = null): void {
+  #countRejected(
+    { remote, isRemote = false }: Pick<ByteStream, 'remote' | 'isRemote'>,
+    error: unknown,
+    node: string | null = null,
+  ): void {
     if (!(error instanceof ExpectedError)) throw error;
     if (this.#stopping) return;
     const reason = error instanceof HandshakeError ? error.reason : 'protocol';

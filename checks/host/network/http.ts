@@ -13,6 +13,7 @@ import {
   type HttpResponse,
   NetworkError,
 } from '../../../proto/check-host.ts';
+import { basicAuthorization, proxyHeaders } from '../../../proto/http-tunnel.ts';
 import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import { afterPoll } from '../after-poll.ts';
@@ -24,7 +25,6 @@ import { unlessAborted, withinDeadline } from './deadline.ts';
 import { readBody } from './http-body.ts';
 import { connectToUrl, defaultTls, endpointOf } from './http-connect.ts';
 import { type ProxyFor, proxyFromEnvironment } from './http-proxy.ts';
-import { basicAuthorization, proxyHeaders } from '../../../proto/http-tunnel.ts';
 import { Http1Reader } from './http1-reader.ts';
 import { joinHeaders, unlessClosed, withSession } from './http2.ts';
 import { networkError } from './network-error.ts';

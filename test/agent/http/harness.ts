@@ -41,7 +41,7 @@ const agentConfig: Partial<AgentConfig> = {
   settingTable,
   nodeName: 'client1',
   pageHost: '',
-  ports: { http: 8500, https: -1, readOnly: -1, statusPage: -1, serf: 8301, server: 8300, dns: 8600 },
+  ports: { http: 8500, https: -1, readOnly: -1, statusPage: -1, remote: -1, serf: 8301, server: 8300, dns: 8600 },
   dnsHosts: ['127.0.0.1'],
   dnsDomains: ['consul'],
   allowedHosts: [],
