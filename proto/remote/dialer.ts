@@ -45,10 +45,22 @@ export class RemoteDialer {
     return this.#open(url, subprotocolOf('enroll', credentials.caFingerprint), credentials, signal);
   }
 
-  async #open(url: string, subprotocol: string, credentials: Credentials, signal?: AbortSignal): Promise<ByteStream> {
+  async #open(
+    url: string,
+    subprotocol: string,
+    credentials: Credentials,
+    signal?: AbortSignal,
+  ): Promise<ByteStream> {
     const attempts: Attempt[] = [];
     const start = (address?: string) => {
-      const attempt = new Attempt({ url, proxy: this.#proxy, address, subprotocol, credentials, names: this.#names });
+      const attempt = new Attempt({
+        url,
+        proxy: this.#proxy,
+        address,
+        subprotocol,
+        credentials,
+        names: this.#names,
+      });
       attempts.push(attempt);
       return attempt;
     };

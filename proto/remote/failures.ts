@@ -53,10 +53,7 @@ export function failureOfError(step: DialStep, error: unknown, { url, proxy }: R
   if (step === 'proxy') return failure(nextHop, `${proxyAddress} and can reach ${url.host}`);
   if (step === 'tcp' && proxy !== null) return failure(nextHop, proxyAddress);
   if (step === 'tcp' && code === 'ECONNREFUSED')
-    return failure(
-      server,
-      `check that the server or its reverse proxy runs, and ${urlLeadsToPort}`,
-    );
+    return failure(server, `check that the server or its reverse proxy runs, and ${urlLeadsToPort}`);
   if (step === 'tcp')
     return failure(
       server,

@@ -4,7 +4,16 @@ import { ownApi } from '../../../agent/watches/own-api.ts';
 import { changedResponses } from '../../../agent/watches/watch-query.ts';
 import { startApi } from '../http/harness.ts';
 
-const ports = { http: 8500, https: 8501, readOnly: -1, statusPage: -1, remote: -1, serf: 8301, server: 8300, dns: 8600 };
+const ports = {
+  http: 8500,
+  https: 8501,
+  readOnly: -1,
+  statusPage: -1,
+  remote: -1,
+  serf: 8301,
+  server: 8300,
+  dns: 8600,
+};
 
 test.each([
   [{}, 'http://127.0.0.1:8500'],

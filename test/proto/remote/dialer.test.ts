@@ -45,7 +45,9 @@ test('the name is resolved for each connection, and the last good address outlas
   const { port } = await openPort(cluster.certificates);
   const { dns, names } = nameService();
   const dial = () => new RemoteDialer(null, names).dial(`https://servers.test:${port}`, till);
-  expect((await failureOf(dial())).message).toContain('the DNS lookup failed: servers.test: no name server answered');
+  expect((await failureOf(dial())).message).toContain(
+    'the DNS lookup failed: servers.test: no name server answered',
+  );
   dns.addresses = ['127.0.0.1'];
   await roundTrip(await dial());
   dns.addresses = ['127.0.0.2'];
@@ -96,7 +98,10 @@ test.each([
 });
 
 test.each([
-  ['302 Found\r\nLocation: https://sso.test/login?session=1', 'a redirect to https://sso.test/login; agents follow no'],
+  [
+    '302 Found\r\nLocation: https://sso.test/login?session=1',
+    'a redirect to https://sso.test/login; agents follow no',
+  ],
   ['200 OK\r\nContent-Type: text/html', 'perhaps a login page'],
   ['404 Not Found\r\nServer: nginx', 'nginx at 127.0.0.1'],
   ['407 Proxy Authentication Required', 'a proxy on the way answered 407'],
@@ -108,31 +113,41 @@ test.each([
   expect(failure.message).toContain(expected);
 });
 
-test.each(['Upgrade', 'Connection', 'Sec-WebSocket-Protocol'])('a proxy drops the header %s', async (header) => {
-  const { port } = await openPort(cluster.certificates);
-  const proxy = await standIn((socket, request) => forward(socket, port, request.replace(new RegExp(`^${header}: .*\r\n`, 'm'), '')));
-  const { message } = await failureOf(direct.dial(`http://127.0.0.1:${proxy}`, till));
-  expect(message).toMatch(new RegExp(`the remote port at .* a proxy has dropped the header ${header};`));
-});
+test.each(['Upgrade', 'Connection', 'Sec-WebSocket-Protocol'])(
+  'a proxy drops the header %s',
+  async (header) => {
+    const { port } = await openPort(cluster.certificates);
+    const proxy = await standIn((socket, request) =>
+      forward(socket, port, request.replace(new RegExp(`^${header}: .*\r\n`, 'm'), '')),
+    );
+    const { message } = await failureOf(direct.dial(`http://127.0.0.1:${proxy}`, till));
+    expect(message).toMatch(new RegExp(`the remote port at .* a proxy has dropped the header ${header};`));
+  },
+);
 
 test.each([
   ['http', null, 'the WebSocket upgrade'],
   ['https', null, 'the HTTPS handshake'],
   ['https', 'proxy', 'the CONNECT request'],
-])('a cancelled attempt (%s, %s) names the step that hung, and closes its socket', async (scheme, proxy, step) => {
-  const abort = new AbortController();
-  let isClosed = false;
-  const port = await standIn((socket) => {
-    socket.once('close', () => (isClosed = true));
-    abort.abort();
-  });
-  const dialer = new RemoteDialer(proxy && `127.0.0.1:${port}`);
-  const { message } = await failureOf(dialer.dial(`${scheme}://127.0.0.1:${port}`, till, abort.signal));
-  expect(message).toMatch(new RegExp(`${step} failed: .*no answer in time`));
-  await expect.poll(() => isClosed, { interval: 5 }).toBe(true);
-});
+])(
+  'a cancelled attempt (%s, %s) names the step that hung, and closes its socket',
+  async (scheme, proxy, step) => {
+    const abort = new AbortController();
+    let isClosed = false;
+    const port = await standIn((socket) => {
+      socket.once('close', () => (isClosed = true));
+      abort.abort();
+    });
+    const dialer = new RemoteDialer(proxy && `127.0.0.1:${port}`);
+    const { message } = await failureOf(dialer.dial(`${scheme}://127.0.0.1:${port}`, till, abort.signal));
+    expect(message).toMatch(new RegExp(`${step} failed: .*no answer in time`));
+    await expect.poll(() => isClosed, { interval: 5 }).toBe(true);
+  },
+);
 
 test('an https:// URL leads to a port that speaks HTTP', async () => {
-  const { message } = await failureOf(direct.dial(`https://127.0.0.1:${await answering('400 Bad Request')}`, till));
+  const { message } = await failureOf(
+    direct.dial(`https://127.0.0.1:${await answering('400 Bad Request')}`, till),
+  );
   expect(message).toMatch(/the HTTPS handshake failed: .*the answer is not TLS/);
 });

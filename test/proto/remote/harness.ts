@@ -19,7 +19,9 @@ export async function makeCluster() {
     /** A negative `ttlMs` gives a certificate that has expired. */
     async host(node: string, ttlMs = 3_600_000, role: 'remote' | 'server' = 'remote') {
       const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-      const publicKey = createPublicKey(privateKey).export({ type: 'spki', format: 'der' }).toString('base64');
+      const publicKey = createPublicKey(privateKey)
+        .export({ type: 'spki', format: 'der' })
+        .toString('base64');
       const cert = await issueNodeCertificate(authority, { node, role, datacenter: 'dc1', publicKey, ttlMs });
       return { ca, cert, key: String(privateKey.export({ type: 'pkcs8', format: 'pem' })) };
     },
@@ -28,7 +30,12 @@ export async function makeCluster() {
 
 /** Opens a port that sends back what it receives, until the end of the test. */
 export async function openPort(certificates: PortCertificates) {
-  const seen = { streams: [] as ByteStream[], enrollments: [] as ByteStream[], rejected: [] as string[], hasLeader: true };
+  const seen = {
+    streams: [] as ByteStream[],
+    enrollments: [] as ByteStream[],
+    rejected: [] as string[],
+    hasLeader: true,
+  };
   const echo = (list: ByteStream[]) => (stream: ByteStream) => {
     list.push(stream);
     stream.budgeted?.release();
@@ -67,7 +74,10 @@ export async function standIn(onRequest: (socket: net.Socket, request: string) =
 export function forward(socket: net.Socket, port: number, request = ''): net.Socket {
   const upstream = net.connect(port, '127.0.0.1').on('error', () => {});
   upstream.write(request, 'latin1');
-  socket.once('close', () => upstream.destroy()).pipe(upstream).pipe(socket);
+  socket
+    .once('close', () => upstream.destroy())
+    .pipe(upstream)
+    .pipe(socket);
   return upstream;
 }
 

@@ -46,7 +46,9 @@ test('a receiver that pauses holds the sender back, and gets everything afterwar
   }
   sender!.end();
   let received = 0;
-  await new Promise((onClose) => stream.receive({ onData: (chunk) => (received += chunk.length), onDrain() {}, onClose }));
+  await new Promise((onClose) =>
+    stream.receive({ onData: (chunk) => (received += chunk.length), onDrain() {}, onClose }),
+  );
   expect(received).toBe(sent);
 });
 
@@ -65,7 +67,10 @@ test.each([
   const { url, seen } = await openPort(cluster.certificates);
   const own = { ...(await credentials()), ca: cluster.ca };
   await expect(dialer.dial(url, own).then(roundTrip)).rejects.toThrow('closed');
-  expect(seen).toMatchObject({ streams: [], rejected: [expect.stringContaining('no certificate that the CA')] });
+  expect(seen).toMatchObject({
+    streams: [],
+    rejected: [expect.stringContaining('no certificate that the CA')],
+  });
   await roundTrip(await dialer.dialEnrollment(url, { ...own, caFingerprint: fingerprintOf(cluster.ca) }));
   const shown = seen.enrollments[0]!.certificate!();
   expect([shown?.isVerified ?? false, shown?.validUntilWallMs]).toEqual([false, undefined]);
@@ -106,7 +111,10 @@ test('the health check fails without a leader', async () => {
 test.each([
   ['a frame without a mask, as Caddy 2.6 sends when it reloads', Buffer.of(0x88, 2, 3, 0xe9)],
   ['the header of a frame of 1 MiB', Buffer.of(0x82, 0xff, 0, 0, 0, 0, 0, 0x10, 0, 0, 0, 0, 0, 0)],
-  ['an invalid TLS record', Buffer.concat([Buffer.of(0x82, 0x80 + 37, 0, 0, 0, 0, 0x17, 3, 3, 0, 32), Buffer.alloc(32)])],
+  [
+    'an invalid TLS record',
+    Buffer.concat([Buffer.of(0x82, 0x80 + 37, 0, 0, 0, 0, 0x17, 3, 3, 0, 32), Buffer.alloc(32)]),
+  ],
 ])('%s ends that connection and nothing else', async (_, frame) => {
   const { port, url, seen } = await openPort(cluster.certificates);
   let upstream: net.Socket | undefined;
