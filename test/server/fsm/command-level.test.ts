@@ -2,13 +2,10 @@ import { expect, test } from 'vitest';
 import { levelOf } from '../../../server/fsm/command.ts';
 import { encodeState, StateBuilder, viewState } from '../../../server/fsm/snapshot.ts';
 import { FsmHarness } from '../fsm-harness.ts';
-import { useHigherCommandLevel } from '../higher-command-level.ts';
-
-useHigherCommandLevel();
 
 test('the command level never falls and is part of a snapshot', () => {
   const harness = new FsmHarness();
-  expect([harness.fsm.state.level, levelOf('journal'), levelOf('restore.begin')]).toEqual([1, 1, 2]);
+  expect([harness.fsm.state.level, levelOf('journal'), levelOf('joinToken.createRemote')]).toEqual([1, 1, 2]);
   for (const level of [2, 1]) harness.commit({ kind: 'level.raise', v: 1, level });
   expect(harness.fsm.state.level).toBe(2);
   const builder = new StateBuilder();

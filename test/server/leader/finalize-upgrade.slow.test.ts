@@ -1,9 +1,6 @@
 import { expect, test } from 'vitest';
 import { commandLevels } from '../../../proto/version.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
-import { useHigherCommandLevel } from '../higher-command-level.ts';
-
-useHigherCommandLevel();
 
 const hourMs = 3_600_000;
 
@@ -66,15 +63,22 @@ class Upgrade {
   }
 
   async useNewCommand() {
-    const { rpc } = await this.cluster.leader();
-    return until(this.cluster, rpc.call('snapshot.restore', { step: 'begin', id: 'r' }));
+    const { raftNode } = (await this.cluster.leader()).consensus;
+    const token = {
+      role: 'remote',
+      description: '',
+      secretHash: 'a'.repeat(64),
+      expiresWallMs: 0,
+      usesMax: null,
+    } as const;
+    return until(this.cluster, raftNode.propose({ kind: 'joinToken.createRemote', v: 1, token }));
   }
 }
 
 test('a new command is refused until an operator finalizes the upgrade, also when all servers are new', async () => {
   const upgrade = await Upgrade.begin('finalize');
   const [s1, s2, s3] = upgrade.cluster.servers;
-  const refusal = /"restore.begin" is new .* not finalized: .*rollcall operator finalize-upgrade/;
+  const refusal = /"joinToken.createRemote" is new .* not finalized: .*rollcall operator finalize-upgrade/;
   expect(await upgrade.finalize()).toEqual({ isRaised: false });
 
   await upgrade.install(2, [s1!]);
@@ -186,6 +190,7 @@ test('after the finalization, the old version refuses the data directory and cha
   const files = () =>
     server.disk.paths().map((path) => [path, Buffer.from(server.disk.content(path)!).toString('hex')]);
   const before = files();
+  const { supported } = commandLevels;
   Object.assign(commandLevels, { supported: 1 });
   try {
     await expect(server.start()).rejects.toMatchObject({
@@ -193,7 +198,7 @@ test('after the finalization, the old version refuses the data directory and cha
       message: expect.stringMatching(/is finalized, .*: install .* or newer/),
     });
   } finally {
-    Object.assign(commandLevels, { supported: 2 });
+    Object.assign(commandLevels, { supported });
   }
   expect(files()).toEqual(before);
 });
