@@ -8,6 +8,8 @@ import type { DefaultPolicy } from '../proto/acl/authorizer.ts';
 import { ExpectedError, isExpected, messageOf } from '../proto/errors.ts';
 import type { Disk } from '../proto/host.ts';
 import type { Rpc } from '../proto/rpc.ts';
+import { isRemoteHost } from '../proto/schema/catalog.ts';
+import type { AgentIdentity } from '../proto/schema/journal.ts';
 import { storeBytesDefault } from '../proto/schema/kv.ts';
 import { type NodeLimits, nodeLimitsDefault } from '../proto/schema/node-limits.ts';
 import { retryUntilDone } from '../proto/tasks.ts';
@@ -36,6 +38,8 @@ import { ConfirmedLeaves } from './liveness/confirmed-leaves.ts';
 import type { LivenessContext, LivenessLimits } from './liveness/context.ts';
 import { gossipPresence } from './liveness/gossip-presence.ts';
 import { Liveness } from './liveness/liveness.ts';
+import { noHooks } from './liveness/remote/hooks.ts';
+import { RemoteLiveness } from './liveness/remote/remote-liveness.ts';
 import { NotifyTask } from './notify/notify-task.ts';
 import type { SoftState } from './raft/ready.ts';
 import { type LeaderMonitor, startLeaderMonitor } from './self-monitoring/leader-monitor.ts';
@@ -115,6 +119,8 @@ export class LeaderTasks {
   readonly rateLimits: RateLimits;
   readonly sizeLimit: SizeLimit;
   readonly storeBytesMax: number;
+  /** When this server began to take part in its cluster, on the monotonic clock. */
+  readonly startedMs: number;
   /**
    * `targets` decides the status of nodes without an agent from the results of the agents that check them. `sessions`
    * ends sessions whose TTL has expired. Both are null until this server is the leader and has applied all entries of
@@ -128,6 +134,8 @@ export class LeaderTasks {
   readonly #leader: LeaderContext;
   readonly #livenessContext: LivenessContext;
   #liveness: Liveness | null = null;
+  /** Null while `#liveness` is, and in a cluster without enrollment, which has no remote hosts. */
+  #remote: RemoteLiveness | null = null;
   /**
    * The term in which this server leads, and the controller that stops that term's tasks. Null while this server is not
    * the leader.
@@ -167,6 +175,8 @@ export class LeaderTasks {
       confirmLeader: () => raftNode.readBarrier('consistent'),
     };
     this.#options = options;
+    this.startedMs = options.clock.nowMs();
+    const rpcOf = (server: string) => (server === options.id ? options.localRpc : options.rpc(server));
     this.#savedLeaderWallMs = options.consensus.lastLeader.moment.wallMs;
     this.#leader = leader;
     this.#livenessContext = {
@@ -180,22 +190,20 @@ export class LeaderTasks {
       reportToLeader: (observations) =>
         options.localRpc.call('liveness.observe', { observations: [...observations] }),
       voters: () => leader.membership().voters,
-      probe: (server, params, timeoutMs) =>
-        (server === options.id ? options.localRpc : options.rpc(server)).call('liveness.probe', params, {
-          timeoutMs,
-        }),
+      probe: (server, params, timeoutMs) => rpcOf(server).call('liveness.probe', params, { timeoutMs }),
+      contacts: (server, params, timeoutMs) => rpcOf(server).call('liveness.contacts', params, { timeoutMs }),
     };
     const hasLeader = () => this.#leaderTerm !== null;
     this.confirmedLeaves = leader.enrollment
       ? new ConfirmedLeaves({ ...options, ...leader, hasLeader })
       : null;
     const inGossip = gossipPresence(this.#livenessContext);
-    this.agentWatch = new AgentWatch(leader, () => inGossip);
+    this.agentWatch = new AgentWatch(leader, (row) => (row.remote && this.#remote) ?? inGossip);
     this.autopilot = new Autopilot(
       {
         ...leader,
         identity,
-        ensureNode: (node) => this.liveness().ensureNode(node),
+        ensureNode: (node) => this.#admit(node.node, '').then(() => this.liveness().ensureNode(node)),
         isConnected: options.isConnected,
         raftNode,
         servers: () => fsm.state.servers,
@@ -234,6 +242,25 @@ export class LeaderTasks {
     return this.#liveness;
   }
 
+  /**
+   * Marks a node as alive because its agent has called with the right to this name and id. `accessorId` names the token of the call.
+   * Rejects with BUSY if the agent has just left.
+   */
+  async ensureNode(identity: AgentIdentity, accessorId: string): Promise<void> {
+    await this.#admit(identity.node, accessorId);
+    const { catalog, enrolledNodes } = this.#leader.state();
+    // The two differ after a host was enrolled again with another role, until its agent has called.
+    const isRemote =
+      enrolledNodes.get(identity.node)?.role === 'remote' || isRemoteHost(catalog.node(identity.node));
+    await ((isRemote && this.#remote) || this.liveness()).ensureNode(identity);
+  }
+
+  /** Allows the name of a removed node again. `accessorId` is '' for a caller that needs no token. */
+  async #admit(node: string, accessorId: string): Promise<void> {
+    const { state, propose } = this.#leader;
+    if (state().revokedNames.has(node)) await propose({ kind: 'enrollment.admit', v: 1, node, accessorId });
+  }
+
   /** Finalizes an upgrade for an operator; see `finalizeNow`. */
   finalizeUpgrade(): Promise<boolean> {
     return finalizeNow(this.#leader);
@@ -245,6 +272,7 @@ export class LeaderTasks {
    */
   onRestored(): void {
     void this.#liveness?.compare();
+    void this.#remote?.compare();
   }
 
   onSoftState({ leader, role, term }: SoftState): void {
@@ -269,6 +297,7 @@ export class LeaderTasks {
     this.#leading?.controller.abort();
     this.#leading = null;
     this.#liveness = null;
+    this.#remote = null;
     this.targets = null;
     this.sessions = null;
   }
@@ -314,6 +343,7 @@ export class LeaderTasks {
         this.#leaderLostWallMs ?? Math.max(this.#savedLeaderWallMs, lastLedWallMs),
       );
       this.#liveness = new Liveness(this.#livenessContext, signal);
+      if (this.#leader.enrollment) this.#remote = new RemoteLiveness(this.#livenessContext, noHooks, signal);
       this.targets = new TargetMonitor(this.#leader, signal);
       this.sessions = new SessionExpiry(this.#leader, signal);
       const { agentWatch, autopilot, cursors, notify } = this;

@@ -279,9 +279,10 @@ export class Responder {
     const { lease } = read;
     // As in Consul, an instance whose address is the queried name itself uses its node's address instead, which avoids
     // a CNAME loop.
-    const instances = this.#instances(read, tag).map((instance) =>
-      instance.address === options.name ? { ...instance, address: '' } : instance,
-    );
+    // A remote host has no address, so its instances appear only if they have their own.
+    const instances = this.#instances(read, tag)
+      .map((instance) => (instance.address === options.name ? { ...instance, address: '' } : instance))
+      .filter(({ address, nodeAddress }) => address !== '' || nodeAddress !== '');
     if (instances.length === 0 && read.isUnconfirmed) throw new ExpectedError('NO_SERVERS');
     if (instances.length === 0) return { ...nameError, lease };
     if (options.type === 'SRV') {

@@ -129,7 +129,10 @@ function nodeReader(catalog: Catalog, query: CatalogQuery): (node: NodeRow) => N
     case 'address':
       return (node) => ({
         hasNode: node.address === query.address && isShown(catalog, node),
-        services: catalog.servicesOf(node.name).filter(({ address }) => address === query.address),
+        // A stolen remote host must not give a name to the address of another host.
+        services: node.remote
+          ? []
+          : catalog.servicesOf(node.name).filter(({ address }) => address === query.address),
       });
     case 'services':
     case 'serviceNames':

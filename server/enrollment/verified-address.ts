@@ -11,6 +11,11 @@ export function isEnrolledAgent(row: NodeRow | undefined): row is EnrolledRow {
   return row?.settings?.gossipPort !== undefined && !row.external;
 }
 
+/** Whether the node is an enrolled agent that gossips, or a remote host. */
+export function isEnrolledHost(row: NodeRow | undefined): row is NodeRow {
+  return row?.remote !== undefined || isEnrolledAgent(row);
+}
+
 export function verifiedAddress({ address, settings }: EnrolledRow): Endpoint {
   return { host: address, port: settings.gossipPort };
 }

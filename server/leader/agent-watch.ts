@@ -129,7 +129,7 @@ export class AgentWatch {
       this.#remainingMs.set(row.name, remainingMs);
       watched.add(row.name);
       if (remainingMs < 0) void this.#countOverdue(row);
-      else if (member && this.#countMissingChange(member, passedMs) >= hintMs)
+      else if (member && !row.remote && this.#countMissingChange(member, passedMs) >= hintMs)
         void this.#verifyUnsynced(row.name);
     });
     for (const byNode of [this.#remainingMs, this.#overdueTicks, this.#hints, this.#compared])
@@ -190,7 +190,8 @@ export class AgentWatch {
 
   async #verifyStall(node: string, signal: AbortSignal): Promise<void> {
     const suspected = this.#aliveRow(node);
-    if (suspected === undefined || this.#verifying.has(node)) return;
+    // A remote agent does not gossip, so the hint is forged. If its main thread is blocked, the host fails.
+    if (suspected === undefined || suspected.remote || this.#verifying.has(node)) return;
     this.#verifying.add(node);
     const isStalled = await this.#isStalled(suspected);
     this.#verifying.delete(node);

@@ -8,9 +8,9 @@
  */
 import { isExpected } from '../../proto/errors.ts';
 import type { Disk } from '../../proto/host.ts';
-import type { NodeRow } from '../../proto/schema/catalog.ts';
+import { isRemoteHost, type NodeRow } from '../../proto/schema/catalog.ts';
 import { every } from '../../proto/tasks.ts';
-import { isEnrolledAgent, verifiedAddress } from '../enrollment/verified-address.ts';
+import { isEnrolledAgent, isEnrolledHost, verifiedAddress } from '../enrollment/verified-address.ts';
 import type { LivenessContext } from './context.ts';
 
 interface Ports extends Pick<LivenessContext, 'clock' | 'gossip' | 'state'> {
@@ -62,7 +62,16 @@ export class ConfirmedLeaves {
   /** Notes that an agent leaves. The caller has verified that the agent itself says so. */
   confirm(node: string, nodeId: string): void {
     const row = this.#ports.state().catalog.node(node);
-    if (isEnrolledAgent(row) && row.id === nodeId && row.state === 'alive') this.#addAnswer(row);
+    if (isEnrolledHost(row) && row.id === nodeId && row.state === 'alive') this.#addAnswer(row);
+  }
+
+  /** The names of the remote hosts whose leave is confirmed and not logged yet. No gossip tells the leader about these leaves. */
+  ofRemoteHosts(): string[] {
+    const { catalog } = this.#ports.state();
+    return [...this.#lives].flatMap(([id, life]) => {
+      const row = catalog.nodeById(id);
+      return isRemoteHost(row) && row.life === life && row.state === 'alive' ? [row.name] : [];
+    });
   }
 
   /** Notes that an agent started `agoMs` ago. The caller has verified that the agent itself says so. */
@@ -99,7 +108,7 @@ export class ConfirmedLeaves {
       const row = this.#ports.state().catalog.nodeById(id);
       // A server that has just started may not have applied its log yet.
       if (signal.aborted || row === undefined || row.life < life) continue;
-      if (row.life > life || row.state !== 'alive') this.#remove(id);
+      if (row.life > life || row.state !== 'alive') this.forget(id);
       else await this.#ping(row);
     }
   }
@@ -126,7 +135,7 @@ export class ConfirmedLeaves {
       if (!isExpected(error)) throw error;
     });
     if (result === 'left') this.#addAnswer(row);
-    else if (wasConfirmed && (result === 'answered' || result === 'exiting')) this.#remove(row.id);
+    else if (wasConfirmed && (result === 'answered' || result === 'exiting')) this.forget(row.id);
   }
 
   #addAnswer({ id, life }: NodeRow): void {
@@ -136,14 +145,15 @@ export class ConfirmedLeaves {
 
   #add(id: string, life: number): void {
     if (this.#lives.get(id) === life) return;
-    this.#remove(id);
+    this.forget(id);
     this.#lives.set(id, life);
     this.#write(id, life, async (path) => (await this.#ports.disk.open(path, { create: true })).close());
     const [oldest] = this.#lives.keys();
-    if (this.#lives.size > leavesMax) this.#remove(oldest!);
+    if (this.#lives.size > leavesMax) this.forget(oldest!);
   }
 
-  #remove(id: string): void {
+  /** Drops the confirmation of the agent with this node id, if there is one. */
+  forget(id: string): void {
     const life = this.#lives.get(id);
     if (life === undefined) return;
     this.#lives.delete(id);

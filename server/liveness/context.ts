@@ -36,6 +36,12 @@ export interface LivenessContext
     params: RpcCalls['liveness.probe']['params'],
     timeoutMs: number,
   ): Promise<NodeProbe>;
+  /** Asks a server when it last heard some remote agents (`liveness.contacts`). The server may be the leader itself. */
+  contacts(
+    server: ServerId,
+    params: RpcCalls['liveness.contacts']['params'],
+    timeoutMs: number,
+  ): Promise<RpcCalls['liveness.contacts']['answer']>;
   /** Sends observations to whichever server is the leader, and waits some seconds for an election. Rejects with an `ExpectedError`. */
   reportToLeader(observations: readonly Observation[]): Promise<unknown>;
 }

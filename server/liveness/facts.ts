@@ -58,6 +58,8 @@ export interface Facts extends WatchFacts {
   readonly hasAccessControl: boolean;
   /** Whether a member with this name becomes a node only when its agent has called with a token for the name. */
   readonly needsCallToJoin: boolean;
+  /** Whether the node has had the warning `_agent_reachability` during this doubt, as a client agent behind NAT has. */
+  readonly isHardToReach: boolean;
   /** Whether the node is the leader itself. */
   readonly isSelf: boolean;
   /** See `LivenessContext.isAfterRestart`. */
@@ -89,6 +91,8 @@ export function hasRollcallAgent(row: NodeRow): boolean {
 
 /** How long an agent may still answer pings after it has announced its exit. */
 export const exitMs = 10_000;
+/** How long after the leave of an agent its last calls can still arrive. Lost packets can delay a call for many seconds. */
+export const lastCallMs = 30_000;
 
 /**
  * Returns the reports that the node has failed or left, except outdated ones. A report is outdated if the node has since refuted the

@@ -33,6 +33,26 @@ const lateExitMs = 5_000;
 const transitMs = 1_000;
 /** An agent dates a crash by its last save, and talks to the servers before its run begins. So it can be heard this far inside a gap. */
 const heardInGapMs = 10_000;
+/** The longest time from the last contact with a remote agent to the moment at which its host or its link fails. */
+const pingGapMs = 25_000;
+
+/** How much longer than gossip the servers may need to notice that this host is gone or back. Elections can double `remote.failed_after`. */
+function remoteDelayMs({ catalog }: Log, node: string): number {
+  return 2 * (catalog.node(node)?.remote?.failedAfterMs ?? 0);
+}
+
+/**
+ * Returns the ages between which a gap must lie to explain an absence: the gap must end after `endAgoMs`, and begin before `startAgoMs`.
+ * A silent remote host is logged as gone long after its last contact. By then, the host may have booted and be waiting for its router.
+ */
+function boundsOf({ catalog }: Log, node: string, absence: Absence, wallMs: number) {
+  const exitAgoMs = wallMs - absence.goneWallMs;
+  const remote = catalog.node(node)?.remote;
+  if (remote === undefined || absence.state === 'left')
+    return { endAgoMs: exitAgoMs + lateExitMs, startAgoMs: exitAgoMs - transitMs };
+  const silentAgoMs = wallMs - (absence.contactWallMs ?? absence.goneWallMs - remote.failedAfterMs);
+  return { endAgoMs: silentAgoMs, startAgoMs: Math.max(exitAgoMs - transitMs, silentAgoMs - pingGapMs) };
+}
 
 /**
  * Says why a returning node was gone, and for how long. Returns null when that is not certain, such as for a host that was first cut
@@ -47,9 +67,11 @@ export function explainReturn(
   const absence = log.nodeExits.get(node)?.current;
   if (absence == null) return null;
   const exitAgoMs = wallMs - absence.goneWallMs;
-  const overlapping = gaps.filter(({ untilAgoMs }) => untilAgoMs <= exitAgoMs + lateExitMs);
+  const { endAgoMs, startAgoMs } = boundsOf(log, node, absence, wallMs);
+  const overlapping = gaps.filter(({ untilAgoMs }) => untilAgoMs <= endAgoMs);
   if (overlapping.length === 0) {
-    const isCertain = exitAgoMs >= 0 && recordedForMs > exitAgoMs + lateExitMs;
+    // The clock of a sleeping host stands still, so its agent cannot tell sleep from a broken network.
+    const isCertain = exitAgoMs >= 0 && recordedForMs > endAgoMs && !log.catalog.node(node)?.remote?.sleeps;
     if (!isCertain) return null;
     if (absence.contactWallMs === undefined || !mayStateDurations(log, wallMs))
       return { Absence: 'unreachable' };
@@ -60,7 +82,7 @@ export function explainReturn(
   }
   // Find the gap during which the node was logged as gone. Later gaps belong to the same absence, because no leader saw the agent run
   // between them.
-  const first = overlapping.findLast(({ fromAgoMs }) => fromAgoMs + transitMs >= exitAgoMs);
+  const first = overlapping.findLast(({ fromAgoMs }) => fromAgoMs >= startAgoMs);
   if (first === undefined || !isStartCredible(log, node, first, absence.goneWallMs, wallMs)) return null;
   if (absence.state === 'left' && first.state !== 'left') return null;
   const merged = overlapping.slice(overlapping.indexOf(first));
@@ -69,7 +91,7 @@ export function explainReturn(
       timeWithLeaderMs(log, wallMs - untilAgoMs, wallMs - untilAgoMs + ranForMs),
     )
     .reduce((sum, each) => sum + each);
-  if (ranUnseenMs > returnMs) return null;
+  if (ranUnseenMs > returnMs + remoteDelayMs(log, node)) return null;
   const whole = { ...first, untilAgoMs: merged.at(-1)!.untilAgoMs };
   const isReasonWrong =
     merged.some((gap) => contradicts(gap, first)) || hasHostOutlivedAgent(absence, first, wallMs);
@@ -109,17 +131,21 @@ function contradicts(later: RunGap, first: RunGap): boolean {
 
 /**
  * Returns the command that logs a time in which the agent of an alive node did not run. Returns null if the event log already has that
- * absence, if the absence ended before the node joined, or if the reported times are not credible.
+ * absence, if the absence ended before the node joined or is too short for a remote host, or if the reported times are not credible.
  */
 export function absenceCommand(log: Log, row: NodeRow, gap: RunGap, wallMs: number): CommandBody | null {
-  const { name: node, id: nodeId } = row;
+  const { name: node, id: nodeId, remote } = row;
+  // A remote host may be silent for `remote.failed_after`. A boot or an orderly stop is logged however short it was.
+  const isShort = gap.fromAgoMs - gap.untilAgoMs < (remote?.failedAfterMs ?? 0);
+  if (isShort && gap.state === 'failed' && gap.isStartKnown && !gap.hasBooted) return null;
   const goneWallMs = wallMsOf(gap.fromAgoMs, wallMs);
   const returnedWallMs = wallMsOf(gap.untilAgoMs, wallMs);
   // A failure that was logged just after the agent's restart belongs to this gap, unless the agent had already stopped again.
-  const slackMs = Math.max(transitMs, Math.min(lateExitMs, gap.ranForMs));
+  const slackMs = Math.max(transitMs, Math.min(lateExitMs + remoteDelayMs(log, node), gap.ranForMs));
   if (isReturnRecorded(log, node, returnedWallMs, slackMs) || isBeforeJoin(log, node, returnedWallMs))
     return null;
-  const command = { kind: 'node.absence', v: 1, node, nodeId, state: gap.state, returnedWallMs } as const;
+  const state = remote?.sleeps ? 'left' : gap.state;
+  const command = { kind: 'node.absence', v: 1, node, nodeId, state, returnedWallMs } as const;
   if (isStartCredible(log, node, gap, returnedWallMs, wallMs))
     return { ...command, goneWallMs, evidence: { ...evidenceOf(gap) } };
   // The start time of the gap is unknown, so the gap may have been a quick restart. A leader would have noticed a long absence, so the
@@ -152,7 +178,8 @@ function isStartCredible(
 ): boolean {
   // A single server remains the leader during its own pause, however long, so no leader could have logged that pause.
   if (gap.reason === 'paused' && log.servers.has(log.catalog.node(node)?.id ?? '')) return true;
-  return gap.isStartKnown && timeWithLeaderMs(log, wallMs - gap.fromAgoMs, aliveUntilWallMs) <= noticedMs;
+  const unnoticedMs = timeWithLeaderMs(log, wallMs - gap.fromAgoMs, aliveUntilWallMs);
+  return gap.isStartKnown && unnoticedMs <= noticedMs + remoteDelayMs(log, node);
 }
 
 /**

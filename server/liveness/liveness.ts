@@ -1,12 +1,13 @@
 /**
  * The leader's task that keeps the catalog right about which nodes are alive. It collects the facts about each node in doubt, asks
  * `rules.ts` what to do, and does that. It compares all nodes with gossip at the start of the term and then every minute, so that a
- * change during an election is not lost.
+ * change during an election is not lost. `remote/` judges the hosts that do not gossip.
  */
 
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
 import { sleep } from '../../proto/notifier.ts';
 import type { NodeProbe, Observation, ParamsOf } from '../../proto/rpc.ts';
+import { builtInChecks } from '../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
@@ -23,7 +24,7 @@ import { mayStateDurations } from '../fsm/unconfirmed-stop.ts';
 import type { GossipChange } from '../gossip-view.ts';
 import { ClientReports } from './client-reports.ts';
 import type { LivenessContext } from './context.ts';
-import { type Facts, needsOwnAgent } from './facts.ts';
+import { type Facts, lastCallMs, needsOwnAgent } from './facts.ts';
 import { absenceCommand, explainReturn } from './gaps.ts';
 import { NodeWatch } from './node-watch.ts';
 import { isOwnLeave, observationOf } from './observation.ts';
@@ -48,8 +49,6 @@ const runningMs = 4_000;
  */
 const reasonWaitMs = 5_000;
 const reasonRetryMs = 100;
-/** How long after the leave of an agent its last calls can still arrive. Lost packets can delay a call for many seconds. */
-const lastCallMs = 30_000;
 
 export class Liveness {
   readonly #context: LivenessContext;
@@ -122,14 +121,15 @@ export class Liveness {
   /**
    * Marks a node as alive because its agent has called with the right to this name and id. Resolves when the leader has logged the
    * return or has to wait, so that the events of the checks come after the return in the log. Rejects with BUSY if the agent
-   * is not in the catalog yet, and has just left. `accessorId` names the token of the call; the default '' is for a caller that needs none.
+   * is not in the catalog yet, and has just left.
    */
-  async ensureNode(
-    { node, nodeId, address, settings }: Pick<AgentIdentity, 'node' | 'nodeId' | 'address' | 'settings'>,
-    accessorId = '',
-  ): Promise<void> {
-    const { gossip, state, propose } = this.#context;
-    if (state().revokedNames.has(node)) await propose({ kind: 'enrollment.admit', v: 1, node, accessorId });
+  async ensureNode({
+    node,
+    nodeId,
+    address,
+    settings,
+  }: Pick<AgentIdentity, 'node' | 'nodeId' | 'address' | 'settings'>): Promise<void> {
+    const { gossip, state } = this.#context;
     const row = state().catalog.node(node);
     if (row?.id === nodeId && row.state === 'alive') return;
     const watch = this.#watch(node);
@@ -253,6 +253,7 @@ export class Liveness {
     const row = catalog.node(node);
     const member = gossip.member(node);
     const watched = watch.facts(name);
+    watch.isHardToReach ||= catalog.check(node, builtInChecks.reachability.id) !== undefined;
     const own = member === undefined ? [] : [observationOf(member, name, wallMs)];
     const rowAgoMs = wallMs - lastChangeWallMs(state(), catalog.check(node, serfHealth));
     return withKeys(watched, {
@@ -272,6 +273,7 @@ export class Liveness {
       needsCallToJoin:
         Boolean(enrollment) && node !== name && (!enrollment?.allowGossipMembers || enrolledNodes.has(node)),
       isAfterRestart: this.#context.isAfterRestart(),
+      isHardToReach: watch.isHardToReach,
       isSelf: node === name,
       hasAccessControl,
       datacenter,

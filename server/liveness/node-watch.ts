@@ -24,6 +24,8 @@ export class NodeWatch {
   isWriting = false;
   /** Whether the node has missed a ping of `ping-rounds.ts`, and has not been verified since. */
   hasMissedPing = false;
+  /** See `Facts.isHardToReach`. */
+  isHardToReach = false;
   /** Callbacks that run once, as soon as the leader waits neither for pings to this node nor for a Raft command about this node. */
   readonly onSettled: Array<() => void> = [];
   /** The number of gossip queries that have asked for this node. Nodes with fewer queries are asked for first. */

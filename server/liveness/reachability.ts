@@ -196,7 +196,7 @@ export class Reachability {
     const { catalog } = this.#context.state();
     return names
       .flatMap((name) => catalog.node(name) ?? [])
-      .filter((row) => row.state === 'alive' && !row.external);
+      .filter((row) => row.state === 'alive' && !row.external && row.remote === undefined);
   }
 }
 

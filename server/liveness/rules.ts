@@ -4,6 +4,7 @@
  * node and an absent node. In each table, the first rule that applies decides.
  */
 
+import type { NodeRow } from '../../proto/schema/catalog.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import { noEvidence } from '../../proto/text/failure-sentence.ts';
 import { isEnrolledAgent } from '../enrollment/verified-address.ts';
@@ -117,6 +118,11 @@ const aliveRules: ReadonlyArray<Rule<RowFacts>> = [
     awaitsConfirmation,
     (facts) => verifyEvery(soonMs, facts),
   ],
+  [
+    'a host that pings cannot reach gets time to connect to servers that have just started',
+    mayStillConnect,
+    (facts) => verifyEvery(soonMs, facts),
+  ],
   ['a member saw it fail or leave', (facts) => currentExits(facts).length > 0, writeExit],
   [
     'gossip was wrong before, and has nothing new to say',
@@ -163,16 +169,14 @@ const absentRules: ReadonlyArray<Rule<RowFacts>> = [
       }),
   ],
   ['a member sees it, or its agent has called', mayHaveReturned, (facts) => verifyEvery(laterMs, facts)],
-  [
-    'it has been gone for long',
-    ({ isExpired }) => isExpired,
-    ({ row }) => write({ kind: 'node.reap', v: 1, node: row.name, life: row.life }),
-  ],
+  ['it has been gone for long', ({ isExpired }) => isExpired, (facts) => reapIfExpired(facts.row, facts)],
 ];
 
 export function decide(facts: Facts): Decision {
   const { row, member } = facts;
   if (facts.isRevoked) return decideRevoked(facts);
+  // Gossip may still have a member from the time before the host became remote. That member says nothing about the host.
+  if (row?.remote !== undefined) return reapIfExpired(row, facts);
   if (member !== undefined && mayJoin(facts, member)) return firstOf(newMemberRules, { ...facts, member });
   if (row === undefined || row.external) return none();
   const observations = facts.observations.filter(({ nodeId }) => nodeId === row.id);
@@ -183,10 +187,14 @@ export function decide(facts: Facts): Decision {
  * Decides about a host whose certificate an operator has revoked. Gossip cannot bring such a host back. If a restored snapshot has the
  * host as alive, the host is logged as left again.
  */
-function decideRevoked({ row, isExpired }: Facts): Decision {
+function decideRevoked(facts: Facts): Decision {
+  const { row } = facts;
   if (row === undefined || row.external) return none();
-  if (row.state !== 'left') return write(leaveCommand(row, 'operator'));
-  return isExpired ? write({ kind: 'node.reap', v: 1, node: row.name, life: row.life }) : none();
+  return row.state === 'left' ? reapIfExpired(row, facts) : write(leaveCommand(row, 'operator'));
+}
+
+function reapIfExpired({ name: node, life }: NodeRow, { isExpired }: Facts): Decision {
+  return isExpired ? write({ kind: 'node.reap', v: 1, node, life }) : none();
 }
 
 function firstOf<Input>(rules: ReadonlyArray<Rule<Input>>, facts: Input): Decision {
@@ -280,6 +288,11 @@ function needsSecondVerification(facts: RowFacts): boolean {
     ({ state, observer }) => state === 'left' || observer === facts.row.name,
   );
   return facts.silentCount < 2 && !isRefused && !hasAnnouncedExit;
+}
+
+/** Gossip calls a client agent behind NAT failed while it runs. Only its connection shows that it runs, and a restore ends that connection. */
+function mayStillConnect({ isHardToReach, isAfterRestart, leadingMs, reachedAgoMs }: RowFacts): boolean {
+  return isHardToReach && isAfterRestart && leadingMs < unknownMs && !Number.isFinite(reachedAgoMs);
 }
 
 function awaitsEvidence(facts: RowFacts): boolean {

@@ -8,6 +8,7 @@ import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { RpcPeer } from '../../proto/rpc.ts';
 import type { AgentConnection } from '../host.ts';
 import { consensusOf, type MethodContext } from './methods/context.ts';
+import { linkDelayMs } from './slow-links.ts';
 
 export interface Caller {
   /**
@@ -149,7 +150,8 @@ export async function verifyAgent(
     return callerOf(context, { ...node, kind: 'agent', clusterId: '', token }).kind === 'agent';
   };
   if (isVerified()) return agent;
-  const answer = await agent.call('agent.token', {}, { timeoutMs: tokenTimeoutMs });
+  const timeoutMs = tokenTimeoutMs + linkDelayMs(context.consensus()?.fsm.state.catalog.node(node.node));
+  const answer = await agent.call('agent.token', {}, { timeoutMs });
   shownTokens.set(agent, answer.secret);
   if (!isVerified()) throw new ExpectedError('PERMISSION_DENIED');
   return agent;

@@ -8,10 +8,14 @@ import { HandshakeError } from '../../proto/rpc/handshake/handshake-error.ts';
 
 /** How long a connection still counts after it has timed out. The failure of its node may be detected after the timeout. */
 const keptMs = 60_000;
+/** Maximum number of remote agents whose closed connection is remembered. The oldest is dropped. */
+const closedMax = 100_000;
 
 export class LastContacts {
   readonly #clock: Clock;
   readonly #byNode = new Map<string, Set<RpcConnection>>();
+  /** By node name: the last contact on a closed connection of a remote agent. The silence of a remote host counts from that time. */
+  readonly #closed = new Map<string, { readonly nodeId: string; readonly receivedMs: number }>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -27,6 +31,7 @@ export class LastContacts {
       if (connections.delete(connection) && connections.size === 0) this.#byNode.delete(key);
     };
     void connection.closed.then((error) => {
+      if (connection.peer.isRemote) this.#noteClosed(connection);
       if (error instanceof HandshakeError && error.reason === 'timeout') this.#clock.after(keptMs, forget);
       // An agent that has closed its connection may have been in contact with another server since.
       else forget();
@@ -36,7 +41,16 @@ export class LastContacts {
   /** Returns the milliseconds since data last arrived from this node, or undefined if that time is not known. */
   agoMs(node: string, nodeId: string): number | undefined {
     const timesMs = Array.from(this.#byNode.get(keyOf(node, nodeId)) ?? [], ({ receivedMs }) => receivedMs);
+    const closed = this.#closed.get(node);
+    if (closed?.nodeId === nodeId) timesMs.push(closed.receivedMs);
     return timesMs.length === 0 ? undefined : Math.round(this.#clock.nowMs() - Math.max(...timesMs));
+  }
+
+  #noteClosed({ peer: { node, nodeId }, receivedMs }: RpcConnection): void {
+    if (receivedMs < (this.#closed.get(node)?.receivedMs ?? 0)) return;
+    this.#closed.delete(node);
+    this.#closed.set(node, { nodeId, receivedMs });
+    if (this.#closed.size > closedMax) this.#closed.delete(this.#closed.keys().next().value!);
   }
 }
 

@@ -97,6 +97,23 @@ export interface NodeProbe {
   readonly startAgoMs?: number | undefined;
 }
 
+/** What one server knows about a remote agent. A field is missing if the server knows nothing about it. */
+export type RemoteContact = Pick<NodeProbe, 'contactAgoMs' | 'leaveAgoMs' | 'leaveLife' | 'startAgoMs'>;
+
+/** Maximum number of hosts in one call of `liveness.contacts`. */
+export const contactsPerCall = 1_000;
+
+export interface RemoteContacts {
+  /** Name of the server that replies. */
+  readonly server: string;
+  /** For how long the server has run. It knows nothing about earlier contacts. */
+  readonly upMs: number;
+  /** In the order of the request. */
+  readonly contacts: readonly RemoteContact[];
+  /** The names of the remote hosts that are alive in the catalog, and have told this server that they leave. */
+  readonly leaving: readonly string[];
+}
+
 const port = z.int().min(1).max(65_535);
 const portTarget = z.object({
   /** Node name to put into the gossip pings, so that a different member at the same address does not answer them. */
@@ -159,4 +176,21 @@ export const livenessRpc = {
       only: z.enum(['address', 'connection']).optional(),
     }),
   ).returns<NodeProbe>(),
+  /** The leader asks a server when it last heard some remote agents. The server replies at once, from memory. */
+  'liveness.contacts': call(
+    z.object({
+      hosts: z
+        .array(
+          z.object({
+            node: name,
+            nodeId,
+            /** Makes the server ping the agent, whose answer then shows in the reply to a later call. */
+            ping: z.boolean(),
+            /** Makes the server forget a leave of the agent that is at least this old, because the agent has run since. */
+            forgetLeaveAgoMs: count.optional(),
+          }),
+        )
+        .max(contactsPerCall),
+    }),
+  ).returns<RemoteContacts>(),
 };

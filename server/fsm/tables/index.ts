@@ -25,6 +25,7 @@ import { idempotencyTable } from './idempotency.ts';
 import { linkKeyTable } from './link-key.ts';
 import { notifyTable } from './notify.ts';
 import { outagesTable } from './outages.ts';
+import { remoteSilencesTable } from './remote-silences.ts';
 import { serverWarningsTable } from './server-warnings.ts';
 import { skippedIndexesTable } from './skipped-indexes.ts';
 
@@ -32,6 +33,7 @@ import { skippedIndexesTable } from './skipped-indexes.ts';
 export const tableList = [
   catalogTable,
   nodeExitsTable,
+  remoteSilencesTable,
   eventsTable,
   skippedIndexesTable,
   cursorsTable,

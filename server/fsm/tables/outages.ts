@@ -10,7 +10,7 @@ import { type ApplyResult, unchanged } from '../outcome.ts';
 import { commandList, count, defineTable } from '../table.ts';
 
 /**
- * The set of nodes that an outage affects: `datacenter NAME`, `tag NAME`, `targets` (hosts and URLs without an agent)
+ * The set of nodes that an outage affects: `datacenter NAME`, `tag NAME`, `remote hosts`, `targets` (hosts and URLs without an agent)
  * or `cron jobs`.
  */
 export type OutageScope = string;

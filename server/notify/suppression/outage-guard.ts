@@ -180,7 +180,8 @@ const never = Number.NEGATIVE_INFINITY;
 function failuresOf(input: Input, node: NodeRow): ReadonlyMap<OutageScope, number> {
   const { catalog } = input;
   const exit = input.nodeExits.get(node.name);
-  const nodeWallMs = node.state === 'failed' ? (exit?.current?.goneWallMs ?? 0) : never;
+  // Remote hosts that fail together have lost their link, which their site or `_server_remote` reports.
+  const nodeWallMs = node.state === 'failed' && !node.remote ? (exit?.current?.goneWallMs ?? 0) : never;
   let anyWallMs = nodeWallMs;
   /** Time at which a check of the service last became critical, by service id. */
   const failedWallMs = new Map<string, number>();
@@ -205,10 +206,10 @@ function failuresOf(input: Input, node: NodeRow): ReadonlyMap<OutageScope, numbe
  * Returns the name of the group in which this node is counted when outages are detected. Normally the group
  * is the node's datacenter. Nodes that `rollcall apply` created, such as targets (hosts or URLs without an
  * agent), are counted separately. Otherwise thousands of healthy targets could hide the loss of all real
- * hosts, and failing targets could look like an outage of the datacenter.
+ * hosts, and failing targets could look like an outage of the datacenter. The same holds for remote hosts.
  */
-const scopeOfNode = ({ datacenter, appliedAs }: NodeRow): OutageScope =>
-  appliedAs?.replace('_', ' ') ?? `datacenter ${datacenter}`;
+const scopeOfNode = ({ datacenter, appliedAs, remote }: NodeRow): OutageScope =>
+  appliedAs?.replace('_', ' ') ?? (remote ? 'remote hosts' : `datacenter ${datacenter}`);
 const scopeOfTag = (tag: string): OutageScope => `tag ${tag}`;
 
 function isCritical({ status, type, id }: CheckRow): boolean {

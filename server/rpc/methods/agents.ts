@@ -11,6 +11,7 @@ import { targetCheckId } from '../../../proto/schema/constants.ts';
 import { agentRpc } from '../../../proto/schema/rpc/agents.ts';
 import { verifyAgentsOf } from '../caller.ts';
 import { defineMethods, type MethodRequest } from '../method.ts';
+import { linkDelayMs } from '../slow-links.ts';
 import { requireChecksRead } from './check-access.ts';
 import { consensusOf, type MethodContext } from './context.ts';
 
@@ -122,7 +123,7 @@ export async function askAgent<M extends AgentMethod>(
   params: AgentParams<M>,
   context: MethodContext,
 ): Promise<RpcCalls[M]['answer']> {
-  const timeoutMs = timeoutOf(method, params);
+  const timeoutMs = timeoutOf(method, params, context);
   const { nodeId, agent } = await findAgent(params, context);
   if (agent !== null) return agent.call(method, params, { timeoutMs });
   // If the node is a server, ask only that server, because its agent is connected to no other.
@@ -141,13 +142,14 @@ export async function askConnectedAgent<M extends AgentMethod>(
 ): Promise<RpcCalls[M]['answer']> {
   const { agent } = await findAgent(params, context);
   if (agent === null) throw noConnection(params.node);
-  return agent.call(method, params, { timeoutMs: timeoutOf(method, params) });
+  return agent.call(method, params, { timeoutMs: timeoutOf(method, params, context) });
 }
 
-function timeoutOf(method: AgentMethod, params: object): number {
+function timeoutOf(method: AgentMethod, params: AgentName, context: MethodContext): number {
   if (method === 'agent.keyring' && 'operation' in params && params.operation !== 'list')
     return keyChangeTimeoutMs;
-  return method === 'agent.run' || method === 'agent.maintenance' ? workTimeoutMs : agentTimeoutMs;
+  if (method === 'agent.run' || method === 'agent.maintenance') return workTimeoutMs;
+  return agentTimeoutMs + linkDelayMs(consensusOf(context).fsm.state.catalog.node(params.node));
 }
 
 /**

@@ -129,7 +129,7 @@ export const journalMethods = defineMethods(journalRpc, {
 
 function ensureNode(request: MethodRequest, identity: AgentIdentity): Promise<void> {
   request.authorize();
-  return leaderTasksOf(request.context).liveness().ensureNode(identity, request.caller.access().accessorId);
+  return leaderTasksOf(request.context).ensureNode(identity, request.caller.access().accessorId);
 }
 
 /** Proposes a comparison, and repeats it until all obsolete rows are removed. Other writes can run in between. */

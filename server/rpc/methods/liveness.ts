@@ -1,7 +1,8 @@
 /** The methods with which agents report absences to the leader, and with which the leader has the servers verify a report. */
 
+import { isExpected } from '../../../proto/errors.ts';
 import { CallTimeout } from '../../../proto/rpc/pending-calls.ts';
-import { livenessRpc, type Observation } from '../../../proto/schema/rpc/liveness.ts';
+import { livenessRpc, type Observation, type RemoteContact } from '../../../proto/schema/rpc/liveness.ts';
 import type { AgentConnection } from '../../host.ts';
 import { needsOwnAgent } from '../../liveness/facts.ts';
 import { aged, observationOf } from '../../liveness/observation.ts';
@@ -13,6 +14,8 @@ import { proposeForNode } from './limited-write.ts';
 
 /** Timeout for pinging an agent over RPC. It is short because a running agent answers from memory. */
 const agentTimeoutMs = 1_000;
+/** The shortest time between two pings to a remote agent, which may pay for its traffic. */
+const remotePingMs = 3_000;
 
 export const livenessMethods = defineMethods(livenessRpc, {
   'node.testPorts': {
@@ -79,24 +82,64 @@ export const livenessMethods = defineMethods(livenessRpc, {
         { node, nodeId, address: ping, mayHaveMoved, only },
       );
       const member = gossip.member(node);
-      const leaves = context.leaderTasks()?.confirmedLeaves;
-      const leaveAgoMs = leaves?.agoMs(node);
-      const startAgoMs = leaves?.startAgoMs(nodeId);
-      const contactAgoMs = context.contactAgoMs(node, nodeId);
       return {
         result,
-        ...(contactAgoMs !== undefined && { contactAgoMs }),
-        ...(leaveAgoMs !== undefined && {
-          leaveAgoMs,
-          leaveLife: context.consensus()?.fsm.state.catalog.node(node)?.life,
-        }),
-        ...(startAgoMs !== undefined && { startAgoMs }),
+        ...contactOf(context, node, nodeId),
         server: name,
         observation: member === undefined ? null : observationOf(member, name, clock.wallMs()),
       };
     },
   },
+  'liveness.contacts': {
+    access: 'servers',
+    runsOn: 'any',
+    idempotency: 'idempotent',
+    handle: ({ hosts }, { context }) => {
+      const { confirmedLeaves, startedMs } = leaderTasksOf(context);
+      const contacts = hosts.map(({ node, nodeId, ping, forgetLeaveAgoMs }) => {
+        if (forgetLeaveAgoMs !== undefined && (confirmedLeaves?.agoMs(node) ?? Infinity) >= forgetLeaveAgoMs)
+          confirmedLeaves?.forget(nodeId);
+        const contact = contactOf(context, node, nodeId);
+        if (ping && (contact.contactAgoMs ?? 0) >= remotePingMs) pingRemoteAgent(context, node, nodeId);
+        return contact;
+      });
+      const leaving = confirmedLeaves?.ofRemoteHosts() ?? [];
+      return { server: context.name, upMs: context.clock.nowMs() - startedMs, contacts, leaving };
+    },
+  },
 });
+
+function contactOf(context: MethodContext, node: string, nodeId: string): RemoteContact {
+  const leaves = context.leaderTasks()?.confirmedLeaves;
+  const leaveAgoMs = leaves?.agoMs(node);
+  const startAgoMs = leaves?.startAgoMs(nodeId);
+  const contactAgoMs = context.contactAgoMs(node, nodeId);
+  return {
+    ...(contactAgoMs !== undefined && { contactAgoMs }),
+    ...(leaveAgoMs !== undefined && {
+      leaveAgoMs,
+      leaveLife: context.consensus()?.fsm.state.catalog.node(node)?.life,
+    }),
+    ...(startAgoMs !== undefined && { startAgoMs }),
+  };
+}
+
+/** The connections on which a ping to a remote agent waits for its answer. */
+const pinged = new WeakSet<AgentConnection>();
+
+/** Makes a remote agent send data. Its certificate proves its name, and any data counts as contact, so the answer is not examined. */
+function pingRemoteAgent(context: MethodContext, node: string, nodeId: string): void {
+  for (const agent of context.agents(nodeId)) {
+    if (agent.node !== node || pinged.has(agent)) continue;
+    pinged.add(agent);
+    void agent
+      .call('agent.ping', { node }, { timeoutMs: remotePingMs })
+      .catch((error: unknown) => {
+        if (!isExpected(error)) throw error;
+      })
+      .finally(() => pinged.delete(agent));
+  }
+}
 
 /**
  * Pings a node over each of its connections to this server. If the node is another server, that includes the connection

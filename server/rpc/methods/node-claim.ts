@@ -4,10 +4,11 @@ import { isExpected } from '../../../proto/errors.ts';
 import type { Clock, Timer } from '../../../proto/host.ts';
 import type { NodeIdHolder, RpcCalls } from '../../../proto/rpc.ts';
 import { nodeClaimRpc } from '../../../proto/schema/rpc/node-claim.ts';
-import { isEnrolledAgent } from '../../enrollment/verified-address.ts';
+import { isEnrolledHost } from '../../enrollment/verified-address.ts';
 import type { AgentConnection } from '../../host.ts';
 import { ownsNode, verifyAgent } from '../caller.ts';
 import { defineMethods, type MethodRequest } from '../method.ts';
+import { linkDelayMs } from '../slow-links.ts';
 
 type Claim = RpcCalls['node.claim'];
 
@@ -47,8 +48,7 @@ function noteStart({ claim }: Claim['params'], { context, caller }: MethodReques
  */
 async function findNameHolder(params: Claim['params'], request: MethodRequest): Promise<NodeIdHolder | null> {
   const row = request.context.consensus()?.fsm.state.catalog.node(params.claim.node);
-  if (request.caller.kind === 'server' || !isEnrolledAgent(row) || row.id === params.claim.nodeId)
-    return null;
+  if (request.caller.kind === 'server' || !isEnrolledHost(row) || row.id === params.claim.nodeId) return null;
   // The agent in the catalog keeps the name, even if the copy has run for longer.
   const claim = { ...params.claim, nodeId: row.id, runningMs: 0 };
   const { holder } = await findHolder({ ...params, claim }, request);
@@ -76,14 +76,14 @@ async function findHolder(
     return { holder: { node: owner.name, address: owner.address } };
   // An id that is not in the catalog yet belongs to the node that claims it.
   const node = owner?.name ?? claim.node;
+  const agentMs = agentTimeoutMs + linkDelayMs(owner);
+  const serverMs = serverTimeoutMs + linkDelayMs(owner);
   const agents = context.agents(nodeId).map((agent) => {
-    const answer = verifyAgent(context, agent, { node, nodeId }).then(() => ask(agent, agentTimeoutMs));
-    return holderOf(answer, context.clock, agentTimeoutMs);
+    const answer = verifyAgent(context, agent, { node, nodeId }).then(() => ask(agent, agentMs));
+    return holderOf(answer, context.clock, agentMs);
   });
   const others = wasForwarded ? [] : context.otherServers();
-  const servers = others.map((id) =>
-    holderOf(ask(context.rpc(id), serverTimeoutMs), context.clock, serverTimeoutMs),
-  );
+  const servers = others.map((id) => holderOf(ask(context.rpc(id), serverMs), context.clock, serverMs));
   const holders = await Promise.all([...agents, ...servers]);
   return { holder: holders.find((holder) => holder !== null) ?? null };
 }

@@ -43,6 +43,7 @@ export const leaderCommands = [
   ...['outage.begin', 'outage.end', 'warning.begin', 'warning.end', 'warning.sent', 'session.expire'],
   ...['node.rateWarning', 'problems.expire', 'targets.assign', 'targets.status', 'cron.deadlines'],
   'cursor.waits',
+  'node.silent',
   'maintenance.expire',
 ];
 

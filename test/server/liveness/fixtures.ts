@@ -37,6 +37,7 @@ export function contextOf(clock: Clock, harness: FsmHarness, gossip = new FakeGo
     runHistory: async () => ({ recordedForMs: 0, gaps: [] }),
     reportToLeader: async () => {},
     voters: () => ['s1', 's2', 's3'],
+    contacts: async (server) => ({ server, upMs: 0, contacts: [], leaving: [] }),
     probe: async (server, { node, nodeId }) => {
       const result = gossip.member(node)?.id === nodeId ? await gossip.ping(node) : 'timeout';
       return { server, result, observation: null };

@@ -165,6 +165,7 @@ function filled(): FsmHarness {
     nodeId: 'id-db-3',
     offset: 1,
   });
+  harness.fsm.state.remoteSilentMs.set('till-1', 20_000);
   // It would take 10,000 removed nodes.
   harness.fsm.state.tracks.node.forgottenRecordedMs = 1;
   harness.commit({ kind: 'restore.begin', v: 1, id: 'next' });

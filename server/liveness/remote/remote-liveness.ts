@@ -1,0 +1,266 @@
+/**
+ * The leader's task that keeps the catalog right about which remote hosts are alive. Once a second, it asks the servers about the hosts
+ * that are due (`survey.ts`), and writes what `rules.ts` concludes. `liveness.ts` reaps remote hosts together with all other nodes.
+ */
+import { isExpected, messageOf } from '../../../proto/errors.ts';
+import { RunningClock } from '../../../proto/running-time.ts';
+import { isRemoteHost, type NodeRow } from '../../../proto/schema/catalog.ts';
+import type { AgentIdentity } from '../../../proto/schema/journal.ts';
+import type { RemoteContact } from '../../../proto/schema/rpc/liveness.ts';
+import { forEachSliced } from '../../../proto/slices/lists.ts';
+import { runSliced } from '../../../proto/slices/scheduler.ts';
+import { every } from '../../../proto/tasks.ts';
+import { identityRefusal } from '../../fsm/catalog/nodes.ts';
+import type { CommandBody } from '../../fsm/command.ts';
+import type { Presence } from '../../leader/presence.ts';
+import { leaveCommand } from '../commands.ts';
+import type { LivenessContext } from '../context.ts';
+import { exitMs } from '../facts.ts';
+import { wallMsOf } from '../observation.ts';
+import { silenceCommand, stopCommand } from './commands.ts';
+import type { OverdueHost, RemoteHooks, RemoteHost } from './hooks.ts';
+import { doubtAfterMs, type RemoteWatch } from './remote-watch.ts';
+import { RemoteReturns } from './returns.ts';
+import { isOverdue, isWorthSaving, leaveOf, siteWindowMs } from './rules.ts';
+import { type Question, Survey } from './survey.ts';
+import { RemoteWatches } from './watches.ts';
+
+const tickMs = 1_000;
+/** A longer time between two ticks is a pause of the leader, and does not count as silence. */
+const pauseMsMin = 3_000;
+/** How often the servers are asked about a host that has failed or left. Usually the agent calls the leader before that. */
+const absentMs = 5_000;
+const compareMs = 60_000;
+/** Maximum number of commands that wait for Raft, and of hosts in one command. */
+const writesMax = 500;
+
+export class RemoteLiveness implements Presence {
+  readonly #context: LivenessContext;
+  readonly #hooks: RemoteHooks;
+  readonly #signal: AbortSignal;
+  readonly #running: RunningClock;
+  readonly #watches: RemoteWatches;
+  readonly #survey: Survey;
+  readonly #returns: RemoteReturns;
+  /** The monotonic clock minus the running clock, which grows with each pause. */
+  #pausedMs: number;
+  /** When this leader was elected or last resumed after a pause, on the running clock. */
+  #resumedMs = 0;
+
+  /** Runs until `signal` aborts at the end of the term. */
+  constructor(context: LivenessContext, hooks: RemoteHooks, signal: AbortSignal) {
+    const { clock } = context;
+    this.#context = context;
+    this.#hooks = hooks;
+    this.#signal = signal;
+    this.#running = new RunningClock(clock, pauseMsMin);
+    this.#pausedMs = clock.nowMs();
+    this.#watches = new RemoteWatches(context.state, () => this.#nowMs());
+    this.#survey = new Survey(context, () => this.#nowMs());
+    this.#returns = new RemoteReturns(context, hooks, signal);
+    // A round can take longer than `pauseMsMin`, so the running clock is read by a loop of its own.
+    void every({ clock, signal, intervalMs: tickMs }, () => void this.#nowMs());
+    void every({ clock, signal, intervalMs: tickMs }, () => this.#round());
+    void every({ clock, signal, intervalMs: compareMs, firstMs: 0 }, () => this.compare());
+  }
+
+  /** Looks for remote hosts in the whole catalog, in time slices. Call this method after a restore. */
+  compare(): Promise<void> {
+    const { clock, state } = this.#context;
+    return runSliced(
+      clock,
+      forEachSliced(state().catalog.names(), (node) => this.#watches.update(node)),
+    );
+  }
+
+  /**
+   * Marks a node as alive because its agent has called with the right to this name and id. The row becomes that of a remote host, or
+   * stops being one, as the enrollment says. Rejects like `RemoteReturns.write`.
+   */
+  async ensureNode(identity: AgentIdentity): Promise<void> {
+    const state = this.#context.state();
+    const row = state.catalog.node(identity.node);
+    const isCurrent = isRemoteHost(row) && row.id === identity.nodeId && row.state === 'alive';
+    // After a refusal, the caller's own command fails with the reason.
+    if (!isCurrent && identityRefusal(state, { identity }) === null)
+      await this.#returns.write(identity, row?.id === identity.nodeId ? this.#leftAgoMs(row) : Infinity);
+    this.#watches.update(identity.node);
+  }
+
+  /** Every remote host has a rollcall agent, and fails if that agent is not heard. */
+  isSeen(): boolean {
+    return true;
+  }
+
+  async isRunning(row: NodeRow): Promise<boolean> {
+    return this.#watches.get(row.name)?.isInDoubt === false;
+  }
+
+  #nowMs(): number {
+    const nowMs = this.#running.nowMs();
+    const pausedMs = this.#context.clock.nowMs() - nowMs;
+    if (pausedMs - this.#pausedMs > tickMs) this.#resumedMs = nowMs;
+    this.#pausedMs = pausedMs;
+    return nowMs;
+  }
+
+  async #round(): Promise<void> {
+    if (this.#watches.isEmpty) return;
+    const { clock } = this.#context;
+    const askedMs = this.#nowMs();
+    const asked = this.#questions(askedMs);
+    const replies = new Map<string, RemoteContact[]>();
+    const witnesses = new Set<string>();
+    const { isEnough, blindUntilMs } = await this.#survey.ask([...asked.values()], {
+      onContact: (server, { node, nodeId }, contact) => {
+        const watch = this.#watches.get(node);
+        if (watch?.row.id !== nodeId) return;
+        watch.noteReply(server, contact, this.#nowMs(), clock.nowMs());
+        replies.set(node, [...(replies.get(node) ?? []), contact]);
+        witnesses.add(server);
+      },
+      onLeaving: (node) => this.#watches.askSoon(node),
+    });
+    if (!isEnough || this.#signal.aborted) return;
+    const nowMs = this.#nowMs();
+    const exits: CommandBody[] = [];
+    const overdue: RemoteWatch[] = [];
+    const current = [...asked.keys()].filter((watch) => this.#watches.update(watch.row.name) === watch);
+    for (const watch of current) {
+      const { row } = watch;
+      if (row.state !== 'alive') {
+        this.#considerReturn(watch, nowMs);
+        continue;
+      }
+      watch.noteAsked(nowMs, { serversMs: blindUntilMs, leaderMs: this.#resumedMs });
+      watch.askMs = nowMs + doubtAfterMs(row) - watch.heardAgoMs(nowMs);
+      const leave = leaveOf(row, replies.get(row.name) ?? []);
+      watch.forgetLeaveMs = leave?.isOver ? askedMs : null;
+      if (leave?.isOver === false) {
+        watch.leftMs = nowMs - (leave.agoMs ?? Infinity);
+        exits.push(stopCommand(row, leave.agoMs, nowMs, clock.wallMs()));
+      } else if (watch.isInDoubt && isOverdue(row, watch.silentMs(nowMs), nowMs - this.#resumedMs)) {
+        if (row.remote.sleeps) exits.push(leaveCommand(row, 'leave'));
+        else overdue.push(watch);
+      }
+    }
+    await this.#write([...exits, ...this.#saveCommands(current, nowMs)]);
+    if (overdue.length > 0) await this.#fail(overdue, witnesses);
+  }
+
+  /**
+   * Returns the hosts to ask about. The servers ping a host that has been silent for half of its time. Shortly before the time is up,
+   * they also ping the other hosts of its site, whose answers show that the link of the site works.
+   */
+  #questions(nowMs: number): Map<RemoteWatch, Question> {
+    const asked = new Map<RemoteWatch, Question>();
+    const add = (watch: RemoteWatch, ping: boolean) => {
+      const { name: node, id: nodeId } = watch.row;
+      const forget =
+        watch.forgetLeaveMs === null ? {} : { forgetLeaveAgoMs: Math.ceil(nowMs - watch.forgetLeaveMs) };
+      asked.set(watch, { node, nodeId, ping, ...forget });
+    };
+    const sites = new Set<string>();
+    for (const watch of this.#watches.due()) {
+      const { failedAfterMs, site, sleeps } = watch.row.remote;
+      const silentMs = watch.isInDoubt ? watch.silentMs(nowMs) : 0;
+      add(watch, silentMs >= failedAfterMs / 2);
+      if (site !== '' && !sleeps && silentMs >= failedAfterMs - siteWindowMs(watch.row)) sites.add(site);
+    }
+    for (const site of sites) for (const watch of this.#watches.alive(site)) add(watch, true);
+    return asked;
+  }
+
+  #saveCommands(watches: readonly RemoteWatch[], nowMs: number): CommandBody[] {
+    const { remoteSilentMs } = this.#context.state();
+    const hosts = watches.flatMap((watch) => {
+      const { name: node, life, state } = watch.row;
+      const savedMs = remoteSilentMs.get(node) ?? 0;
+      const silentMs = watch.isInDoubt ? Math.floor(watch.silentMs(nowMs)) : 0;
+      const isChanged = silentMs < savedMs || isWorthSaving(watch.row, silentMs, savedMs);
+      return state === 'alive' && isChanged ? [{ node, life, silentMs }] : [];
+    });
+    return inBatches(hosts).map((batch) => ({ kind: 'node.silent', v: 1, hosts: batch }));
+  }
+
+  async #fail(watches: readonly RemoteWatch[], witnesses: ReadonlySet<string>): Promise<void> {
+    const { clock } = this.#context;
+    const nowMs = this.#nowMs();
+    const hostOf = (watch: RemoteWatch): RemoteHost => ({
+      row: watch.row,
+      silentMs: watch.silentMs(nowMs),
+      isInDoubt: watch.isInDoubt,
+    });
+    /** By site and time window, so that the hosts of a large site are counted once. */
+    const reached = new Map<string, number>();
+    const overdue = watches.map((watch): OverdueHost => {
+      const { row, contact } = watch;
+      const { site } = row.remote;
+      const key = `${siteWindowMs(row)} ${site}`;
+      const answers = (other: RemoteWatch) => other.heardAgoMs(nowMs) < siteWindowMs(row);
+      if (!reached.has(key))
+        reached.set(key, site === '' ? 0 : this.#watches.alive(site).filter(answers).length);
+      const wallMs = wallMsOf(clock.nowMs() - (contact?.atMs ?? 0), clock.wallMs());
+      return {
+        ...hostOf(watch),
+        reachedInSite: reached.get(key)!,
+        contact: contact && { server: contact.server, wallMs },
+      };
+    });
+    const failing = await this.#hooks.beforeFailures(overdue, (site) =>
+      this.#watches.alive(site).map(hostOf),
+    );
+    await this.#write(
+      failing.flatMap((host) => {
+        // The reply of a slow server may have arrived meanwhile.
+        const watch = this.#watches.get(host.row.name);
+        return watch?.isInDoubt ? [silenceCommand(host, witnesses, watch.isLastContactKnown)] : [];
+      }),
+    );
+  }
+
+  /** An agent calls the leader when it connects. This method is for an agent that has kept its connection, or cannot sync. */
+  #considerReturn(watch: RemoteWatch, nowMs: number): void {
+    const { logger, state } = this.#context;
+    const { name: node, id: nodeId, address, datacenter, taggedAddresses, meta } = watch.row;
+    watch.askMs = nowMs + absentMs;
+    const stoppedAgoMs = this.#goneAgoMs(watch.row) - (watch.row.state === 'left' ? exitMs : 0);
+    const isHeard = watch.heardAgoMs(nowMs) < Math.min(doubtAfterMs(watch.row), stoppedAgoMs);
+    if (!isHeard || state().revokedNames.has(node)) return;
+    this.ensureNode({
+      node,
+      nodeId,
+      address,
+      datacenter,
+      taggedAddresses: taggedAddresses ?? {},
+      meta: meta ?? {},
+    }).catch((error: unknown) => {
+      if (!isExpected(error)) throw error;
+      logger.debug(`cannot write the return of node ${node}: ${messageOf(error)}`);
+    });
+  }
+
+  #goneAgoMs({ name }: NodeRow): number {
+    const { clock, state } = this.#context;
+    return clock.wallMs() - (state().nodeExits.get(name)?.current?.goneWallMs ?? -Infinity);
+  }
+
+  #leftAgoMs(row: NodeRow): number {
+    if (row.state !== 'left') return Infinity;
+    const leftMs = this.#watches.get(row.name)?.leftMs ?? null;
+    return leftMs === null ? this.#goneAgoMs(row) : this.#nowMs() - leftMs;
+  }
+
+  /** Rejects if Raft refuses a command. The next round then decides again. */
+  async #write(commands: readonly CommandBody[]): Promise<void> {
+    for (const batch of inBatches(commands)) {
+      if (!this.#signal.aborted) await Promise.all(batch.map((command) => this.#context.propose(command)));
+    }
+  }
+}
+
+function inBatches<Item>(items: readonly Item[]): Item[][] {
+  return Array.from({ length: Math.ceil(items.length / writesMax) }, (_, n) =>
+    items.slice(n * writesMax, (n + 1) * writesMax),
+  );
+}
