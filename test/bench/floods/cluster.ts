@@ -4,6 +4,8 @@ import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { fingerprintOf } from '../../../proto/enrollment/join-token.ts';
+import { RemoteDialer } from '../../../proto/remote/dialer.ts';
 import { nodeFlagsOfService } from '../service-flags.ts';
 import { Program, temporaryFolder, until } from '../support/program.ts';
 import { type Host, type Hosts, ports } from './flood.ts';
@@ -42,8 +44,10 @@ async function setUp({ name, address, home }: Host, ...args: string[]): Promise<
   const env = { HOME: home };
   const { stdout } = await promisify(execFile)(process.execPath, [program, ...args, ...flags], { env });
   const certificates = `${home}/data/enrollment`;
+  const isServer = name === hosts.server.name;
   const config = {
-    ports: { https: ports.https, read_only: ports.readOnly, status_page: ports.statusPage },
+    ports: { https: ports.https, read_only: ports.readOnly, status_page: ports.statusPage, ...(isServer && { remote: ports.remote }) },
+    ...(isServer && { remote: { advertise_url: `http://${address}:${ports.remote}` } }),
     tls: { https: { cert_file: `${certificates}/cert.pem`, key_file: `${certificates}/key.pem` } },
     status_page: { groups: [{ name: 'Hosts', services: [{ node: 'server' }] }] },
     checks: [{ id: 'probe', name: 'probe', ttl: '1h', status: 'passing' }],
@@ -76,6 +80,15 @@ export async function startAndRegister(host: Host): Promise<void> {
 function startAgent(host: Host): void {
   const args = [program, 'agent', '--config', `${host.home}/etc`, '--log-level', 'error'];
   running.set(host, new Program(process.execPath, [...nodeFlagsOfService(), ...args]));
+}
+
+/** Rejects unless a caller that knows the CA gets through the handshakes of the remote port. */
+export async function dialRemotePort(): Promise<void> {
+  const { address, home } = hosts.server;
+  const ca = readFileSync(`${home}/data/enrollment/ca.pem`, 'utf8');
+  const credentials = { ca, caFingerprint: fingerprintOf(ca) };
+  const dial = () => new RemoteDialer(null).dialEnrollment(`http://${address}:${ports.remote}`, credentials);
+  (await until('the remote port answers', dial, 10_000)).destroy();
 }
 
 export function pidOf(host: Host): number {

@@ -4,6 +4,7 @@
 export const ports = {
   rpc: 8300,
   gossip: 8301,
+  remote: 8443,
   http: 8500,
   https: 8501,
   readOnly: 8510,

@@ -5,8 +5,8 @@
  *     npm run bench:floods -- rpc-silent api-bodies
  *
  * For each flood it prints the growth of the resident memory (less than 64 MiB), the median time from a failed check of another host to a
- * subscriber (at most twice the time before the flood), and whether an enrolled host can start, connect, and join the flooded host.
- * The exit code is 1 if a flood misses one of these. Times are only valid on a quiet machine.
+ * subscriber (at most twice the time before the flood), whether an enrolled host can start, connect, and join the flooded host,
+ * and whether a remote host gets through the remote port. The exit code is 1 if a flood misses one of these. Times are only valid on a quiet machine.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -19,6 +19,7 @@ import { machineLine, median, rssMiB } from '../support/figures.ts';
 import { endWithBenchmark } from '../support/program.ts';
 import {
   call,
+  dialRemotePort,
   enrollHosts,
   hosts,
   operatorHeaders,
@@ -92,6 +93,7 @@ async function measure(name: string): Promise<boolean> {
   await startAndRegister(hosts.latecomer)
     .then(() => call(hosts.latecomer, 'PUT', `/v1/agent/join/${target.address}`))
     .catch(noteMiss('an enrolled host cannot connect'));
+  await dialRemotePort().catch(noteMiss('a remote host cannot connect'));
   await shortestFlood;
   clearInterval(sampler);
   if (flood.exitCode) misses.push('the flood itself failed');
