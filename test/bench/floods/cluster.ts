@@ -46,7 +46,12 @@ async function setUp({ name, address, home }: Host, ...args: string[]): Promise<
   const certificates = `${home}/data/enrollment`;
   const isServer = name === hosts.server.name;
   const config = {
-    ports: { https: ports.https, read_only: ports.readOnly, status_page: ports.statusPage, ...(isServer && { remote: ports.remote }) },
+    ports: {
+      https: ports.https,
+      read_only: ports.readOnly,
+      status_page: ports.statusPage,
+      ...(isServer && { remote: ports.remote }),
+    },
     ...(isServer && { remote: { advertise_url: `http://${address}:${ports.remote}` } }),
     tls: { https: { cert_file: `${certificates}/cert.pem`, key_file: `${certificates}/key.pem` } },
     status_page: { groups: [{ name: 'Hosts', services: [{ node: 'server' }] }] },
