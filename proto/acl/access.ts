@@ -7,16 +7,21 @@ import { type Permission, resources } from './permission.ts';
 export const anonymousId = '00000000-0000-0000-0000-000000000002';
 /** Secret of the anonymous token. As in Consul, API clients may also send it explicitly. */
 export const anonymousSecret = 'anonymous';
+/** Stands for a request without a token that has come through the remote port. It resolves to the anonymous token without any right. */
+export const noRightsSecret = 'anonymous-remote';
 
 export class Access {
   readonly #authorizer: Authorizer | null;
   readonly accessorId: string;
   /** Identifies the permissions in cache keys. Tokens with the same permissions have the same value. */
   readonly rightsKey: string;
+  /** Whether enrollment has given this token to a remote host. */
+  readonly isRemoteHost: boolean;
   readonly #enrolledNode: string | undefined;
 
   /** Pass null as `authorizer` to allow everything. `enrolledNode` is the host to which enrollment has given this token for its own node. */
-  constructor(authorizer: Authorizer | null, accessorId: string, rightsKey: string, enrolledNode?: string) {
+  constructor(authorizer: Authorizer | null, accessorId: string, rightsKey: string, enrolledNode?: string, isRemoteHost = false) {
+    this.isRemoteHost = isRemoteHost;
     this.#enrolledNode = enrolledNode;
     this.#authorizer = authorizer;
     this.accessorId = accessorId;
@@ -53,6 +58,14 @@ export class Access {
   /** Whether the token has the permission for at least one name. */
   allowsAny(permission: Permission): boolean {
     return this.#authorizer === null || this.#authorizer.allowsAny(permission);
+  }
+
+  /**
+   * Whether the token may read what is known of a service or node as a whole: that it exists, and its problems, events and uptime. A remote
+   * host has `service:read` only for the instances on its own node.
+   */
+  readsWhole(kind: 'service' | 'node', name: string): boolean {
+    return !(kind === 'service' && this.isRemoteHost) && this.allows(`${kind}:read`, name);
   }
 
   /** Whether the token may read all nodes and all services, and therefore all checks. */

@@ -18,7 +18,7 @@ export function canReadEvent(access: Access, event: NamesOfEvent): boolean {
   const { Node, Service, ServiceName } = event;
   if (event.Kind === 'session.ended' && !canReadSessionEnd(access, event)) return false;
   if (access.readsAll) return true;
-  if (Node === '' && ServiceName !== '') return access.allows('service:read', ServiceName);
+  if (Node === '' && ServiceName !== '') return access.readsWhole('service', ServiceName);
   if (Node === '') return access.allows('operator:read');
   return access.allows('node:read', Node) && canReadService(access, Service, ServiceName);
 }

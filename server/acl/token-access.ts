@@ -1,7 +1,7 @@
 /** Looks up the rights of an ACL token by its secret, in this server's replicated state. */
 
 import { LRUCache } from 'lru-cache';
-import { Access, anonymousId, anonymousSecret } from '../../proto/acl/access.ts';
+import { Access, anonymousId, anonymousSecret, noRightsSecret } from '../../proto/acl/access.ts';
 import { Authorizer, type DefaultPolicy } from '../../proto/acl/authorizer.ts';
 import { hashSecret } from '../../proto/acl/secret.ts';
 import { ExpectedError } from '../../proto/errors.ts';
@@ -36,7 +36,9 @@ export class TokenAccess {
    * is no such token or it has expired.
    */
   resolve(secret: string): ResolvedToken {
-    const { clock, defaultPolicy, datacenter } = this.#ports;
+    if (secret === noRightsSecret)
+      return { accessorId: anonymousId, rules: [], rightsKey: secret, defaultPolicy: 'deny', expiresInMs: null };
+    const { clock, datacenter } = this.#ports;
     const acl = this.#ports.state();
     const accessor =
       secret === '' || secret === anonymousSecret ? anonymousId : acl.accessors.get(hashSecret(secret));
@@ -52,11 +54,12 @@ export class TokenAccess {
       .filter((policy) => isHere(policy.datacenters));
     const identities = holders.flatMap((holder) => identityRules(holder, isHere));
     const key = [...policies.map(({ id, modifyIndex }) => `${id}@${modifyIndex}`).sort(), ...identities];
+    const isRemote = token.enrolled?.isRemote === true;
     return {
       accessorId: token.accessorId,
       rules: [...policies.flatMap(({ parsedRules }) => parsedRules), ...identities],
-      rightsKey: JSON.stringify(key),
-      defaultPolicy,
+      rightsKey: JSON.stringify(isRemote ? ['remote', ...key] : key),
+      defaultPolicy: isRemote ? 'deny' : this.#ports.defaultPolicy,
       expiresInMs: token.expiresWallMs === null ? null : token.expiresWallMs - clock.wallMs(),
     };
   }
@@ -95,6 +98,7 @@ export class TokenAccess {
       accessorId,
       rightsKey,
       nodeIdentities.length > 0 ? enrolled?.node : undefined,
+      enrolled?.isRemote,
     );
   }
 }

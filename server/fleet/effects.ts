@@ -9,7 +9,7 @@ import { joinNames } from '../../proto/text/join-names.ts';
 import { spellingAdvice } from '../../proto/text/suggest.ts';
 import { agentNodes, parsedOrNull } from '../fsm/fleet/definitions.ts';
 import type { FleetRow } from '../fsm/fleet/state.ts';
-import { isSelected } from '../fsm/fleet-selection.ts';
+import { isSelected, mayCheckTarget } from '../fsm/fleet-selection.ts';
 import type { State } from '../fsm/state.ts';
 import { requirementsKey } from '../targets/assign.ts';
 import { needsOf, type Obstacle, obstacleFinder, ownAddressIn } from './obstacles.ts';
@@ -253,7 +253,7 @@ function ownAddressWarnings({ name, select: { node }, checks }: Target): string[
 }
 
 function targetWarning({ select, checks, spread }: Target, agents: readonly NodeRow[]): string | null {
-  const selected = agents.filter((row) => isSelected(select, row));
+  const selected = agents.filter((row) => mayCheckTarget(select, row));
   if (selected.length === 0)
     return 'no agent matches the selector, so the status stays unknown until one does';
   const obstacleOn = obstacleFinder(checks);

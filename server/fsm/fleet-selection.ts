@@ -4,7 +4,7 @@
  */
 import type { CheckRow, NodeRow } from '../../proto/schema/catalog.ts';
 import type { Selector } from '../../proto/schema/definitions/fleet.ts';
-import { matchesPatterns } from '../../proto/text/glob.ts';
+import { matchesPatterns, splitPatterns } from '../../proto/text/glob.ts';
 
 /** The part of the state that has the selectors of the fleet checks, by name. */
 export interface FleetSelectors {
@@ -18,6 +18,17 @@ export function isSelected({ node, meta }: Selector, host: Pick<NodeRow, 'name' 
     matchesPatterns(node, [host.name]) &&
     meta.every(([key, patterns]) => matchesPatterns(patterns, [metaValue(key)]))
   );
+}
+
+/**
+ * Whether a host may check a target with this `from.select`. A remote host sets its own metadata and is easier to steal, so the selector
+ * must also ask for its name or its site.
+ */
+export function mayCheckTarget(select: Selector, host: Pick<NodeRow, 'name' | 'meta' | 'remote'>): boolean {
+  if (!isSelected(select, host)) return false;
+  if (host.remote === undefined) return true;
+  const asked = [select.node, ...select.meta.flatMap(([key, patterns]) => (key === 'site' ? [patterns] : []))];
+  return asked.some((patterns) => splitPatterns(patterns).included.length > 0);
 }
 
 /**

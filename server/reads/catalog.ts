@@ -42,7 +42,7 @@ export const catalogRead: Read<CatalogQuery, CatalogRows> = {
       const serviceNames = catalog.serviceNames().filter(({ name }) => changed.has(name));
       return {
         rows: { nodes: [], services: [], checks: [], serviceNames },
-        keys: keys.filter((name) => access.allows('service:read', name)),
+        keys: keys.filter((name) => access.readsWhole('service', name)),
       };
     }
     if (!listsByNode.has(query.of)) return null;
@@ -90,7 +90,7 @@ function readableRows(access: Access, query: CatalogQuery, rows: CatalogRows): C
   const allowsNode = remember((node) => access.allows('node:read', node));
   const allowsService = remember((service) => access.allows('service:read', service));
   if (rows.serviceNames !== undefined) {
-    return { ...rows, serviceNames: rows.serviceNames.filter(({ name }) => allowsService(name)) };
+    return { ...rows, serviceNames: rows.serviceNames.filter(({ name }) => access.readsWhole('service', name)) };
   }
   // Return nothing if the token may not read the service, because even the list of nodes would reveal where it runs.
   if ('name' in query && !allowsService(query.name)) return { nodes: [], services: [], checks: [] };
@@ -98,7 +98,7 @@ function readableRows(access: Access, query: CatalogQuery, rows: CatalogRows): C
   return {
     nodes: rows.nodes.filter(({ name }) => allowsNode(name)),
     services:
-      query.of === 'services'
+      query.of === 'services' && !access.isRemoteHost
         ? services.map((row) => (allowsNode(row.node) ? row : nameAndTags(row)))
         : services.filter(({ node }) => allowsNode(node)),
     checks: rows.checks.filter(

@@ -3,7 +3,7 @@
  * about itself.
  */
 
-import { type Access, fullAccess } from '../../proto/acl/access.ts';
+import { type Access, anonymousSecret, fullAccess, noRightsSecret } from '../../proto/acl/access.ts';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { RpcPeer } from '../../proto/rpc.ts';
 import type { AgentConnection } from '../host.ts';
@@ -22,6 +22,8 @@ export interface Caller {
   readonly kind: 'server' | 'local' | 'agent' | 'unknown';
   /** The caller's node id; '' for an unknown caller. */
   readonly nodeId: string;
+  /** The node name in the caller's certificate, if the caller is connected to this server's remote port. */
+  readonly remoteHost?: string;
   /**
    * Who is charged for the time slices of this request (`proto/slices/scheduler.ts`): the client host, or else the server
    * and the token, because a forwarded request does not name its host. It can contain a secret, so never log it.
@@ -49,19 +51,29 @@ const shownTokens = new WeakMap<AgentConnection, string>();
 
 const unrestricted = () => fullAccess;
 
+/**
+ * Returns the secret that counts for a request. On the remote port, a request without a token has no rights, because operators grant
+ * rights to the anonymous token with their own network in mind.
+ */
+export function secretOn(isRemotePort: boolean, secret: string): string {
+  return isRemotePort && (secret === '' || secret === anonymousSecret) ? noRightsSecret : secret;
+}
+
 export function callerOf(context: MethodContext, peer: RpcPeer): Caller {
   const { nodeId } = peer;
   const owner = peer.hostKey ?? `${nodeId} ${peer.token ?? ''}`;
   const kind = peer.inProcess === true ? 'local' : peer.kind;
+  const port = peer.isRemote && { remoteHost: peer.node };
   // Everything is allowed without ACLs, and for a server or the agent in a server's process. If such a caller does send
   // a token, it is acting for an API client, and that token's permissions apply.
   if (context.tokens === null || (kind !== 'agent' && peer.token === undefined)) {
-    return { kind, nodeId, owner, credentials: {}, access: unrestricted };
+    return { kind, nodeId, ...port, owner, credentials: {}, access: unrestricted };
   }
-  const token = peer.token ?? '';
+  const token = secretOn(peer.isRemote === true, peer.token ?? '');
   const caller: Caller = {
     kind,
     nodeId,
+    ...port,
     owner,
     credentials: { token },
     access: context.tokens.follow(token),

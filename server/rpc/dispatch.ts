@@ -12,6 +12,7 @@ import { ForwardingLimits } from './forwarding-limits.ts';
 import { type Method, MethodRequest, type PerRequest } from './method.ts';
 import { type MethodContext, untilStopped } from './methods/context.ts';
 import { methods } from './methods/index.ts';
+import { requireRemoteAccess } from './remote-access.ts';
 import { requestLimit } from './request-limit.ts';
 
 type Named<Kind = Method['kind']> = Extract<Method, { kind: Kind }> & { readonly name: string };
@@ -179,6 +180,7 @@ function authorizedRequest(
 /** Enforces the method's access rule. Throws PERMISSION_DENIED or TOKEN_UNKNOWN. */
 function authorize({ name, access: rule }: Named, params: unknown, request: MethodRequest): void {
   const { caller } = request;
+  requireRemoteAccess(name, params, request);
   if (rule === 'anyone') return;
   if (rule === 'servers') {
     const isServer = caller.kind === 'server' || caller.kind === 'local';

@@ -9,7 +9,7 @@ import type { NodeRow } from '../../proto/schema/catalog.ts';
 import type { Target } from '../../proto/schema/definitions/fleet.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
 import { refusalOn } from '../fsm/fleet/definitions.ts';
-import { isSelected } from '../fsm/fleet-selection.ts';
+import { mayCheckTarget } from '../fsm/fleet-selection.ts';
 
 export interface Assignment {
   readonly target: Target;
@@ -105,7 +105,7 @@ export function* planMoves(
 }
 
 function candidatesOf({ select, checks }: Target, all: readonly Candidate[]): Map<string, Candidate> {
-  const able = all.filter(({ row }) => isSelected(select, row) && refusalOn(row, checks) === null);
+  const able = all.filter(({ row }) => mayCheckTarget(select, row) && refusalOn(row, checks) === null);
   return new Map(able.map((agent) => [agent.row.name, agent]));
 }
 

@@ -113,7 +113,7 @@ export function* readReport(
   let found: Array<ReportRow & { readonly track: Track }> = [];
   for (const { kind, tracks } of lists) {
     const rows: typeof found = [];
-    const readable = ([name]: [string, Track]) => isWanted(kind, name) && access.allows(`${kind}:read`, name);
+    const readable = ([name]: [string, Track]) => isWanted(kind, name) && access.readsWhole(kind, name);
     for (const [name, track] of yield* filterSliced(tracks, readable)) {
       const rowKind = kind === 'service' ? kind : nodeKindOf(track);
       if (query.kind !== '' && query.kind !== rowKind) continue;

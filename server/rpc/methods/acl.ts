@@ -10,6 +10,7 @@ import { bind, checkBindingRule } from '../../acl/binding-rules.ts';
 import type { TokenAccess } from '../../acl/token-access.ts';
 import { requireInitialized } from '../../enrollment/authority.ts';
 import type { AclState } from '../../fsm/acl/state.ts';
+import { secretOn } from '../caller.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import type { MethodContext } from './context.ts';
 import { proposeUnlessRefused } from './propose-unless-refused.ts';
@@ -25,7 +26,8 @@ export const aclMethods = defineMethods(aclRpc, {
     ...leaderRead,
     // Ask the leader about a token that this server does not know, because it may not have been replicated yet.
     runsOn: ({ secret }, { context }) => (hasToken(context, secret) ? 'any' : 'leader'),
-    handle: ({ secret }, { context }) => tokensOf(context).resolve(secret),
+    handle: ({ secret }, { context, caller }) =>
+      tokensOf(context).resolve(secretOn(caller.remoteHost !== undefined, secret)),
   },
   'acl.self': {
     access: 'anyone',

@@ -18,7 +18,10 @@ export const availabilityMethods = defineMethods(availabilityRpc, {
   'availability.read': {
     ...onLeaderIfAny,
     // `service:read` is enough for a service, because the answer names no nodes.
-    access: ({ kind, name }, { caller }) => caller.access().require(`${kind}:read`, name),
+    access: ({ kind, name }, { caller }) => {
+      const access = caller.access();
+      if (!access.readsWhole(kind, name)) throw access.denied(`${kind}:read`, JSON.stringify(name));
+    },
     handle: (query, { consensus, context, caller }) =>
       runStep(
         context.clock,

@@ -8,7 +8,8 @@ import type { State } from '../../fsm/state.ts';
 import { unconfirmedStop } from '../../fsm/unconfirmed-stop.ts';
 import { msUntilFinalized } from '../../leader/finalize-upgrade.ts';
 import { type Caller, requireAgent } from '../caller.ts';
-import { defineMethods } from '../method.ts';
+import { defineMethods, type MethodRequest } from '../method.ts';
+import { hidden, isOutsider } from '../remote-access.ts';
 import { configuredAddresses } from '../peer-addresses.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
 
@@ -19,14 +20,13 @@ export const clusterMethods = defineMethods(clusterRpc, {
     access: 'anyone',
     runsOn: 'any',
     idempotency: 'read',
-    handle: (_, { context, caller }) =>
-      hasCredentials(caller) ? status(context) : restricted(status(context)),
+    handle: (_, request) => (hasCredentials(request.caller) ? statusFor(request) : restricted(statusFor(request))),
   },
   'status.full': {
     access: (_, { caller }) => caller.access().requireCredentials(),
     runsOn: 'any',
     idempotency: 'read',
-    handle: (_, { context }) => status(context),
+    handle: (_, request) => statusFor(request),
   },
   'bootstrap.status': {
     access: 'servers',
@@ -136,6 +136,13 @@ function hasCredentials(caller: Caller): boolean {
 /** Leaves out the numbers that would show a stranger when something fails. */
 function restricted({ gaps: _, ...full }: RpcCalls['status']['answer']): RpcCalls['status']['answer'] {
   return { ...full, term: 0, commit: 0, applied: 0, firstOffset: 1, lastOffset: 0, isRestricted: true };
+}
+
+/** A remote host learns whether there is a leader and how many servers vote, but not their internal addresses. */
+function statusFor({ context, caller }: MethodRequest): RpcCalls['status']['answer'] {
+  const full = status(context);
+  if (!isOutsider(caller)) return full;
+  return { ...full, leader: full.leader && hidden, peers: full.peers.map(() => hidden) };
 }
 
 /** Status of this server, without asking others. */

@@ -27,6 +27,7 @@ import {
 import { siteProblem } from '../../fsm/enrollment/site-names.ts';
 import type { EnrollmentState } from '../../fsm/enrollment/state.ts';
 import { defineMethods, leaderRead } from '../method.ts';
+import { needsAclsText } from '../remote-access.ts';
 import type { MethodContext } from './context.ts';
 
 type Hosts = Array<ApiJoinToken['Hosts'][number]>;
@@ -34,8 +35,6 @@ type Hosts = Array<ApiJoinToken['Hosts'][number]>;
 /** Maximum number of server addresses in a join token. More would make the token too long to copy. */
 const addressesMax = 5;
 
-const needsAclsText =
-  'remote agents need access control, which limits what a stolen host can do: set `acl.enabled: true` on the servers';
 const noUrlText =
   'no running server has a URL for remote agents. On at least one server, set `ports: { remote: 8443 }` and `remote: { advertise_url: "https://NAME:8443" }` with a name or address that the remote hosts can reach, and restart that server';
 

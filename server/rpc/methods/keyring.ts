@@ -34,9 +34,9 @@ export const keyringMethods = defineMethods(keyringRpc, {
       requireMajority(answers, request);
       // Only enrolled nodes that are alive count as not responding. An enrolled host that is down fetches the keys when
       // it returns, and a member that is not enrolled must not block a rotation.
-      const silent = [...enrolledNodes.keys()].filter(
-        (node) => catalog.node(node)?.state === 'alive' && !answers.has(node),
-      );
+      const silent = [...enrolledNodes.values()]
+        .filter(({ node, role }) => role !== 'remote' && catalog.node(node)?.state === 'alive' && !answers.has(node))
+        .map(({ node }) => node);
       return reportOf(answers, silent, params.operation === 'list');
     },
   },
@@ -49,7 +49,7 @@ export const keyringMethods = defineMethods(keyringRpc, {
 });
 
 /**
- * Sends the key operation to all agents, and returns their answers by node name. Agents that are not connected or give
+ * Sends the key operation to all agents that gossip, and returns their answers by node name. Agents that are not connected or give
  * no valid answer are left out.
  */
 async function askAllAgents(
@@ -57,11 +57,11 @@ async function askAllAgents(
   { context, consensus: { fsm } }: MethodRequest,
 ): Promise<Answers> {
   const version = clientIndex(fsm.state);
-  const rows = [...fsm.state.catalog.nodes()].filter(({ external }) => !external).values();
+  const rows = [...fsm.state.catalog.nodes()].filter(({ external, remote }) => !external && !remote).values();
   const answers = new Map<string, RpcCalls['agent.keyring']['answer']>();
   const askInTurn = async () => {
     for (const { name: node } of rows) {
-      if (fsm.state.revokedNames.has(node)) continue;
+      if (fsm.state.revokedNames.has(node) || fsm.state.enrolledNodes.get(node)?.role === 'remote') continue;
       try {
         const answer = await askAgent('agent.keyring', { node, operation, key, version }, context);
         answers.set(node, answer);

@@ -164,7 +164,7 @@ export async function readProblems(
     offset: state.events.last,
     logId: state.events.logId,
     nodes: { alive, expected: alive + count('failed') + countReadable(state.absentNodes) },
-    services: serviceCounts(state).filter(({ name }) => access.allows('service:read', name)),
+    services: serviceCounts(state).filter(({ name }) => access.readsWhole('service', name)),
   };
   function* steps(): Work<ListedProblem[]> {
     const all = yield* listing;
@@ -217,7 +217,7 @@ function withReadableCauses(access: Access, problem: Problem): Problem {
 }
 
 function canRead(access: Access, { kind, node, service, serviceName }: Problem): boolean {
-  if (kind === 'service') return access.allows('service:read', serviceName);
+  if (kind === 'service') return access.readsWhole('service', serviceName);
   if (node === '') return access.allows('operator:read');
   return access.allows('node:read', node) && canReadService(access, service, serviceName);
 }
