@@ -35,6 +35,14 @@ const reservedKeys = [
   ...['agent', 'dns', 'agent_recovery', 'agent_master'].map((name) => `acl.tokens.${name}`),
 ];
 
+/** The flags and the keys that only a host that gossips has. They are dropped when the host becomes a remote agent. */
+export const gossipFlags = ['bind', 'advertise', 'serfPort', 'serverPort', 'dnsPort'] as const;
+const gossipKeys = [
+  ...['retry_join', 'encrypt', 'acl.tokens.dns', 'bind_addr', 'advertise_addr'],
+  ...['ports.serf_lan', 'ports.server', 'ports.dns'],
+];
+const remoteKeys = ['remote.urls', 'remote.proxy'];
+
 type Settings = Readonly<Record<string, unknown>>;
 
 export interface EnrollmentPlan {
@@ -43,6 +51,8 @@ export interface EnrollmentPlan {
   readonly certificateTtlMs: number;
   /** Whether `enrollment.yaml` already exists. */
   readonly exists: boolean;
+  /** Whether the existing `enrollment.yaml` is that of a remote agent. */
+  readonly wasRemote: boolean;
   /** The `applied_checks.allow` of the existing `enrollment.yaml`. */
   readonly allowedBefore: readonly string[];
   /** Returns the new text of the file, or null if the file already has these settings. If `cluster` is null, only `--meta` and `--allow` apply. */
@@ -57,6 +67,8 @@ export interface ClusterSettings {
   readonly join: readonly string[] | null | undefined;
   /** Whether the addresses in `enrollment.yaml` are removed, because those servers are lost. Default: false. */
   readonly dropsJoin?: boolean;
+  /** Whether a remote agent has a saved proxy. Default: false. */
+  readonly hasProxy?: boolean;
   /** Lifetime of the certificates that a server signs, such as `2160h`. By default the file's current value is kept. */
   readonly certificateTtl?: string | undefined;
 }
@@ -82,6 +94,8 @@ export interface PlanRequest {
    * of a cluster has no such list.
    */
   readonly servers?: readonly string[] | undefined;
+  /** The URLs of the servers, if the host becomes a remote agent. */
+  readonly remoteUrls?: readonly string[] | undefined;
   readonly certificateTtl?: string | undefined;
   /** The environment and the credentials for `${env:…}` and `${file:…}`. Default: those of this process. */
   readonly host?: HostFacts;
@@ -101,6 +115,9 @@ export async function planEnrollment(request: PlanRequest): Promise<EnrollmentPl
   }
   const before = own && (toPlain(own) as Settings);
   const flags = { server: before?.server === true, ...(own && flagsIn(own)), ...request.flags };
+  const urlsBefore = listIn(before?.remote, 'urls');
+  const urls = request.flags.server === undefined ? urlsBefore : request.remoteUrls;
+  if (urls !== undefined) for (const name of gossipFlags) delete flags[name];
   const servers = request.flags.server === undefined ? listIn(before, 'retry_join') : request.servers;
   if (flags.dataDir !== undefined) flags.dataDir = resolve(flags.dataDir);
   else if (valueAt(others, ['data_dir']) === undefined) flags.dataDir = defaultDataDir;
@@ -108,7 +125,7 @@ export async function planEnrollment(request: PlanRequest): Promise<EnrollmentPl
   const ownTtl = own && valueAt(own, ttlPath);
   const ttl = request.certificateTtl ?? (ownTtl && String(toPlain(ownTtl)));
   const changed = request.profile ? withProfile(before ?? {}, request.profile, others) : { ...before };
-  const extra = mergeLayers([profileLayer(changed), ...(ttl === undefined ? [] : [ttlLayer(ttl)])]);
+  const extra = mergeLayers([profileLayer(changed, urls), ...(ttl === undefined ? [] : [ttlLayer(ttl)])]);
   const loaded = await loadConfig({ paths, flags, extra, servers }, request.host);
   const { config, problems } = loaded;
   if (config === null) throw errorOf(problems);
@@ -120,13 +137,16 @@ export async function planEnrollment(request: PlanRequest): Promise<EnrollmentPl
     config: { ...config, dataDir },
     certificateTtlMs: toMs(String(toPlain(valueAt(loaded.tree, ttlPath)!))),
     exists: own !== undefined,
+    wasRemote: urlsBefore !== undefined,
     allowedBefore: listIn(before?.applied_checks, 'allow') ?? [],
     textWith(cluster) {
-      const kept = { ...changed };
+      // `clusterSettings` adds the keys of the host's new role.
+      const dropped = urls === undefined ? (urlsBefore ? ['remote'] : []) : [...gossipKeys, ...remoteKeys];
+      const kept = { ...(cluster === null ? changed : without(changed, dropped)) };
       if (cluster?.join) delete kept.bootstrap_expect;
       if (cluster?.dropsJoin) delete kept.retry_join;
       const settings =
-        cluster === null ? kept : merged(merged(kept, ofFlags), clusterSettings(dataDir, cluster));
+        cluster === null ? kept : merged(merged(kept, ofFlags), clusterSettings(dataDir, cluster, urls));
       return isDeepStrictEqual(settings, before) ? null : heading + stringify(settings, { lineWidth: 0 });
     },
   };
@@ -213,6 +233,14 @@ function withEntry(settings: Settings, key: string, value: object): Settings {
   return Object.keys(value).length === 0 ? rest : { ...settings, [key]: value };
 }
 
+/** Returns the settings without these keys, which may contain dots, and without the blocks that become empty. */
+function without(settings: Settings, keys: readonly string[]): Settings {
+  return keys.reduce((rest, key) => {
+    const [first, ...inner] = key.split('.') as [string, ...string[]];
+    return withEntry(rest, first, inner.length === 0 ? {} : without(blockOf(rest[first]), [inner.join('.')]));
+  }, settings);
+}
+
 function blockOf(value: unknown): Settings {
   return isRecord(value) ? value : {};
 }
@@ -222,21 +250,21 @@ function listIn(block: unknown, key: string): string[] | undefined {
   return value ? [value].flat().map(String) : undefined;
 }
 
-function profileLayer({ node_meta, applied_checks }: Settings): SourceObject {
+function profileLayer({ node_meta, applied_checks }: Settings, urls: readonly string[] | undefined): SourceObject {
   const at = { file: enrollmentFileName, line: 0, column: 0 };
   return fromPlain(
-    { node_meta: blockOf(node_meta), applied_checks: blockOf(applied_checks) },
+    { node_meta: blockOf(node_meta), applied_checks: blockOf(applied_checks), ...(urls && { remote: { urls } }) },
     at,
   ) as SourceObject;
 }
 
-function clusterSettings(dataDir: string, { join, certificateTtl }: ClusterSettings): Settings {
+function clusterSettings(dataDir: string, { join, certificateTtl, hasProxy }: ClusterSettings, urls: readonly string[] | undefined): Settings {
   const files = enrollmentFiles(dataDir);
   const secret = (path: string) => `\${file:${path}}`;
   return {
     ...(join === null ? { bootstrap_expect: 1 } : join && { retry_join: join }),
     enrollment: { directory: files.directory, ...(certificateTtl && { certificate_ttl: certificateTtl }) },
-    encrypt: secret(files.gossipKey),
+    ...(urls ? { remote: { urls, ...(hasProxy && { proxy: secret(files.proxy) }) } } : { encrypt: secret(files.gossipKey) }),
     tls: {
       internal_rpc: {
         ca_file: files.ca,
@@ -252,7 +280,7 @@ function clusterSettings(dataDir: string, { join, certificateTtl }: ClusterSetti
       default_policy: 'deny',
       tokens: {
         agent: secret(files.agentToken),
-        dns: secret(files.dnsToken),
+        ...(!urls && { dns: secret(files.dnsToken) }),
         agent_recovery: secret(files.recoveryToken),
       },
     },

@@ -27,7 +27,7 @@ export function setupOf(
 
 /** Advice for enrolling a host again with its current name and data. */
 export function enrollAgain({ role }: Pick<HostSetup, 'role'>): string {
-  const create = `rollcall join-token create${role === 'server' ? ' --role server' : ''}`;
+  const create = `rollcall join-token create${role === 'client' ? '' : ` --role ${role}`}`;
   return `run \`${create}\` on a server and \`rollcall enroll TOKEN\` on this host`;
 }
 

@@ -105,7 +105,7 @@ export async function withServer<T>(
   }
 }
 
-function isGreeting(value: unknown): value is Greeting {
+export function isGreeting(value: unknown, isRemote = false): value is Greeting {
   if (!isRecord(value)) return false;
   const { ca, datacenter, nowWallMs, seenAddress } = value;
   return (
@@ -114,6 +114,6 @@ function isGreeting(value: unknown): value is Greeting {
     !Number.isNaN(new Date(nowWallMs).getTime()) &&
     typeof seenAddress === 'string' &&
     typeof datacenter === 'string' &&
-    /^[a-z0-9_-]{1,64}$/.test(datacenter)
+    (isRemote || /^[a-z0-9_-]{1,64}$/.test(datacenter))
   );
 }

@@ -34,6 +34,8 @@ export function filesIn(directory: string) {
     recoveryToken: join(directory, 'recovery.token'),
     /** The hashes of this host's three ACL tokens. The agent cannot read the token of the administrator itself. */
     tokenHashes: join(directory, 'token-hashes.json'),
+    /** The HTTP proxy of a remote agent. It has its own file, because it may contain a password. */
+    proxy: join(directory, 'proxy'),
     /** The RPC addresses of the servers; see `server-list.ts`. */
     servers: join(directory, 'servers'),
     /** Written by `rollcall restore`: the client agents that the server invites; see `invitations.ts`. */

@@ -13,6 +13,9 @@
  *
  * An enrolled host uses the same exchange to rejoin the cluster, for example after it was off during a key rotation. It
  * then presents the certificate that the CA has signed, and sends a `RejoinRequest` instead of a secret.
+ *
+ * Remote hosts use the exchange on the remote port, and only there. That port is open to the internet, so its greeting has no datacenter,
+ * and its answers have no gossip key and no name or address of a server.
  */
 import { ExpectedError } from '../errors.ts';
 import type { ByteStream } from '../rpc/byte-stream.ts';
@@ -32,6 +35,7 @@ export const backdateMs = 24 * 3_600_000;
 export interface Greeting {
   /** The cluster's CA certificate, in PEM format. */
   readonly ca: string;
+  /** '' on the remote port. */
   readonly datacenter: string;
   /** The server's current time, in Unix milliseconds. */
   readonly nowWallMs: number;
@@ -72,6 +76,14 @@ export interface Grant {
   readonly member: RunningMember | null;
 }
 
+/** What a remote host gets instead of a `Grant`. */
+export interface RemoteGrant {
+  readonly outcome: 'grantedRemote';
+  /** The host's new certificate, in PEM format. */
+  readonly certificate: string;
+  readonly datacenter: string;
+}
+
 export type Refusal =
   /**
    * The server refused the request. `isEnrolled` is true if the host's key is already enrolled under this node name,
@@ -95,7 +107,7 @@ export type Refusal =
  * The server's answer to an enrollment request. After `unavailable`, the host may or may not be enrolled, and should
  * repeat the request.
  */
-export type Answer = Grant | Refusal | { readonly outcome: 'unavailable'; readonly message: string };
+export type Answer = Grant | RemoteGrant | Refusal | { readonly outcome: 'unavailable'; readonly message: string };
 
 export interface RejoinRequest {
   readonly rejoin: true;
@@ -107,7 +119,7 @@ export interface RejoinRequest {
    */
   readonly address?: string | undefined;
   /**
-   * The hashes of the ACL tokens of a client agent. Servers that were restored from a backup older than the host's enrollment need them
+   * The hashes of the ACL tokens of a client agent or remote agent. Servers that were restored from a backup older than the host's enrollment need them
    * to enroll the host again.
    */
   readonly secretHashes?: Readonly<Record<'agent' | 'dns' | 'admin', string>> | undefined;
@@ -141,6 +153,9 @@ export type RejoinAnswer =
   | Admission
   | { readonly outcome: RejoinRefusal }
   | { readonly outcome: 'unavailable'; readonly message: string };
+
+/** The answer to a `RejoinRequest` on the remote port. After `enrolled`, the servers accept the host's certificate and tokens. */
+export type ReadmitAnswer = Exclude<RejoinAnswer, Admission> | { readonly outcome: 'enrolled' };
 
 const lineBytesMax = 16_384;
 

@@ -50,8 +50,7 @@ export function fingerprintOf(pem: string): string {
 }
 
 export function formatJoinToken({ role, caFingerprint, secret, servers }: JoinToken): string {
-  const list = servers.join(separatorOf(role));
-  const data = Buffer.concat([Buffer.from(caFingerprint + secret, 'hex'), Buffer.from(list)]);
+  const data = Buffer.concat([Buffer.from(caFingerprint + secret, 'hex'), Buffer.from(servers.join())]);
   return `rollcall1-${role}-${Buffer.concat([data, checksumOf(role, data)]).toString('base64url')}`;
 }
 
@@ -84,13 +83,8 @@ export function parseJoinToken(given: string): JoinToken {
     role: role as Role,
     caFingerprint: data.toString('hex', 0, fingerprintBytes),
     secret: data.toString('hex', fingerprintBytes, serversAt),
-    servers: data.toString('utf8', serversAt).split(separatorOf(role)),
+    servers: data.toString('utf8', serversAt).split(','),
   };
-}
-
-/** A URL may contain a comma, but no space. */
-function separatorOf(role: string): string {
-  return role === 'remote' ? ' ' : ',';
 }
 
 function checksumOf(role: string, data: Uint8Array): Buffer {

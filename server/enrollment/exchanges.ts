@@ -7,11 +7,14 @@ import { hashSecret } from '../../proto/acl/secret.ts';
 import {
   type Answer,
   type Greeting,
+  type ReadmitAnswer,
   type RejoinAnswer,
   type RejoinRequest,
   readMessage,
   sendMessage,
 } from '../../proto/enrollment/exchange.ts';
+import { roleText } from '../../proto/enrollment/join-token.ts';
+import { remoteHandshakeTimeoutMs } from '../../proto/rpc/handshake/handshake.ts';
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import { sourceOf } from '../../proto/listeners/connection-budget.ts';
@@ -20,10 +23,10 @@ import type { Logger } from '../../proto/logger.ts';
 import type { ByteStream } from '../../proto/rpc/byte-stream.ts';
 import type { ParamsOf, ResultOf } from '../../proto/rpc.ts';
 import { parseUntrusted } from '../../proto/schema/parse-untrusted.ts';
-import { enrollmentRequest, rejoinRequest } from '../../proto/schema/rpc/enrollment.ts';
+import { type EnrolledNode, enrollmentRequest, rejoinRequest } from '../../proto/schema/rpc/enrollment.ts';
 import { refusalOf } from '../fsm/enrollment/rules.ts';
 import type { Authority } from './authority.ts';
-import { answerRejoin, otherServers, type RejoinPorts, runningMember } from './rejoin.ts';
+import { answerRejoin, answerRemoteRejoin, otherServers, type RejoinPorts, runningMember } from './rejoin.ts';
 
 export interface EnrollmentExchangesPorts extends RejoinPorts {
   readonly authority: Authority;
@@ -63,14 +66,15 @@ export class EnrollmentExchanges {
     if (this.#isStopped) return stream.destroy();
     const { authority, clock } = this.#ports;
     this.#open.add(stream);
-    const timer = clock.after(requestTimeoutMs, () => stream.destroy());
+    const timer = clock.after(stream.isRemote ? remoteHandshakeTimeoutMs : requestTimeoutMs, () => stream.destroy());
     try {
       const { ca, datacenter } = authority;
       sendMessage(stream, {
         ca,
-        datacenter,
+        datacenter: stream.isRemote ? '' : datacenter,
         nowWallMs: clock.wallMs(),
-        seenAddress: stream.remote.host,
+        // Behind a reverse proxy, this would be an internal address.
+        seenAddress: stream.isRemote ? '' : stream.remote.host,
       } satisfies Greeting);
       const request = await readMessage(stream);
       timer.cancel();
@@ -110,9 +114,10 @@ export class EnrollmentExchanges {
     return rpc().call('enrollment.enroll', params);
   }
 
-  async #rejoin(request: RejoinRequest, stream: ByteStream): Promise<RejoinAnswer> {
+  async #rejoin(request: RejoinRequest, stream: ByteStream): Promise<RejoinAnswer | ReadmitAnswer> {
     const { remote } = stream;
     const shown = stream.certificate?.() ?? null;
+    if (stream.isRemote) return answerRemoteRejoin(this.#ports, request, shown, this.#ports.clock.wallMs());
     const answer = await answerRejoin(this.#ports, request, shown);
     if (answer.outcome === 'removed' && !this.#isStopped) {
       const text = `${shown!.enrolledAs} (${remote.host}): it asked for the gossip key, but was removed from the cluster`;
@@ -131,6 +136,12 @@ export class EnrollmentExchanges {
       return { outcome: 'refused', message, isEnrolled: false };
     }
     const host = { ...request.host, publicKey: certificate.publicKey };
+    if ((host.role === 'remote') !== (stream.isRemote === true)) {
+      const message = stream.isRemote
+        ? 'this port accepts only join tokens with the role remote'
+        : 'a remote host enrolls at the URL in its join token, and not on this port';
+      return { outcome: 'refused', message, isEnrolled: false };
+    }
     // Detect a cloned host, which has the same key and name as the original. Its request would otherwise count as a
     // repeated enrollment, and replace the original's tokens.
     const member = runningMember(this.#ports, host.node);
@@ -143,12 +154,11 @@ export class EnrollmentExchanges {
     )
       return { outcome: 'runsElsewhere', address: member.address };
     const who = `${host.node} (${stream.remote.host})`;
-    let services: readonly string[] | undefined;
+    let limits: Pick<EnrolledNode, 'services' | 'site'>;
     try {
       const params = { host, joinSecretHash: hashSecret(request.secret), clusterId: request.clusterId };
-      const decision = await this.#decide(params, stream.remote.host);
-      const { refusal } = decision;
-      services = decision.services;
+      const { refusal, ...granted } = await this.#decide(params, stream.remote.host);
+      limits = granted;
       if (refusal?.outcome === 'refused' && !this.#isStopped)
         this.#refusals.add(sourceOf(stream.remote.host), `did not enroll ${who}: ${refusal.message}`);
       if (refusal !== null) return refusal;
@@ -156,12 +166,15 @@ export class EnrollmentExchanges {
       if (!isExpected(error)) throw error;
       if (error.code === 'BAD_REQUEST')
         return { outcome: 'refused', message: error.message, isEnrolled: false };
-      return { outcome: 'unavailable', message: error.message };
+      // The error may name a server, and nobody has checked the caller's token yet.
+      return { outcome: 'unavailable', message: stream.isRemote ? 'it has no leader' : error.message };
     }
-    logger.info(`enrolled ${who} as a ${host.role}`);
+    logger.info(`enrolled ${who} as a ${roleText(host.role, limits.site)}`);
+    const issued = await authority.issue({ ...host, ...limits });
+    if (host.role === 'remote') return { outcome: 'grantedRemote', certificate: issued, datacenter: authority.datacenter };
     return {
       outcome: 'granted',
-      certificate: await authority.issue({ ...host, services }),
+      certificate: issued,
       caKey: host.role === 'server' ? authority.caKey : null,
       certificateTtlMs: authority.certificateTtlMs,
       gossipKey: Buffer.from(keyring().keys[0]!).toString('base64'),

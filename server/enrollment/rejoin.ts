@@ -11,6 +11,7 @@
  */
 
 import type {
+  ReadmitAnswer,
   RejoinAnswer,
   RejoinRequest,
   RunningMember,
@@ -20,9 +21,11 @@ import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { PeerCertificate } from '../../proto/rpc/byte-stream.ts';
 import { isFormerCluster, sameCluster } from '../../proto/rpc/handshake/handshake.ts';
 import type { ClusterIdentity, Rpc } from '../../proto/rpc.ts';
+import { noService } from '../../proto/schema/api/allowed-services.ts';
+import { isRemoteCertificate } from './authority.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import { formatAddress } from '../../proto/text/address.ts';
-import { rejoinRefusalOf } from '../fsm/enrollment/rules.ts';
+import { rejoinRefusalOf, remoteRefusalOf } from '../fsm/enrollment/rules.ts';
 import type { State } from '../fsm/state.ts';
 import type { GossipView } from '../gossip-view.ts';
 import { isEnrolledAgent, verifiedAddress } from './verified-address.ts';
@@ -55,7 +58,7 @@ export async function answerRejoin(
   request: RejoinRequest,
   certificate: PeerCertificate | null,
 ): Promise<RejoinAnswer> {
-  if (!certificate?.isVerified || certificate.enrolledAs === null) return { outcome: 'invalidCertificate' };
+  if (!certificate?.isVerified || certificate.enrolledAs === null || certificate.remote) return { outcome: 'invalidCertificate' };
   const node = certificate.enrolledAs;
   // Read the keys before asking the leader. Keys read after its answer could come from a rotation that followed this
   // host's removal.
@@ -97,6 +100,36 @@ export async function answerRejoin(
     servers: otherServers(ports, node),
     member: runningMember(ports, node),
   };
+}
+
+/**
+ * Answers a rejoin request on the remote port. A remote agent needs neither keys nor addresses. It asks only so that servers which were
+ * restored from an older backup enroll it again, with the site and the services that its certificate states.
+ */
+export async function answerRemoteRejoin(
+  ports: RejoinPorts,
+  request: RejoinRequest,
+  certificate: PeerCertificate | null,
+  nowWallMs: number,
+): Promise<ReadmitAnswer> {
+  if (!certificate?.remote || certificate.enrolledAs === null || !isRemoteCertificate(certificate, nowWallMs))
+    return { outcome: 'invalidCertificate' };
+  const { enrolledAs: node, publicKey, services = noService, remote } = certificate;
+  const site = remote.site || undefined;
+  const { secretHashes } = request;
+  try {
+    const state = ports.state();
+    const own = state === null ? 'notEnrolled' : remoteRefusalOf(state, { node, publicKey }, site);
+    if (own === 'removed') return { outcome: own };
+    if (!isSameCluster(ports, request, certificate)) return { outcome: 'otherCluster' };
+    if (own === null || secretHashes === undefined) return { outcome: own ?? 'enrolled' };
+    const host = { node, publicKey, role: 'remote', secretHashes } as const;
+    const params = { host, services, ...(site && { site }), issuedWallMs: remote.issuedWallMs };
+    return { outcome: (await ports.rpc().call('enrollment.readmitRemote', params)).refusal ?? 'enrolled' };
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    return { outcome: 'unavailable', message: error.message };
+  }
 }
 
 /** Returns the agent that runs with this name. Its id and address come from the catalog, because they lead to advice to delete data. */

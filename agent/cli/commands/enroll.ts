@@ -1,30 +1,24 @@
 /** `rollcall enroll TOKEN`: gets the certificate, keys and tokens of this host from a server, and writes its configuration. */
 import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { Command } from 'commander';
-import type { Grant, Refusal, RunningMember, ServerAddresses } from '../../../proto/enrollment/exchange.ts';
+import type { Grant, RunningMember, ServerAddresses } from '../../../proto/enrollment/exchange.ts';
 import {
-  fingerprintOf,
-  type JoinToken,
   parseJoinToken,
   type Role,
 } from '../../../proto/enrollment/join-token.ts';
-import { isExpected, messageOf } from '../../../proto/errors.ts';
+import { ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
 import { keyFromBase64 } from '../../../proto/gossip/encryption.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
-import { type EnrollmentPlan, type ProfileChange, planEnrollment } from '../../config/enrollment-file.ts';
+import { type ProfileChange, planEnrollment } from '../../config/enrollment-file.ts';
 import { loadConfig } from '../../config/load.ts';
-import { isCertificateFor } from '../../daemon/own-certificate.ts';
 import { examineReachability } from '../../doctor/reachability.ts';
-import { enrollCopy, moveToNewCluster, otherNameAdvice } from '../../enrollment/advice.ts';
 import { askToRejoin } from '../../enrollment/ask-to-rejoin.ts';
-import { isDue, validityOf } from '../../enrollment/renewal.ts';
 import { formatServerList } from '../../enrollment/server-list.ts';
-import { selfSign } from '../../enrollment/x509.ts';
 import { lockOwner } from '../../host/folder-lock.ts';
 import { durationMs } from '../common-options.ts';
-import { type Cluster, findCluster, requestEnrollment } from '../enrollment/ask-servers.ts';
+import { findCluster } from '../enrollment/ask-servers.ts';
+import { type Attempt, type Enrollment, obtainGrant, requireSameCluster, storeCertificate } from '../enrollment/attempt.ts';
+import { enrollRemote } from '../enrollment/enroll-remote.ts';
 import { HostFiles } from '../enrollment/host-files.ts';
 import {
   addressAdvice,
@@ -45,15 +39,7 @@ import { hostForFiles } from '../validate/as-service.ts';
 interface Options extends HostOptions, ProfileOptions {
   readonly tokenFile?: string;
   readonly wait?: number;
-}
-
-interface Attempt {
-  readonly token: JoinToken;
-  readonly cluster: Cluster;
-  readonly plan: EnrollmentPlan;
-  readonly files: HostFiles;
-  readonly clusterId: string;
-  readonly waitMs: number;
+  readonly proxy?: string;
 }
 
 interface Outcome {
@@ -75,6 +61,7 @@ export function command(io: Io): Command {
       'join token from `rollcall init` or `rollcall join-token create` (default: ROLLCALL_JOIN_TOKEN)',
     )
     .option('--token-file <file>', 'file with the join token (default: ROLLCALL_JOIN_TOKEN_FILE)')
+    .option('--proxy <url>', 'HTTP proxy of a remote agent, which is saved; `none` removes it (default: HTTPS_PROXY)')
     .option('--wait <time>', 'how long to try again while no server answers (default: 10s)', durationMs)
     .addHelpText(
       'after',
@@ -84,6 +71,7 @@ export function command(io: Io): Command {
       const {
         config: configDir,
         tokenFile,
+        proxy,
         wait: waitMs = defaultWaitMs,
         meta,
         allow,
@@ -92,7 +80,7 @@ export function command(io: Io): Command {
       const profile = profileOf({ meta, allow });
       const text = await tokenText(given, tokenFile, io);
       if (text === undefined) {
-        const isOnlyProfile = (meta ?? allow) !== undefined && Object.keys(hostFlags).length === 0;
+        const isOnlyProfile = (meta ?? allow) !== undefined && proxy === undefined && Object.keys(hostFlags).length === 0;
         if (!isOnlyProfile)
           throw new Exit(
             exitUsage,
@@ -101,23 +89,27 @@ export function command(io: Io): Command {
         return changeProfile(configDir, profile, io);
       }
       const token = parseJoinToken(text);
-      const cluster = await io
-        .progress('Looking for a server', () => findCluster(token, waitMs))
-        .catch(explainNoServer);
-      const flags = { ...hostFlags, server: token.role === 'server', datacenter: cluster.datacenter };
-      const plan = await planEnrollment({
-        configDir,
-        host: await hostForFiles([configDir], io),
-        flags,
-        profile,
-        servers: cluster.servers,
-      });
-      const files = await HostFiles.open(configDir, plan.config.dataDir);
-      const clusterId = await files.clusterId();
-      await requireSameCluster(files, token);
-      const attempt = { token, cluster, plan, files, clusterId, waitMs };
-      const outcome = await io.progress('Enrolling this host', () => files.locked(() => enroll(attempt)));
-      const access = await finishProfile(configDir, plan, profile, io);
+      const isRemote = token.role === 'remote';
+      if (proxy !== undefined && !isRemote)
+        throw new Exit(exitUsage, '--proxy needs a token from `rollcall join-token create --role remote`');
+      const request = { configDir, host: await hostForFiles([configDir], io), profile };
+      const flags = { ...hostFlags, server: token.role === 'server' };
+      await (isRemote ? enrollRemote : enrollMember)({ token, request: { ...request, flags }, proxy, waitMs }, io);
+    });
+}
+
+/** Enrolls a client agent or a server. */
+async function enrollMember({ token, request, waitMs }: Enrollment, io: Io): Promise<void> {
+  const { configDir } = request;
+  const cluster = await io.progress('Looking for a server', () => findCluster(token, waitMs)).catch(explainNoServer);
+  const flags = { ...request.flags, datacenter: cluster.datacenter };
+  const plan = await planEnrollment({ ...request, flags, servers: cluster.servers });
+  const files = await HostFiles.open(configDir, plan.config.dataDir);
+  const clusterId = await files.clusterId();
+  await requireSameCluster(files, token);
+  const attempt = { token, cluster, plan, files, clusterId, waitMs };
+  const outcome = await io.progress('Enrolling this host', () => files.locked(() => enroll(attempt)));
+  const access = await finishProfile(configDir, plan, request.profile, io);
       const needsRestart = outcome.needsRestart || access.hasChanged;
       const reachability = await io.progress('Testing whether the servers can reach this host', () =>
         testReachability(attempt, outcome),
@@ -135,7 +127,6 @@ export function command(io: Io): Command {
       ];
       await io.print(paragraphs.join('\n'));
       if (reachability !== '') await io.printError(`\n${stripControlChars(reachability)}\n`);
-    });
 }
 
 /** Applies `--meta` and `--allow` to a host that is already enrolled. No server takes part. */
@@ -177,33 +168,24 @@ async function tokenText(
 function explainNoServer(error: unknown): never {
   if (!isExpected(error, 'NO_SERVERS')) throw error;
   const advice =
-    'start the service there and open that port for this host, or run `rollcall join-token create` on a running server for a token with the addresses of the current servers';
+    'start the service there and open that port for this host, or run `rollcall join-token create` on a running server for a token with the addresses of the current servers. If this host is behind NAT or a proxy, use a token from `rollcall join-token create --role remote`';
   throw new Exit(
     exitFailed,
     `cannot connect to a server of the join token (${stripControlChars(error.message)}): ${advice}`,
   );
 }
 
-async function requireSameCluster(files: HostFiles, { caFingerprint }: JoinToken): Promise<void> {
-  const ca = await files.read(files.paths.ca);
-  if (ca === null || attempted(() => fingerprintOf(ca) === caFingerprint) !== false) return;
-  const text = `this host belongs to another cluster than the join token: to move it, ${moveToNewCluster(files)}`;
-  throw new Exit(exitFailed, text);
-}
-
 async function enroll(attempt: Attempt): Promise<Outcome> {
-  const { token, cluster, plan, files } = attempt;
-  let answer = await ask(attempt);
-  if (answer.outcome === 'keyRevoked') {
-    await files.forgetSecrets();
-    answer = await ask(attempt);
-  }
+  const { token, plan, files } = attempt;
+  const answer = await obtainGrant(attempt);
+  if (answer.outcome === 'grantedRemote') throw new ExpectedError('PROTOCOL');
   if (answer.outcome === 'granted') {
     await install(attempt, answer);
     const certificateTtl =
       token.role === 'server' && !plan.exists ? formatDuration(answer.certificateTtlMs) : undefined;
     const needsRestart = files.hasChanged || plan.textWith({ join: undefined }) !== null;
     await storeServers(attempt, answer.servers, certificateTtl);
+    await files.remove(files.paths.proxy);
     return {
       needsRestart,
       note: '',
@@ -212,34 +194,12 @@ async function enroll(attempt: Attempt): Promise<Outcome> {
       member: answer.member,
     };
   }
-  const reason = reasonOf(answer, attempt);
-  const validity = await certificateValidity(files, cluster.ca);
-  const isComplete =
-    plan.exists && !files.hasChanged && validity !== null && validity.untilWallMs > Date.now();
-  const isEnrolled = answer.outcome === 'refused' && answer.isEnrolled;
-  // A refused join token is not an error if this host is already enrolled. Configuration management tools repeat this
-  // command long after the token has expired.
-  if (isEnrolled && isComplete) {
-    const note = `The token was not needed, and works for no other host (${reason.replace(/: run .*/, '')}).\n`;
-    const reply = await askWithOwnCertificate(attempt);
-    if (reply.outcome === 'lockedOut')
-      throw new Exit(exitFailed, stripControlChars(`${reply.message} ${reply.advice}`));
-    const needsRestart = plan.textWith({ join: undefined }) !== null;
-    await storeServers(attempt, reply.servers);
-    return { ...reply, needsRestart, note };
-  }
-  if (!isEnrolled) await files.undo();
-  throw new Exit(exitFailed, reason);
-}
-
-function reasonOf(refusal: Refusal, { token: { role }, plan, files }: Attempt): string {
-  if (refusal.outcome === 'refused') return stripControlChars(refusal.message);
-  if (refusal.outcome === 'keyRevoked') return 'the servers refuse the key of this host';
-  const setup = { configDir: files.configDir, dataDir: files.dataDir, role };
-  if (refusal.outcome === 'runsElsewhere')
-    return `this host has the key of ${plan.config.nodeName}, whose agent runs at ${stripControlChars(refusal.address)}. If that was this host a moment ago, try again in a minute. If this host is a copy of it, ${enrollCopy(setup)}.`;
-  const owner = stripControlChars(refusal.node);
-  return `this host has the key of ${owner}, so it cannot enroll as ${plan.config.nodeName}. ${otherNameAdvice(owner, setup)}`;
+  const reply = await askWithOwnCertificate(attempt);
+  if (reply.outcome === 'lockedOut')
+    throw new Exit(exitFailed, stripControlChars(`${reply.message} ${reply.advice}`));
+  const needsRestart = plan.textWith({ join: undefined }) !== null;
+  await storeServers(attempt, reply.servers);
+  return { ...reply, needsRestart, note: answer.note };
 }
 
 async function askWithOwnCertificate({ token: { role }, cluster, plan, files, clusterId }: Attempt) {
@@ -249,26 +209,10 @@ async function askWithOwnCertificate({ token: { role }, cluster, plan, files, cl
   return askToRejoin(cluster.servers, host);
 }
 
-async function ask({ token, cluster, plan, files, clusterId, waitMs }: Attempt) {
-  // Write the host's private key and token secrets to disk before sending the request. If the answer is lost, the retry
-  // uses the same key, and the servers recognize the host by it.
-  const { key, secretHashes } = await files.secrets(token.role);
-  const host = { node: plan.config.nodeName, role: token.role, secretHashes };
-  const own = { key, cert: await selfSign(key) };
-  const { advertise, bind } = plan.config;
-  const address = formatAddress({ host: advertise.host, port: advertise.port || bind.port });
-  const runningNodeId = (await lockOwner(files.dataDir)) === null ? undefined : await files.nodeId();
-  const request = { host, secret: token.secret, clusterId, address, runningNodeId };
-  return requestEnrollment(cluster, own, request, waitMs).catch((error: unknown) => {
-    if (!isExpected(error, 'NO_SERVERS')) throw error;
-    const text = `no server has confirmed the enrollment (${stripControlChars(error.message)}): run the same command again`;
-    throw new Exit(exitFailed, text);
-  });
-}
-
-async function install({ token: { role }, cluster, plan, files }: Attempt, grant: Grant): Promise<void> {
+async function install(attempt: Attempt, grant: Grant): Promise<void> {
+  const { token: { role }, plan, files } = attempt;
   const { paths } = files;
-  await files.write(paths.ca, cluster.ca);
+  await storeCertificate(attempt, grant.certificate);
   if (grant.caKey === null) await files.remove(paths.caKey);
   else await files.write(paths.caKey, grant.caKey);
   const formerRole: Role = role === 'server' ? 'client' : 'server';
@@ -277,11 +221,8 @@ async function install({ token: { role }, cluster, plan, files }: Attempt, grant
   // new key from the servers and stores it in its own keyring.
   await files.readOrCreate(paths.gossipKey, () => grant.gossipKey);
   // A keyring file overrides the configured key. If there is no `enrollment.yaml` yet, that keyring is left over from a
-  // cluster that was set up by hand.
-  if (!plan.exists) await files.remove(join(files.dataDir, 'local', 'gossip.keyring'));
-  const validity = await certificateValidity(files, cluster.ca);
-  const isCurrent = validity !== null && !isDue(validity, Date.now());
-  if (!isCurrent) await files.write(paths.certificate, grant.certificate);
+  // cluster that was set up by hand. On a remote agent, it is from the host's time as a client agent.
+  if (!plan.exists || plan.wasRemote) await files.remove(files.keyringPath);
 }
 
 /**
@@ -331,21 +272,3 @@ async function testReachability({ plan, files }: Attempt, outcome: Outcome): Pro
   return Status === 'skipped' ? `${Message} ${later}` : `Warning: ${Message} ${Advice}`;
 }
 
-/** Returns the validity period of the host's certificate, or null if the host has no certificate for its key. */
-async function certificateValidity(files: HostFiles, ca: string) {
-  const certificate = (await files.read(files.paths.certificate)) ?? '';
-  const key = (await files.read(files.paths.key)) ?? '';
-  return attempted(() => isCertificateFor(certificate, { ca, key })) ? validityOf(certificate) : null;
-}
-
-/**
- * Returns the result of `parse`, or undefined if it throws. Parsing fails if a certificate or key file is damaged, and
- * the command then writes that file again.
- */
-function attempted<T>(parse: () => T): T | undefined {
-  try {
-    return parse();
-  } catch {
-    return undefined;
-  }
-}

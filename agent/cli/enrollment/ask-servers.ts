@@ -4,10 +4,11 @@ import {
   type Answer,
   type Grant,
   type Refusal,
+  type RemoteGrant,
   readMessage,
   sendMessage,
 } from '../../../proto/enrollment/exchange.ts';
-import type { JoinToken } from '../../../proto/enrollment/join-token.ts';
+import { fingerprintOf, type JoinToken } from '../../../proto/enrollment/join-token.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { EnrollmentRequest } from '../../../proto/schema/rpc/enrollment.ts';
 import {
@@ -18,15 +19,21 @@ import {
   verifying,
   withServer,
 } from '../../enrollment/connect.ts';
+import { type EnrollmentDialer, withRemoteServer } from '../../enrollment/connect-remote.ts';
+import { RemoteDialError } from '../../../proto/remote/network.ts';
+import type { ByteStream } from '../../../proto/rpc/byte-stream.ts';
 import type { KeyPair } from '../../enrollment/x509.ts';
 import { shortDuration } from '../output/age.ts';
 
 export interface Cluster {
   /** The cluster's CA certificate in PEM format. Its fingerprint matches the join token. */
   readonly ca: string;
+  /** '' for a remote host, which learns it only when it has enrolled. */
   readonly datacenter: string;
-  /** Addresses of the servers, starting with the server that answered. */
+  /** Addresses or URLs of the servers, starting with the server that answered. */
   readonly servers: readonly string[];
+  /** Set if the servers are reached at their remote port. */
+  readonly dialer?: EnrollmentDialer;
 }
 
 const retryMs = 500;
@@ -38,17 +45,34 @@ const retryMs = 500;
 export function findCluster({ servers, caFingerprint }: JoinToken, waitMs: number): Promise<Cluster> {
   return askEach(servers, waitMs, async (server) => {
     const greeting = await readGreeting(server);
-    const ca = pinnedCa(greeting.ca, caFingerprint);
-    if (ca === null) {
-      const text = `the join token is for another cluster than that of the server at ${server}, so it was not sent`;
-      throw new ExpectedError('FOREIGN_CLUSTER', text);
-    }
+    const ca = requireCa(server, greeting.ca, caFingerprint);
     // Compare the clocks before verifying the certificate, because a wrong clock would make the certificate seem
     // invalid.
     requireSameTime(server, greeting.nowWallMs);
     const cluster = { ca, datacenter: greeting.datacenter, servers: [...new Set([server, ...servers])] };
     return withServer(server, verifying(cluster), async () => cluster);
   });
+}
+
+/** Like `findCluster`, for a token with the role `remote`. The clock may be wrong, because a remote agent ignores the dates of certificates. */
+export function findRemoteCluster(
+  { servers, caFingerprint }: JoinToken,
+  dialer: EnrollmentDialer,
+  waitMs: number,
+): Promise<Cluster> {
+  return askEach(servers, waitMs, (url) =>
+    withRemoteServer(dialer, url, { caFingerprint }, async (_, greeting) => {
+      const ca = requireCa(url, greeting.ca, caFingerprint);
+      return { ca, datacenter: '', servers: [...new Set([url, ...servers])], dialer };
+    }),
+  );
+}
+
+function requireCa(server: string, pem: string, caFingerprint: string): string {
+  const ca = pinnedCa(pem, caFingerprint);
+  if (ca !== null) return ca;
+  const text = `the join token is for another cluster than that of the server at ${server}, so it was not sent`;
+  throw new ExpectedError('FOREIGN_CLUSTER', text);
 }
 
 /**
@@ -60,14 +84,18 @@ export function requestEnrollment(
   own: KeyPair,
   request: EnrollmentRequest,
   waitMs: number,
-): Promise<Grant | Refusal> {
+): Promise<Grant | RemoteGrant | Refusal> {
+  const { ca, dialer } = cluster;
+  const ask = async (stream: ByteStream) => {
+    sendMessage(stream, request);
+    const answer = (await readMessage(stream)) as Answer;
+    if (answer.outcome === 'unavailable') throw new ExpectedError('NO_LEADER', answer.message);
+    return answer;
+  };
   return askEach(cluster.servers, waitMs, (server) =>
-    withServer(server, { ...own, ...verifying(cluster) }, async (stream) => {
-      sendMessage(stream, request);
-      const answer = (await readMessage(stream)) as Answer;
-      if (answer.outcome === 'unavailable') throw new ExpectedError('NO_LEADER', answer.message);
-      return answer;
-    }),
+    dialer === undefined
+      ? withServer(server, { ...own, ...verifying(cluster) }, ask)
+      : withRemoteServer(dialer, server, { ...own, ca, caFingerprint: fingerprintOf(ca) }, ask),
   );
 }
 
@@ -97,7 +125,7 @@ async function askEach<T>(
         return await ask(server);
       } catch (error) {
         if (isExpected(error, 'FOREIGN_CLUSTER') || isExpected(error, 'BAD_REQUEST')) final ??= error;
-        else reasons.push(`${server}: ${reasonOf(error)}`);
+        else reasons.push(error instanceof RemoteDialError ? error.message : `${server}: ${reasonOf(error)}`);
       }
     }
     if (final !== undefined) throw final;

@@ -154,6 +154,11 @@ export class HostFiles {
     if (text !== null) await this.write(join(this.configDir, enrollmentFileName), text, 0o644);
   }
 
+  /** The file in which the agent keeps the gossip keys after a rotation. */
+  get keyringPath(): string {
+    return join(this.dataDir, 'local', 'gossip.keyring');
+  }
+
   adminTokenPath(role: Role): string {
     return join(this.configDir, adminTokenNames[role]);
   }

@@ -29,12 +29,11 @@ export function hostFieldsOf(state: State, identity: AgentIdentity): HostFields 
   if (site === undefined)
     return { address, datacenter, taggedAddresses, meta, ...(identity.settings && { settings }) };
   const { gossipPort: _, ...kept } = settings;
-  const ownMeta = Object.entries(meta).filter(([key]) => key.toLowerCase() !== 'site');
   const host = {
     address: '',
     datacenter,
     taggedAddresses: {},
-    meta: { ...Object.fromEntries(ownMeta.slice(0, mapKeysMax - 1)), ...(site !== '' && { site }) },
+    meta: withSite(meta, site),
     settings: { ...kept, ...(wanted && { remote: wanted }) },
     remote: {
       site,
@@ -46,8 +45,19 @@ export function hostFieldsOf(state: State, identity: AgentIdentity): HostFields 
   return host;
 }
 
+/** Returns the metadata by which fleet checks select the host. They are the same as in its row. */
+export function metaOf(state: State, identity: Pick<AgentIdentity, 'node' | 'nodeId' | 'meta'>): AgentIdentity['meta'] {
+  const site = siteOf(state, identity);
+  return site === undefined ? identity.meta : withSite(identity.meta, site);
+}
+
+function withSite(meta: AgentIdentity['meta'], site: string): AgentIdentity['meta'] {
+  const own = Object.entries(meta).filter(([key]) => key.toLowerCase() !== 'site');
+  return { ...Object.fromEntries(own.slice(0, mapKeysMax - 1)), ...(site !== '' && { site }) };
+}
+
 /** Returns the site of a remote host, which is '' if it has none. Undefined for any other host. */
-function siteOf({ catalog, enrolledNodes }: State, { node, nodeId }: AgentIdentity): string | undefined {
+function siteOf({ catalog, enrolledNodes }: State, { node, nodeId }: Pick<AgentIdentity, 'node' | 'nodeId'>): string | undefined {
   const enrolled = enrolledNodes.get(node);
   if (enrolled !== undefined) return enrolled.role === 'remote' ? (enrolled.site ?? '') : undefined;
   // A restore can bring back the row of a host without its enrollment.

@@ -70,15 +70,18 @@ export function refusalOf(state: State, applicant: Applicant, nowWallMs: number)
   const row = state.enrolledNodes.get(host.node);
   const isSameHost = row?.publicKey === host.publicKey;
   const unusable = tokenProblem(state, applicant, nowWallMs);
-  if (unusable !== null)
-    return { outcome: 'refused', message: unusable, isEnrolled: isSameHost && row.role === host.role };
+  const token = state.joinTokens.get(joinTokenId(applicant.joinSecretHash));
+  if (unusable !== null) {
+    const isEnrolled = isSameHost && row.role === host.role && (token === undefined || row.site === token.site);
+    return { outcome: 'refused', message: unusable, isEnrolled };
+  }
   const owner = isSameHost ? undefined : nodeWithKey(state, host.publicKey);
   if (owner !== undefined) return { outcome: 'keyInUse', node: owner };
   // A host with a revoked key replaces all its tokens, so it does not matter who has those tokens now.
   const isRevoked = state.revokedKeys.has(host.publicKey);
   const message =
     (isSameHost ? roleProblem(row, host) : nameProblem(state, host)) ??
-    siteProblem(state, state.joinTokens.get(joinTokenId(applicant.joinSecretHash))!.site, host.node) ??
+    siteProblem(state, token?.site, host.node) ??
     (isRevoked ? null : secretProblem(state, host));
   if (message !== null) return { outcome: 'refused', message, isEnrolled: false };
   // Check for a revoked key last, because that response makes the host delete its secrets.

@@ -17,6 +17,7 @@ import { cronCheckId, workTopics } from '../../fsm/fleet/state.ts';
 import { sortedEntries } from '../../fsm/table.ts';
 import { costOf } from '../../leader/rate-limits.ts';
 import { requireOwnNode } from '../caller.ts';
+import { metaOf } from '../../fsm/catalog/host-fields.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { prepareNotify } from './apply-notify.ts';
 import { leaderTasksOf, untilStopped } from './context.ts';
@@ -100,7 +101,9 @@ export const fleetMethods = defineMethods(fleetRpc, {
   'fleet.work': {
     access: ofOwnNode,
     ...leaderRead,
-    handle: ({ node, meta, digest }, { context, consensus, caller }) => {
+    handle: ({ digest, ...host }, { context, consensus, caller }) => {
+      const { node } = host;
+      const meta = metaOf(consensus.fsm.state, host);
       context.leaderTasks()?.targets?.heardOf(node);
       return runSliced(
         context.clock,
