@@ -55,6 +55,7 @@ const jwt = await signer.sign({ sub: 'shop', exp: 2 ** 32 });
 const request = (to: string, body: object): Request => ({ to, body });
 const agent = ({ random }: World) => random.pick(agents);
 const anyNode = ({ random }: World) => random.pick([...agents, 'ext-1', 'ext-2', 'router', 'backup']);
+const site = ({ random }: World) => random.pick(['lisbon', 'lisbon', 'porto', 'ext-1', 'new-1', undefined]);
 const status = ({ random }: World) => random.pick(['passing', 'warning', 'critical', 'critical']);
 const checkId = ({ random }: World) => random.pick(['door', 'disk']);
 const uuid = ({ random }: World) => `22222222-2222-4222-8222-22222222222${random.int(0, 3)}`;
@@ -372,6 +373,32 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
       request('enrollment.enroll', {
         ...applicant(`new-${w.random.int(0, 3)}`, 'join', 'client', uuid(w)),
         clusterId: '',
+      }),
+  ],
+  'enrollment.readmitRemote': [
+    (w) =>
+      request('enrollment.readmitRemote', {
+        host: applicant(`new-${w.random.int(0, 5)}`, 'join', 'remote').host,
+        services: ['web*'],
+        site: site(w),
+        issuedWallMs: w.wallMs + w.random.int(-1_000, 1_000),
+      }),
+  ],
+  'enrollment.enrollRemote': [
+    (w) => {
+      const { host } = applicant(`new-${w.random.int(0, 5)}`, 'join', 'remote');
+      const token = w.random.pick([...w.state.joinTokens.values()].filter(({ role }) => role === 'remote'));
+      return request('enrollment.enroll', { host, joinSecretHash: token?.secretHash, clusterId: '' });
+    },
+  ],
+  'joinToken.createRemote': [
+    (w) =>
+      request('joinToken.createRemote', {
+        secretHash: hashSecret(`remote ${uuid(w)}`),
+        description: '',
+        usesMax: null,
+        ttlMs: 3_600_000,
+        site: site(w),
       }),
   ],
   'joinToken.create': [

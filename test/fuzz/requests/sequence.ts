@@ -34,7 +34,7 @@ const allGenerators = Object.entries(generators).flatMap(([kind, list]) =>
 const realTimeMethods: ReadonlySet<string> = new Set(['acl.login', 'acl.write']);
 
 /** Only servers may call these methods. */
-const serverMethods: ReadonlySet<string> = new Set(['enrollment.enroll', 'enrollment.readmit']);
+const serverMethods: ReadonlySet<string> = new Set(['enrollment.enroll', 'enrollment.readmit', 'enrollment.readmitRemote']);
 
 const httpReads = [
   ...[

@@ -7,9 +7,10 @@ import { inputLimits } from '../../../proto/rpc/input-limits.ts';
 import type { ParamsOf, RpcMethod, RpcPeer } from '../../../proto/rpc.ts';
 import type { PolicyRule } from '../../../proto/schema/acl.ts';
 import { methods } from '../../../server/rpc/methods/index.ts';
+import { remoteRules } from '../../../server/rpc/remote-access.ts';
 import { connected } from '../../proto/rpc/connected.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
-import { applicant, joinTokenOf } from '../enrollment/fixtures.ts';
+import { applicant, joinTokenOf, tokenFields } from '../enrollment/fixtures.ts';
 import { cronReport } from '../fleet/cron-report.ts';
 import { sessionOf } from '../fsm/kv/fixtures.ts';
 import { checkOf, identityOf, membershipOf, put, serviceOf } from '../fsm-harness.ts';
@@ -228,9 +229,9 @@ const operatorRule = (access: 'read' | 'write'): PolicyRule => ({
   access,
 });
 
-async function start() {
+async function start(defaultPolicy: 'allow' | 'deny' = 'deny') {
   const cluster = new TestCluster('dispatch');
-  const leader = await cluster.grow(3, { acl: { defaultPolicy: 'deny', initialManagement: management } });
+  const leader = await cluster.grow(3, { acl: { defaultPolicy, initialManagement: management } });
   leader.gossip.setMember(node);
   await cluster.settle(2_000);
   const rules = {
@@ -448,4 +449,99 @@ test('the list of problems names no node or service that the token may not read'
   expect(await list('web-1')).toMatchObject({ problems: [{ check: 'disk' }], services: [] });
   expect(await list('shop')).toMatchObject({ problems: [{ kind: 'service' }] });
   expect(JSON.stringify(await list('shop'))).not.toContain(node);
+});
+
+/**
+ * Starts a cluster in which web-1 is a remote host, and db-1 has the failing service `ledger`. The default policy is `allow`, so
+ * that only the rules for remote hosts can hide anything.
+ */
+async function startWithRemoteHost() {
+  const started = await start('allow');
+  const { cluster, leader } = started;
+  const { raftNode } = leader.consensus;
+  const token = { ...joinTokenOf('remote'), role: 'remote' } as const;
+  await until(cluster, raftNode.propose({ kind: 'joinToken.createRemote', v: 1, token }));
+  await until(cluster, raftNode.propose({ kind: 'node.retire', v: 1, node, isLeaving: false }));
+  const life = leader.consensus.fsm.state.catalog.node(node)?.life ?? 0;
+  leader.gossip.setMember(node, { state: 'left' });
+  await until(cluster, raftNode.propose({ kind: 'node.left', v: 1, node, life, cause: 'operator' }));
+  const enroll = { ...applicant(node, 'remote', 'remote'), ...tokenFields() };
+  const { refusal } = await until(cluster, raftNode.propose({ kind: 'enrollment.enrollRemote', v: 1, ...enroll }));
+  expect(refusal).toBeNull();
+  const records = [
+    { kind: 'service.put', revision: 1, observedAtWallMs: 0, service: serviceOf('ledger') } as const,
+    put(2, checkOf('disk', { status: 'critical' })),
+  ];
+  const identity = identityOf('db-1', 'id-db-1');
+  await until(cluster, raftNode.propose({ kind: 'journal', v: 1, ...journal, identity, records }));
+  const fields = { key: 'a', value: 'ledger', flags: '0', index: 0, session: '' };
+  await until(cluster, leader.rpc.call('kv.write', { operations: [{ ...fields, verb: 'set' }] }));
+  await cluster.settle(2_000);
+  return started;
+}
+
+const atRemotePort = (token: string): RpcPeer => ({ ...web, isRemote: true, token });
+const allMethods = Object.keys(table) as RpcMethod[];
+
+test('every method that others than servers may call has a rule for the remote port', () => {
+  const open = Object.keys(methods).filter((name) => methods[name as RpcMethod].access !== 'servers');
+  expect([...remoteRules.keys()].sort()).toEqual(open.sort());
+});
+
+test('not even a management token reaches the methods of servers or of gossip through the remote port', async () => {
+  const { cluster, follower } = await start();
+  const refused: RpcMethod[] = [];
+  for (const method of allMethods.filter((each) => table[each][0].includes('management')))
+    if (!(await until(cluster, isAllowed(follower, method, atRemotePort(management))))) refused.push(method);
+  expect(refused.sort()).toEqual(['acl.bootstrap', 'cluster.directory', 'keyring.run', 'liveness.observe', 'node.testPorts']);
+  const observe = follower.handlers!.calls['liveness.observe'](table['liveness.observe'][1], atRemotePort(management));
+  await expect(observe).rejects.toThrow('a remote agent does not gossip');
+  for (const method of allMethods.filter((each) => table[each][0] === servers))
+    expect(await until(cluster, isAllowed(follower, method, atRemotePort(''))), method).toBe(false);
+});
+
+test('no method tells a remote host of another node, service, key or address', async () => {
+  const { cluster, leader, follower } = await startWithRemoteHost();
+  const query = (of: object) => ({ ...table['catalog.query'][1], query: of });
+  const requests: Array<[RpcMethod, unknown]> = [
+    ...allMethods.map((method): [RpcMethod, unknown] => [method, table[method][1]]),
+    ...['all', 'services', 'serviceNames', 'checks'].map((of): [RpcMethod, unknown] => ['catalog.query', query({ of })]),
+    ['catalog.query', query({ of: 'instances', name: 'ledger' })],
+    ['events.search', { ...table['events.search'][1], limit: 100 }],
+    ['availability.read', { ...table['availability.read'][1], name: 'ledger' }],
+    ['node.claim', { claim: { ...claim, node: 'db-1', nodeId: 'id-db-1' }, isVerified: false }],
+    ['acl.self', { secret: '' }],
+  ];
+  const hidden = new RegExp(['db-1', 'ledger', ...leader.consensus.identity.voters.map(({ address }) => address)].join('|'));
+  const revealing = async (peer: RpcPeer, among = requests) => {
+    const found = new Set<RpcMethod>();
+    for (const [method, params] of among) {
+      const call = follower.handlers!.calls[method as 'status'];
+      if (call === undefined) continue;
+      const answer = await until(cluster, call(params as never, peer).catch(() => null));
+      if (hidden.test(JSON.stringify(answer))) found.add(method);
+    }
+    return [...found];
+  };
+  const reads = requests.filter(([method]) => /^(status|catalog.query|events.search|problems.list|availability.report)$/.test(method));
+  expect(await revealing(atRemotePort(management), reads)).toHaveLength(5);
+  for (const token of ['', 'anonymous', 'web-1-dns', 'web-1-admin', 'web-1-agent'])
+    expect(await revealing(atRemotePort(token)), token).toEqual([]);
+  // A thief may take the tokens to another port.
+  expect(await revealing({ ...web, token: 'web-1-admin' })).toEqual([]);
+});
+
+test('the token of a remote host changes only its own node', async () => {
+  const { cluster, follower } = await startWithRemoteHost();
+  const writes = allMethods.filter((method) => {
+    const definition = methods[method];
+    return definition.kind === 'calls' && definition.idempotency !== 'read';
+  });
+  const allowed: RpcMethod[] = [];
+  for (const method of writes)
+    if (await until(cluster, isAllowed(follower, method, atRemotePort('web-1-admin')))) allowed.push(method);
+  expect(allowed.sort()).toEqual([
+    ...['acl.login', 'acl.logout', 'journal.compare', 'journal.deliver', 'liveness.confirmLeave'],
+    ...['liveness.reportGaps', 'node.leaving', 'silence.put', 'targets.report'],
+  ]);
 });
