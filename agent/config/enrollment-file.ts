@@ -250,21 +250,34 @@ function listIn(block: unknown, key: string): string[] | undefined {
   return value ? [value].flat().map(String) : undefined;
 }
 
-function profileLayer({ node_meta, applied_checks }: Settings, urls: readonly string[] | undefined): SourceObject {
+function profileLayer(
+  { node_meta, applied_checks }: Settings,
+  urls: readonly string[] | undefined,
+): SourceObject {
   const at = { file: enrollmentFileName, line: 0, column: 0 };
   return fromPlain(
-    { node_meta: blockOf(node_meta), applied_checks: blockOf(applied_checks), ...(urls && { remote: { urls } }) },
+    {
+      node_meta: blockOf(node_meta),
+      applied_checks: blockOf(applied_checks),
+      ...(urls && { remote: { urls } }),
+    },
     at,
   ) as SourceObject;
 }
 
-function clusterSettings(dataDir: string, { join, certificateTtl, hasProxy }: ClusterSettings, urls: readonly string[] | undefined): Settings {
+function clusterSettings(
+  dataDir: string,
+  { join, certificateTtl, hasProxy }: ClusterSettings,
+  urls: readonly string[] | undefined,
+): Settings {
   const files = enrollmentFiles(dataDir);
   const secret = (path: string) => `\${file:${path}}`;
   return {
     ...(join === null ? { bootstrap_expect: 1 } : join && { retry_join: join }),
     enrollment: { directory: files.directory, ...(certificateTtl && { certificate_ttl: certificateTtl }) },
-    ...(urls ? { remote: { urls, ...(hasProxy && { proxy: secret(files.proxy) }) } } : { encrypt: secret(files.gossipKey) }),
+    ...(urls
+      ? { remote: { urls, ...(hasProxy && { proxy: secret(files.proxy) }) } }
+      : { encrypt: secret(files.gossipKey) }),
     tls: {
       internal_rpc: {
         ca_file: files.ca,

@@ -59,7 +59,13 @@ export async function askToReadmit(
     return (await readMessage(stream)) as ReadmitAnswer;
   };
   try {
-    return await withRemoteServer(dialer, url, { ca, cert, key, caFingerprint: fingerprintOf(ca) }, ask, signal);
+    return await withRemoteServer(
+      dialer,
+      url,
+      { ca, cert, key, caFingerprint: fingerprintOf(ca) },
+      ask,
+      signal,
+    );
   } catch (error) {
     if (!isExpected(error)) throw error;
     return { outcome: 'unavailable', message: error.message };

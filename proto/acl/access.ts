@@ -20,7 +20,13 @@ export class Access {
   readonly #enrolledNode: string | undefined;
 
   /** Pass null as `authorizer` to allow everything. `enrolledNode` is the host to which enrollment has given this token for its own node. */
-  constructor(authorizer: Authorizer | null, accessorId: string, rightsKey: string, enrolledNode?: string, isRemoteHost = false) {
+  constructor(
+    authorizer: Authorizer | null,
+    accessorId: string,
+    rightsKey: string,
+    enrolledNode?: string,
+    isRemoteHost = false,
+  ) {
     this.isRemoteHost = isRemoteHost;
     this.#enrolledNode = enrolledNode;
     this.#authorizer = authorizer;

@@ -107,7 +107,11 @@ export type Refusal =
  * The server's answer to an enrollment request. After `unavailable`, the host may or may not be enrolled, and should
  * repeat the request.
  */
-export type Answer = Grant | RemoteGrant | Refusal | { readonly outcome: 'unavailable'; readonly message: string };
+export type Answer =
+  | Grant
+  | RemoteGrant
+  | Refusal
+  | { readonly outcome: 'unavailable'; readonly message: string };
 
 export interface RejoinRequest {
   readonly rejoin: true;

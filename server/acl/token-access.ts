@@ -37,7 +37,13 @@ export class TokenAccess {
    */
   resolve(secret: string): ResolvedToken {
     if (secret === noRightsSecret)
-      return { accessorId: anonymousId, rules: [], rightsKey: secret, defaultPolicy: 'deny', expiresInMs: null };
+      return {
+        accessorId: anonymousId,
+        rules: [],
+        rightsKey: secret,
+        defaultPolicy: 'deny',
+        expiresInMs: null,
+      };
     const { clock, datacenter } = this.#ports;
     const acl = this.#ports.state();
     const accessor =

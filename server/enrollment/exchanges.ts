@@ -14,13 +14,13 @@ import {
   sendMessage,
 } from '../../proto/enrollment/exchange.ts';
 import { roleText } from '../../proto/enrollment/join-token.ts';
-import { remoteHandshakeTimeoutMs } from '../../proto/rpc/handshake/handshake.ts';
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock } from '../../proto/host.ts';
 import { sourceOf } from '../../proto/listeners/connection-budget.ts';
 import { RefusalLog } from '../../proto/listeners/refusal-log.ts';
 import type { Logger } from '../../proto/logger.ts';
 import type { ByteStream } from '../../proto/rpc/byte-stream.ts';
+import { remoteHandshakeTimeoutMs } from '../../proto/rpc/handshake/handshake.ts';
 import type { ParamsOf, ResultOf } from '../../proto/rpc.ts';
 import { parseUntrusted } from '../../proto/schema/parse-untrusted.ts';
 import { type EnrolledNode, enrollmentRequest, rejoinRequest } from '../../proto/schema/rpc/enrollment.ts';
@@ -66,7 +66,9 @@ export class EnrollmentExchanges {
     if (this.#isStopped) return stream.destroy();
     const { authority, clock } = this.#ports;
     this.#open.add(stream);
-    const timer = clock.after(stream.isRemote ? remoteHandshakeTimeoutMs : requestTimeoutMs, () => stream.destroy());
+    const timer = clock.after(stream.isRemote ? remoteHandshakeTimeoutMs : requestTimeoutMs, () =>
+      stream.destroy(),
+    );
     try {
       const { ca, datacenter } = authority;
       sendMessage(stream, {
@@ -171,7 +173,8 @@ export class EnrollmentExchanges {
     }
     logger.info(`enrolled ${who} as a ${roleText(host.role, limits.site)}`);
     const issued = await authority.issue({ ...host, ...limits });
-    if (host.role === 'remote') return { outcome: 'grantedRemote', certificate: issued, datacenter: authority.datacenter };
+    if (host.role === 'remote')
+      return { outcome: 'grantedRemote', certificate: issued, datacenter: authority.datacenter };
     return {
       outcome: 'granted',
       certificate: issued,

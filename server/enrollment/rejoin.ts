@@ -22,12 +22,12 @@ import type { PeerCertificate } from '../../proto/rpc/byte-stream.ts';
 import { isFormerCluster, sameCluster } from '../../proto/rpc/handshake/handshake.ts';
 import type { ClusterIdentity, Rpc } from '../../proto/rpc.ts';
 import { noService } from '../../proto/schema/api/allowed-services.ts';
-import { isRemoteCertificate } from './authority.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { rejoinRefusalOf, remoteRefusalOf } from '../fsm/enrollment/rules.ts';
 import type { State } from '../fsm/state.ts';
 import type { GossipView } from '../gossip-view.ts';
+import { isRemoteCertificate } from './authority.ts';
 import { isEnrolledAgent, verifiedAddress } from './verified-address.ts';
 
 export interface RejoinPorts {
@@ -58,7 +58,8 @@ export async function answerRejoin(
   request: RejoinRequest,
   certificate: PeerCertificate | null,
 ): Promise<RejoinAnswer> {
-  if (!certificate?.isVerified || certificate.enrolledAs === null || certificate.remote) return { outcome: 'invalidCertificate' };
+  if (!certificate?.isVerified || certificate.enrolledAs === null || certificate.remote)
+    return { outcome: 'invalidCertificate' };
   const node = certificate.enrolledAs;
   // Read the keys before asking the leader. Keys read after its answer could come from a rotation that followed this
   // host's removal.

@@ -27,7 +27,10 @@ export function isSelected({ node, meta }: Selector, host: Pick<NodeRow, 'name' 
 export function mayCheckTarget(select: Selector, host: Pick<NodeRow, 'name' | 'meta' | 'remote'>): boolean {
   if (!isSelected(select, host)) return false;
   if (host.remote === undefined) return true;
-  const asked = [select.node, ...select.meta.flatMap(([key, patterns]) => (key === 'site' ? [patterns] : []))];
+  const asked = [
+    select.node,
+    ...select.meta.flatMap(([key, patterns]) => (key === 'site' ? [patterns] : [])),
+  ];
   return asked.some((patterns) => splitPatterns(patterns).included.length > 0);
 }
 

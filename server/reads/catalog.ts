@@ -90,7 +90,10 @@ function readableRows(access: Access, query: CatalogQuery, rows: CatalogRows): C
   const allowsNode = remember((node) => access.allows('node:read', node));
   const allowsService = remember((service) => access.allows('service:read', service));
   if (rows.serviceNames !== undefined) {
-    return { ...rows, serviceNames: rows.serviceNames.filter(({ name }) => access.readsWhole('service', name)) };
+    return {
+      ...rows,
+      serviceNames: rows.serviceNames.filter(({ name }) => access.readsWhole('service', name)),
+    };
   }
   // Return nothing if the token may not read the service, because even the list of nodes would reveal where it runs.
   if ('name' in query && !allowsService(query.name)) return { nodes: [], services: [], checks: [] };

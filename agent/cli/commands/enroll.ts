@@ -2,10 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { Command } from 'commander';
 import type { Grant, RunningMember, ServerAddresses } from '../../../proto/enrollment/exchange.ts';
-import {
-  parseJoinToken,
-  type Role,
-} from '../../../proto/enrollment/join-token.ts';
+import { parseJoinToken, type Role } from '../../../proto/enrollment/join-token.ts';
 import { ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
 import { keyFromBase64 } from '../../../proto/gossip/encryption.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
@@ -17,7 +14,13 @@ import { formatServerList } from '../../enrollment/server-list.ts';
 import { lockOwner } from '../../host/folder-lock.ts';
 import { durationMs } from '../common-options.ts';
 import { findCluster } from '../enrollment/ask-servers.ts';
-import { type Attempt, type Enrollment, obtainGrant, requireSameCluster, storeCertificate } from '../enrollment/attempt.ts';
+import {
+  type Attempt,
+  type Enrollment,
+  obtainGrant,
+  requireSameCluster,
+  storeCertificate,
+} from '../enrollment/attempt.ts';
 import { enrollRemote } from '../enrollment/enroll-remote.ts';
 import { HostFiles } from '../enrollment/host-files.ts';
 import {
@@ -61,7 +64,10 @@ export function command(io: Io): Command {
       'join token from `rollcall init` or `rollcall join-token create` (default: ROLLCALL_JOIN_TOKEN)',
     )
     .option('--token-file <file>', 'file with the join token (default: ROLLCALL_JOIN_TOKEN_FILE)')
-    .option('--proxy <url>', 'HTTP proxy of a remote agent, which is saved; `none` removes it (default: HTTPS_PROXY)')
+    .option(
+      '--proxy <url>',
+      'HTTP proxy of a remote agent, which is saved; `none` removes it (default: HTTPS_PROXY)',
+    )
     .option('--wait <time>', 'how long to try again while no server answers (default: 10s)', durationMs)
     .addHelpText(
       'after',
@@ -80,7 +86,8 @@ export function command(io: Io): Command {
       const profile = profileOf({ meta, allow });
       const text = await tokenText(given, tokenFile, io);
       if (text === undefined) {
-        const isOnlyProfile = (meta ?? allow) !== undefined && proxy === undefined && Object.keys(hostFlags).length === 0;
+        const isOnlyProfile =
+          (meta ?? allow) !== undefined && proxy === undefined && Object.keys(hostFlags).length === 0;
         if (!isOnlyProfile)
           throw new Exit(
             exitUsage,
@@ -94,14 +101,19 @@ export function command(io: Io): Command {
         throw new Exit(exitUsage, '--proxy needs a token from `rollcall join-token create --role remote`');
       const request = { configDir, host: await hostForFiles([configDir], io), profile };
       const flags = { ...hostFlags, server: token.role === 'server' };
-      await (isRemote ? enrollRemote : enrollMember)({ token, request: { ...request, flags }, proxy, waitMs }, io);
+      await (isRemote ? enrollRemote : enrollMember)(
+        { token, request: { ...request, flags }, proxy, waitMs },
+        io,
+      );
     });
 }
 
 /** Enrolls a client agent or a server. */
 async function enrollMember({ token, request, waitMs }: Enrollment, io: Io): Promise<void> {
   const { configDir } = request;
-  const cluster = await io.progress('Looking for a server', () => findCluster(token, waitMs)).catch(explainNoServer);
+  const cluster = await io
+    .progress('Looking for a server', () => findCluster(token, waitMs))
+    .catch(explainNoServer);
   const flags = { ...request.flags, datacenter: cluster.datacenter };
   const plan = await planEnrollment({ ...request, flags, servers: cluster.servers });
   const files = await HostFiles.open(configDir, plan.config.dataDir);
@@ -110,23 +122,23 @@ async function enrollMember({ token, request, waitMs }: Enrollment, io: Io): Pro
   const attempt = { token, cluster, plan, files, clusterId, waitMs };
   const outcome = await io.progress('Enrolling this host', () => files.locked(() => enroll(attempt)));
   const access = await finishProfile(configDir, plan, request.profile, io);
-      const needsRestart = outcome.needsRestart || access.hasChanged;
-      const reachability = await io.progress('Testing whether the servers can reach this host', () =>
-        testReachability(attempt, outcome),
-      );
-      const who = `${plan.config.nodeName} is${needsRestart ? '' : ' already'} enrolled as a ${token.role}`;
-      const change = files.hasChanged ? 'Its list of servers was updated' : 'Nothing was changed';
-      const paragraphs = [
-        needsRestart
-          ? `${who}. Its configuration is ${configDir}/enrollment.yaml.\n`
-          : `${who}. ${change}.\n${outcome.note}`,
-        ...access.paragraphs,
-        addressAdvice(plan.config),
-        await startAdvice(files, needsRestart),
-        await tokenAdvice(files, plan.config, token.role, io),
-      ];
-      await io.print(paragraphs.join('\n'));
-      if (reachability !== '') await io.printError(`\n${stripControlChars(reachability)}\n`);
+  const needsRestart = outcome.needsRestart || access.hasChanged;
+  const reachability = await io.progress('Testing whether the servers can reach this host', () =>
+    testReachability(attempt, outcome),
+  );
+  const who = `${plan.config.nodeName} is${needsRestart ? '' : ' already'} enrolled as a ${token.role}`;
+  const change = files.hasChanged ? 'Its list of servers was updated' : 'Nothing was changed';
+  const paragraphs = [
+    needsRestart
+      ? `${who}. Its configuration is ${configDir}/enrollment.yaml.\n`
+      : `${who}. ${change}.\n${outcome.note}`,
+    ...access.paragraphs,
+    addressAdvice(plan.config),
+    await startAdvice(files, needsRestart),
+    await tokenAdvice(files, plan.config, token.role, io),
+  ];
+  await io.print(paragraphs.join('\n'));
+  if (reachability !== '') await io.printError(`\n${stripControlChars(reachability)}\n`);
 }
 
 /** Applies `--meta` and `--allow` to a host that is already enrolled. No server takes part. */
@@ -210,7 +222,11 @@ async function askWithOwnCertificate({ token: { role }, cluster, plan, files, cl
 }
 
 async function install(attempt: Attempt, grant: Grant): Promise<void> {
-  const { token: { role }, plan, files } = attempt;
+  const {
+    token: { role },
+    plan,
+    files,
+  } = attempt;
   const { paths } = files;
   await storeCertificate(attempt, grant.certificate);
   if (grant.caKey === null) await files.remove(paths.caKey);
@@ -271,4 +287,3 @@ async function testReachability({ plan, files }: Attempt, outcome: Outcome): Pro
   if (Status === 'passing') return '';
   return Status === 'skipped' ? `${Message} ${later}` : `Warning: ${Message} ${Advice}`;
 }
-

@@ -10,6 +10,8 @@ import {
 } from '../../../proto/enrollment/exchange.ts';
 import { fingerprintOf, type JoinToken } from '../../../proto/enrollment/join-token.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
+import { RemoteDialError } from '../../../proto/remote/network.ts';
+import type { ByteStream } from '../../../proto/rpc/byte-stream.ts';
 import type { EnrollmentRequest } from '../../../proto/schema/rpc/enrollment.ts';
 import {
   clockDifferenceMsMax,
@@ -20,8 +22,6 @@ import {
   withServer,
 } from '../../enrollment/connect.ts';
 import { type EnrollmentDialer, withRemoteServer } from '../../enrollment/connect-remote.ts';
-import { RemoteDialError } from '../../../proto/remote/network.ts';
-import type { ByteStream } from '../../../proto/rpc/byte-stream.ts';
 import type { KeyPair } from '../../enrollment/x509.ts';
 import { shortDuration } from '../output/age.ts';
 

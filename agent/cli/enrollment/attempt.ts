@@ -54,7 +54,8 @@ export async function obtainGrant(attempt: Attempt) {
   if (answer.outcome === 'granted' || answer.outcome === 'grantedRemote') return answer;
   const reason = reasonOf(answer, attempt);
   const validity = await certificateValidity(files, cluster.ca);
-  const isComplete = plan.exists && !files.hasChanged && validity !== null && validity.untilWallMs > Date.now();
+  const isComplete =
+    plan.exists && !files.hasChanged && validity !== null && validity.untilWallMs > Date.now();
   const isEnrolled = answer.outcome === 'refused' && answer.isEnrolled;
   if (isEnrolled && isComplete) {
     const note = `The token was not needed, and works for no other host (${reason.replace(/: run .*/, '')}).\n`;
@@ -82,7 +83,9 @@ async function ask({ token, cluster, plan, files, clusterId, waitMs }: Attempt) 
   const own = { key, cert: await selfSign(key) };
   const { advertise, bind } = plan.config;
   const address =
-    token.role === 'remote' ? undefined : formatAddress({ host: advertise.host, port: advertise.port || bind.port });
+    token.role === 'remote'
+      ? undefined
+      : formatAddress({ host: advertise.host, port: advertise.port || bind.port });
   const runningNodeId = (await lockOwner(files.dataDir)) === null ? undefined : await files.nodeId();
   const request = { host, secret: token.secret, clusterId, address, runningNodeId };
   return requestEnrollment(cluster, own, request, waitMs).catch((error: unknown) => {

@@ -13,7 +13,10 @@ export interface ProxySources {
 }
 
 /** Returns the proxy for these URLs, or null for none. Throws an `Exit` for an invalid proxy, without repeating it. */
-export function chooseProxy({ option, configured, env, saved }: ProxySources, urls: readonly string[]): string | null {
+export function chooseProxy(
+  { option, configured, env, saved }: ProxySources,
+  urls: readonly string[],
+): string | null {
   if (configured !== null) {
     if (option === undefined) return configured;
     throw new Exit(exitUsage, 'the configuration sets remote.proxy: remove it there, or leave out --proxy');
@@ -32,7 +35,9 @@ export function proxyText(proxy: string): string {
 /** As in curl, an entry of `NO_PROXY` is `*`, or a name that also covers its subdomains. */
 function isExcluded(url: string, entries: readonly string[]): boolean {
   const host = `.${new URL(url).hostname}`;
-  return entries.some((entry) => entry === '*' || (entry !== '' && host.endsWith(`.${entry.replace(/^\./, '')}`)));
+  return entries.some(
+    (entry) => entry === '*' || (entry !== '' && host.endsWith(`.${entry.replace(/^\./, '')}`)),
+  );
 }
 
 function valid(source: string, proxy: string): string {

@@ -8,13 +8,22 @@ import { noService } from '../../../proto/schema/api/allowed-services.ts';
 import { type EnrollmentPlan, gossipFlags, planEnrollment } from '../../config/enrollment-file.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 import { findRemoteCluster } from './ask-servers.ts';
-import { type Attempt, type Enrollment, obtainGrant, requireSameCluster, storeCertificate } from './attempt.ts';
+import {
+  type Attempt,
+  type Enrollment,
+  obtainGrant,
+  requireSameCluster,
+  storeCertificate,
+} from './attempt.ts';
 import { chooseProxy, proxyText } from './choose-proxy.ts';
 import { HostFiles } from './host-files.ts';
 import { startAdvice, tokenAdvice } from './host-options.ts';
 import { finishProfile } from './host-profile.ts';
 
-export async function enrollRemote({ token, request, proxy: option, waitMs }: Enrollment, io: Io): Promise<void> {
+export async function enrollRemote(
+  { token, request, proxy: option, waitMs }: Enrollment,
+  io: Io,
+): Promise<void> {
   const { configDir, flags, profile } = request;
   const planWith = (more: { datacenter?: string }) =>
     planEnrollment({ ...request, flags: { ...flags, ...more }, remoteUrls: token.servers });
@@ -44,7 +53,9 @@ export async function enrollRemote({ token, request, proxy: option, waitMs }: En
     ...access.paragraphs,
     `This host opens no port to the network. It connects to ${token.servers.join(' or ')}${proxy === null ? '' : `, through the proxy ${proxyText(proxy)}`}.\n`,
     ...(gossipFlags.some((name) => flags[name] !== undefined)
-      ? ['A remote agent does not gossip and serves no DNS, so the options for their addresses and ports were ignored.\n']
+      ? [
+          'A remote agent does not gossip and serves no DNS, so the options for their addresses and ports were ignored.\n',
+        ]
       : []),
     ...(plan.exists && !plan.wasRemote ? [formerClientAdvice(nodeName, certificate)] : []),
     await startAdvice(files, hasChanged),
@@ -69,14 +80,20 @@ async function enroll(
   if (proxy !== null) await files.write(paths.proxy, proxy);
   await files.writeConfiguration(plan.textWith({ join: undefined, hasProxy: proxy !== null }));
   // Remove files only now, because the earlier configuration refers to them.
-  const unused = [paths.gossipKey, files.keyringPath, paths.servers, ...(proxy === null ? [paths.proxy] : [])];
+  const unused = [
+    paths.gossipKey,
+    files.keyringPath,
+    paths.servers,
+    ...(proxy === null ? [paths.proxy] : []),
+  ];
   for (const path of unused) await files.remove(path);
   return isGranted ? '' : answer.note;
 }
 
 function formerClientAdvice(node: string, { subjectAltName }: X509Certificate): string {
   const { services = noService } = servicesIn(subjectAltName);
-  const allowed = services.join() === noService.join() ? 'no services' : `only these services: ${services.join(' ')}`;
+  const allowed =
+    services.join() === noService.join() ? 'no services' : `only these services: ${services.join(' ')}`;
   return `This host was a client agent, and keeps its node and its history. It may now register ${allowed}.
 To change that, run \`rollcall allowed-services set ${node} SERVICE...\` on a server.
 The gossip key was deleted here, but this host has known it. To make that key useless, run \`rollcall keyring rotate\` on a server.

@@ -46,7 +46,10 @@ export function hostFieldsOf(state: State, identity: AgentIdentity): HostFields 
 }
 
 /** Returns the metadata by which fleet checks select the host. They are the same as in its row. */
-export function metaOf(state: State, identity: Pick<AgentIdentity, 'node' | 'nodeId' | 'meta'>): AgentIdentity['meta'] {
+export function metaOf(
+  state: State,
+  identity: Pick<AgentIdentity, 'node' | 'nodeId' | 'meta'>,
+): AgentIdentity['meta'] {
   const site = siteOf(state, identity);
   return site === undefined ? identity.meta : withSite(identity.meta, site);
 }
@@ -57,7 +60,10 @@ function withSite(meta: AgentIdentity['meta'], site: string): AgentIdentity['met
 }
 
 /** Returns the site of a remote host, which is '' if it has none. Undefined for any other host. */
-function siteOf({ catalog, enrolledNodes }: State, { node, nodeId }: Pick<AgentIdentity, 'node' | 'nodeId'>): string | undefined {
+function siteOf(
+  { catalog, enrolledNodes }: State,
+  { node, nodeId }: Pick<AgentIdentity, 'node' | 'nodeId'>,
+): string | undefined {
   const enrolled = enrolledNodes.get(node);
   if (enrolled !== undefined) return enrolled.role === 'remote' ? (enrolled.site ?? '') : undefined;
   // A restore can bring back the row of a host without its enrollment.

@@ -72,7 +72,8 @@ export function refusalOf(state: State, applicant: Applicant, nowWallMs: number)
   const unusable = tokenProblem(state, applicant, nowWallMs);
   const token = state.joinTokens.get(joinTokenId(applicant.joinSecretHash));
   if (unusable !== null) {
-    const isEnrolled = isSameHost && row.role === host.role && (token === undefined || row.site === token.site);
+    const isEnrolled =
+      isSameHost && row.role === host.role && (token === undefined || row.site === token.site);
     return { outcome: 'refused', message: unusable, isEnrolled };
   }
   const owner = isSameHost ? undefined : nodeWithKey(state, host.publicKey);

@@ -9,8 +9,8 @@ import { unconfirmedStop } from '../../fsm/unconfirmed-stop.ts';
 import { msUntilFinalized } from '../../leader/finalize-upgrade.ts';
 import { type Caller, requireAgent } from '../caller.ts';
 import { defineMethods, type MethodRequest } from '../method.ts';
-import { hidden, isOutsider } from '../remote-access.ts';
 import { configuredAddresses } from '../peer-addresses.ts';
+import { hidden, isOutsider } from '../remote-access.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
 
 export const clusterMethods = defineMethods(clusterRpc, {
@@ -20,7 +20,8 @@ export const clusterMethods = defineMethods(clusterRpc, {
     access: 'anyone',
     runsOn: 'any',
     idempotency: 'read',
-    handle: (_, request) => (hasCredentials(request.caller) ? statusFor(request) : restricted(statusFor(request))),
+    handle: (_, request) =>
+      hasCredentials(request.caller) ? statusFor(request) : restricted(statusFor(request)),
   },
   'status.full': {
     access: (_, { caller }) => caller.access().requireCredentials(),

@@ -35,7 +35,10 @@ export const keyringMethods = defineMethods(keyringRpc, {
       // Only enrolled nodes that are alive count as not responding. An enrolled host that is down fetches the keys when
       // it returns, and a member that is not enrolled must not block a rotation.
       const silent = [...enrolledNodes.values()]
-        .filter(({ node, role }) => role !== 'remote' && catalog.node(node)?.state === 'alive' && !answers.has(node))
+        .filter(
+          ({ node, role }) =>
+            role !== 'remote' && catalog.node(node)?.state === 'alive' && !answers.has(node),
+        )
         .map(({ node }) => node);
       return reportOf(answers, silent, params.operation === 'list');
     },

@@ -34,7 +34,11 @@ const allGenerators = Object.entries(generators).flatMap(([kind, list]) =>
 const realTimeMethods: ReadonlySet<string> = new Set(['acl.login', 'acl.write']);
 
 /** Only servers may call these methods. */
-const serverMethods: ReadonlySet<string> = new Set(['enrollment.enroll', 'enrollment.readmit', 'enrollment.readmitRemote']);
+const serverMethods: ReadonlySet<string> = new Set([
+  'enrollment.enroll',
+  'enrollment.readmit',
+  'enrollment.readmitRemote',
+]);
 
 const httpReads = [
   ...[
@@ -185,6 +189,7 @@ class Sequence {
     };
     this.#server = await cluster.grow(1, {
       acl: { defaultPolicy: 'deny', initialManagement: managementSecret },
+      remoteUrl: 'https://rollcall.example.com',
     });
     await cluster.settle(1_000);
     for (const name of agents) this.#setMember(name, 'alive');

@@ -140,7 +140,10 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'joinToken.create': [managers, { ...joinTokenOf('join'), role: 'client', ttlMs: 1_000 }],
   'joinToken.createRemote': [managers, { ...joinTokenOf('join'), ttlMs: 1_000 }],
   'server.remoteUrl': [servers, {}],
-  'enrollment.readmitRemote': [servers, { host: { ...applicant('web-4').host, role: 'remote' }, services: ['!*'], issuedWallMs: 0 }],
+  'enrollment.readmitRemote': [
+    servers,
+    { host: { ...applicant('web-4').host, role: 'remote' }, services: ['!*'], issuedWallMs: 0 },
+  ],
   'GET /v1/enrollment/revoked-members': [validTokens, forwarded()],
   'GET /v1/enrollment/services': [managers, forwarded()],
   'PUT /v1/enrollment/services/{node}': [managers, forwarded('service=shop', node)],
@@ -229,10 +232,10 @@ const operatorRule = (access: 'read' | 'write'): PolicyRule => ({
   access,
 });
 
-async function start(defaultPolicy: 'allow' | 'deny' = 'deny') {
+async function start(defaultPolicy: 'allow' | 'deny' = 'deny', members = [node]) {
   const cluster = new TestCluster('dispatch');
   const leader = await cluster.grow(3, { acl: { defaultPolicy, initialManagement: management } });
-  leader.gossip.setMember(node);
+  for (const name of members) leader.gossip.setMember(name);
   await cluster.settle(2_000);
   const rules = {
     'web-1': writeNode('web-1'),
@@ -456,18 +459,18 @@ test('the list of problems names no node or service that the token may not read'
  * that only the rules for remote hosts can hide anything.
  */
 async function startWithRemoteHost() {
-  const started = await start('allow');
+  const started = await start('allow', []);
   const { cluster, leader } = started;
   const { raftNode } = leader.consensus;
   const token = { ...joinTokenOf('remote'), role: 'remote' } as const;
   await until(cluster, raftNode.propose({ kind: 'joinToken.createRemote', v: 1, token }));
-  await until(cluster, raftNode.propose({ kind: 'node.retire', v: 1, node, isLeaving: false }));
-  const life = leader.consensus.fsm.state.catalog.node(node)?.life ?? 0;
-  leader.gossip.setMember(node, { state: 'left' });
-  await until(cluster, raftNode.propose({ kind: 'node.left', v: 1, node, life, cause: 'operator' }));
   const enroll = { ...applicant(node, 'remote', 'remote'), ...tokenFields() };
-  const { refusal } = await until(cluster, raftNode.propose({ kind: 'enrollment.enrollRemote', v: 1, ...enroll }));
+  const { refusal } = await until(
+    cluster,
+    raftNode.propose({ kind: 'enrollment.enrollRemote', v: 1, ...enroll }),
+  );
   expect(refusal).toBeNull();
+  await until(cluster, raftNode.propose({ kind: 'journal', v: 1, ...journal, records: [] }));
   const records = [
     { kind: 'service.put', revision: 1, observedAtWallMs: 0, service: serviceOf('ledger') } as const,
     put(2, checkOf('disk', { status: 'critical' })),
@@ -493,8 +496,17 @@ test('not even a management token reaches the methods of servers or of gossip th
   const refused: RpcMethod[] = [];
   for (const method of allMethods.filter((each) => table[each][0].includes('management')))
     if (!(await until(cluster, isAllowed(follower, method, atRemotePort(management))))) refused.push(method);
-  expect(refused.sort()).toEqual(['acl.bootstrap', 'cluster.directory', 'keyring.run', 'liveness.observe', 'node.testPorts']);
-  const observe = follower.handlers!.calls['liveness.observe'](table['liveness.observe'][1], atRemotePort(management));
+  expect(refused.sort()).toEqual([
+    'acl.bootstrap',
+    'cluster.directory',
+    'keyring.run',
+    'liveness.observe',
+    'node.testPorts',
+  ]);
+  const observe = follower.handlers!.calls['liveness.observe'](
+    table['liveness.observe'][1],
+    atRemotePort(management),
+  );
   await expect(observe).rejects.toThrow('a remote agent does not gossip');
   for (const method of allMethods.filter((each) => table[each][0] === servers))
     expect(await until(cluster, isAllowed(follower, method, atRemotePort(''))), method).toBe(false);
@@ -505,30 +517,42 @@ test('no method tells a remote host of another node, service, key or address', a
   const query = (of: object) => ({ ...table['catalog.query'][1], query: of });
   const requests: Array<[RpcMethod, unknown]> = [
     ...allMethods.map((method): [RpcMethod, unknown] => [method, table[method][1]]),
-    ...['all', 'services', 'serviceNames', 'checks'].map((of): [RpcMethod, unknown] => ['catalog.query', query({ of })]),
+    ...['all', 'services', 'serviceNames', 'checks'].map((of): [RpcMethod, unknown] => [
+      'catalog.query',
+      query({ of }),
+    ]),
     ['catalog.query', query({ of: 'instances', name: 'ledger' })],
     ['events.search', { ...table['events.search'][1], limit: 100 }],
     ['availability.read', { ...table['availability.read'][1], name: 'ledger' }],
     ['node.claim', { claim: { ...claim, node: 'db-1', nodeId: 'id-db-1' }, isVerified: false }],
     ['acl.self', { secret: '' }],
   ];
-  const hidden = new RegExp(['db-1', 'ledger', ...leader.consensus.identity.voters.map(({ address }) => address)].join('|'));
+  const hidden = new RegExp(
+    ['db-1', 'ledger', ...leader.consensus.identity.voters.map(({ address }) => address)].join('|'),
+  );
   const revealing = async (peer: RpcPeer, among = requests) => {
     const found = new Set<RpcMethod>();
     for (const [method, params] of among) {
       const call = follower.handlers!.calls[method as 'status'];
       if (call === undefined) continue;
-      const answer = await until(cluster, call(params as never, peer).catch(() => null));
+      const answer = await until(
+        cluster,
+        call(params as never, peer).catch(() => null),
+      );
       if (hidden.test(JSON.stringify(answer))) found.add(method);
     }
     return [...found];
   };
-  const reads = requests.filter(([method]) => /^(status|catalog.query|events.search|problems.list|availability.report)$/.test(method));
+  const reads = requests.filter(([method]) =>
+    /^(status|catalog.query|events.search|problems.list|availability.report)$/.test(method),
+  );
   expect(await revealing(atRemotePort(management), reads)).toHaveLength(5);
   for (const token of ['', 'anonymous', 'web-1-dns', 'web-1-admin', 'web-1-agent'])
     expect(await revealing(atRemotePort(token)), token).toEqual([]);
   // A thief may take the tokens to another port.
   expect(await revealing({ ...web, token: 'web-1-admin' })).toEqual([]);
+  const ownRead = follower.handlers!.calls['catalog.query'](table['catalog.query'][1], atRemotePort('web-1-agent'));
+  expect((await until(cluster, ownRead)).rows.nodes).toMatchObject([{ name: node }]);
 });
 
 test('the token of a remote host changes only its own node', async () => {
@@ -541,7 +565,7 @@ test('the token of a remote host changes only its own node', async () => {
   for (const method of writes)
     if (await until(cluster, isAllowed(follower, method, atRemotePort('web-1-admin')))) allowed.push(method);
   expect(allowed.sort()).toEqual([
-    ...['acl.login', 'acl.logout', 'journal.compare', 'journal.deliver', 'liveness.confirmLeave'],
+    ...['acl.login', 'acl.logout', 'cron.ping', 'journal.compare', 'journal.deliver', 'liveness.confirmLeave'],
     ...['liveness.reportGaps', 'node.leaving', 'silence.put', 'targets.report'],
   ]);
 });

@@ -16,7 +16,11 @@ const dayMs = 86_400_000;
 class Cluster extends FsmHarness {
   constructor() {
     super();
-    const initial = { host: hostOf('s1', 'server'), caFingerprint: 'ca', joinTokens: [joinTokenOf('client')] };
+    const initial = {
+      host: hostOf('s1', 'server'),
+      caFingerprint: 'ca',
+      joinTokens: [joinTokenOf('client')],
+    };
     this.commit({ kind: 'enrollment.init', v: 1, ...initial, ...tokenFields() });
     this.addToken('remote', {});
     this.addToken('lisbon', { site: 'lisbon', services: ['pos'] });
@@ -58,7 +62,12 @@ class Cluster extends FsmHarness {
     };
     return ['rpc', 'remote'].filter((port) => {
       try {
-        checkCertificate(this.fsm.state, node, certificate, port === 'remote' ? { nowWallMs: startMs } : undefined);
+        checkCertificate(
+          this.fsm.state,
+          node,
+          certificate,
+          port === 'remote' ? { nowWallMs: startMs } : undefined,
+        );
         return true;
       } catch {
         return false;
@@ -95,9 +104,15 @@ test('a host changes its role or site with a join token, and only its newest cer
   cluster.enroll('web-1', 'lisbon');
   expect([working(), mayFetchKeys()]).toEqual([[[], ['remote'], []], false]);
   cluster.enroll('web-1', 'porto');
-  expect([working(), cluster.limits('web-1')]).toEqual([[[], [], ['remote']], ['remote', 'porto', ['pos']]]);
+  expect([working(), cluster.limits('web-1')]).toEqual([
+    [[], [], ['remote']],
+    ['remote', 'porto', ['pos']],
+  ]);
   cluster.enroll('web-1', 'client');
-  expect([working(), cluster.limits('web-1')]).toEqual([[['rpc'], [], []], ['client', undefined, undefined]]);
+  expect([working(), cluster.limits('web-1')]).toEqual([
+    [['rpc'], [], []],
+    ['client', undefined, undefined],
+  ]);
   expect(cluster.fsm.state.catalog.node('web-1')!.id).toBe(id);
   expect(cluster.enroll('s1', 'remote')).toContain('this host is enrolled as a server');
 });
@@ -106,7 +121,11 @@ test('the certificate of a remote host works for a year after its expiry, but on
   const cluster = new Cluster();
   expect(cluster.ports('probe', '')).toEqual([]);
   cluster.enroll('probe', 'remote');
-  expect([150, 365, 367].map((days) => cluster.ports('probe', '', days))).toEqual([['remote'], ['remote'], []]);
+  expect([150, 365, 367].map((days) => cluster.ports('probe', '', days))).toEqual([
+    ['remote'],
+    ['remote'],
+    [],
+  ]);
   cluster.commit({ kind: 'node.retire', v: 1, node: 'probe', isLeaving: false });
   cluster.readmit('probe', 'lisbon', 2 * startMs);
   expect([cluster.ports('probe', ''), cluster.ports('probe', 'lisbon')]).toEqual([[], []]);
@@ -145,8 +164,11 @@ test.each([
   [[], [['site', ['porto']]], false],
   [['till-*'], [], true],
   [[], [['site', ['lisbon']]], true],
-] as const)('a remote host checks a target with the nodes %j and the metadata %j: %s', (node, meta, isAllowed) => {
-  const remote = { site: 'lisbon', failedAfterMs: 60_000, sleeps: false };
-  const host = { name: 'till-1', meta: { role: 'probe', site: 'lisbon' }, remote };
-  expect(mayCheckTarget({ node, meta }, host)).toBe(isAllowed);
-});
+] as const)(
+  'a remote host checks a target with the nodes %j and the metadata %j: %s',
+  (node, meta, isAllowed) => {
+    const remote = { site: 'lisbon', failedAfterMs: 60_000, sleeps: false };
+    const host = { name: 'till-1', meta: { role: 'probe', site: 'lisbon' }, remote };
+    expect(mayCheckTarget({ node, meta }, host)).toBe(isAllowed);
+  },
+);
