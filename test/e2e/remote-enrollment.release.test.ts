@@ -28,16 +28,20 @@ const proxy = createServer().on('connect', ({ headers }, socket) => {
   const upstream = connect(remotePort, '127.0.0.1', () => socket.write('HTTP/1.1 200 OK\r\n\r\n'));
   socket.pipe(upstream.on('error', () => socket.destroy())).pipe(socket);
 });
-const proxyWith = (password: string) => `http://ada:${password}@127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+const proxyWith = (password: string) =>
+  `http://ada:${password}@127.0.0.1:${(proxy.address() as AddressInfo).port}`;
 
 async function remoteToken(...options: string[]): Promise<string> {
-  return /rollcall1-\S+/.exec(await server.runInProcess('join-token', 'create', '--role', 'remote', ...options))![0];
+  return /rollcall1-\S+/.exec(
+    await server.runInProcess('join-token', 'create', '--role', 'remote', ...options),
+  )![0];
 }
 
 /** Sends a request to the HTTP API of `host`, with the token in `file` on `owner`. */
-function get(host: EnrolledHost, path: string, owner = server, file = 'etc/operator.token') {
+async function get(host: EnrolledHost, path: string, owner = server, file = 'etc/operator.token') {
   const headers = { 'X-Consul-Token': owner.read(file) };
-  return fetch(`http://127.0.0.1:${host.ports.http}${path}`, { headers }).then((answer) => answer.json());
+  const answer = await fetch(`http://127.0.0.1:${host.ports.http}${path}`, { headers });
+  return JSON.parse(await answer.text());
 }
 
 async function rowOf(node: string) {
@@ -51,7 +55,9 @@ async function rowOf(node: string) {
 
 async function startServer(): Promise<void> {
   server.start();
-  await expect.poll(() => server.runInProcess('operator', 'raft', 'list-peers'), patiently).toContain('leader');
+  await expect
+    .poll(() => server.runInProcess('operator', 'raft', 'list-peers'), patiently)
+    .toContain('leader');
 }
 
 beforeAll(async () => {
@@ -71,15 +77,25 @@ test('a join token for remote hosts needs a server with a URL', async () => {
   writeFileSync(join(server.home, 'etc/remote.yaml'), settings);
   await startServer();
   expect(parseJoinToken(await remoteToken()).servers).toEqual([url]);
-  expect(await server.runInProcess('join-token', 'create', '--role', 'remote', '--site', 'S1')).toContain('there is a node s1');
+  expect(await server.runInProcess('join-token', 'create', '--role', 'remote', '--site', 'S1')).toContain(
+    'there is a node s1',
+  );
   expect(await server.runInProcess('backup', join(server.home, 'before.backup'))).toMatch(/^0 /);
 });
 
 test('each port refuses the join tokens of the other', async () => {
-  const [ofServer, ofRemote] = [parseJoinToken(await server.joinToken('server')), parseJoinToken(await remoteToken())];
-  const enroll = (token: typeof ofServer) => till.runInProcess('enroll', formatJoinToken(token), ...till.flags);
-  expect(await enroll({ ...ofRemote, secret: ofServer.secret })).toContain('this join token is for the role server');
-  expect(await enroll({ ...ofServer, role: 'client', secret: ofRemote.secret })).toContain('this join token is for the role remote');
+  const [ofServer, ofRemote] = [
+    parseJoinToken(await server.joinToken('server')),
+    parseJoinToken(await remoteToken()),
+  ];
+  const enroll = (token: typeof ofServer) =>
+    till.runInProcess('enroll', formatJoinToken(token), ...till.flags);
+  expect(await enroll({ ...ofRemote, secret: ofServer.secret })).toContain(
+    'this join token is for the role server',
+  );
+  expect(await enroll({ ...ofServer, role: 'client', secret: ofRemote.secret })).toContain(
+    'this join token is for the role remote',
+  );
 });
 
 test('a host enrolls through a proxy, whose password stays private', async () => {
@@ -90,7 +106,9 @@ test('a host enrolls through a proxy, whose password stays private', async () =>
   const enrolled = await enroll('--proxy', proxyWith('s3cret'), '--meta', 'floor=2');
   expect(enrolled).toMatch(/^0 till-1 is enrolled as a remote agent of the site lisbon/);
   expect(await enroll()).toContain('Nothing was changed');
-  expect(await till.runInProcess('enroll', '--config', `${till.home}/etc`, '--meta', 'floor=3')).toMatch(/^0 /);
+  expect(await till.runInProcess('enroll', '--config', `${till.home}/etc`, '--meta', 'floor=3')).toMatch(
+    /^0 /,
+  );
   till.start();
   await expect.poll(() => rowOf('till-1'), patiently).toMatchObject({ site: 'lisbon', status: 'passing' });
   const config = till.read('etc/enrollment.yaml');
@@ -106,9 +124,17 @@ test('its own token reads only its node, and a better token reads all', async ()
     (await get(till, '/v1/catalog/nodes', ...token)).map(({ Node }: { Node: string }) => Node);
   expect(await nodes(till, 'etc/admin.token')).toEqual(['till-1']);
   expect(await nodes()).toEqual(['s1', 'till-1']);
-  for (const command of [['why', 'till-1'], ['problems'], ['status'], ['maint', '--enable'], ['maint', '--disable']])
+  for (const command of [
+    ['why', 'till-1'],
+    ['problems'],
+    ['status'],
+    ['maint', '--enable'],
+    ['maint', '--disable'],
+  ])
     expect(await till.runInProcess(...command), command.join(' ')).not.toMatch(/denied/);
-  expect(await till.runInProcess('silence', 'add', '--node', 'till-1', '--for', '1m', '--reason', 'x')).toMatch(/^0 /);
+  expect(
+    await till.runInProcess('silence', 'add', '--node', 'till-1', '--for', '1m', '--reason', 'x'),
+  ).toMatch(/^0 /);
 });
 
 test('a host whose certificate expired months ago connects and renews it', async () => {
@@ -135,7 +161,9 @@ test('a client agent becomes a remote agent and a client agent again, and keeps 
   const { id } = await rowOf('web-1');
   await web.agent!.stop();
   const token = await remoteToken('--site', 'porto');
-  expect(await web.runInProcess('enroll', token, '--config', `${web.home}/etc`)).toMatch(/^0 .*keyring rotate/s);
+  expect(await web.runInProcess('enroll', token, '--config', `${web.home}/etc`)).toMatch(
+    /^0 .*keyring rotate/s,
+  );
   web.start();
   await expect.poll(() => rowOf('web-1'), patiently).toEqual({ id, site: 'porto', status: 'passing' });
   expect(await server.runInProcess('keyring', 'rotate')).toMatch(/^0 /);
@@ -153,7 +181,11 @@ test('after a restore from a backup that lacks it, a remote agent returns by its
   const backup = join(server.home, 'before.backup');
   expect(await restored.runInProcess('restore', backup, ...restored.flags)).toMatch(/^0 /);
   restored.start();
-  const siteOf = () => get(restored, '/v1/catalog/node/till-1', restored).then((found) => found?.Node.Meta.site, () => '');
+  const siteOf = () =>
+    get(restored, '/v1/catalog/node/till-1', restored).then(
+      (found) => found?.Node.Meta.site,
+      () => '',
+    );
   await expect.poll(siteOf, { ...patiently, timeout: 60_000 }).toBe('lisbon');
   expect(await restored.runInProcess('allowed-services', 'list')).toMatch(/till-1 +!\*/);
   expect(await restored.runInProcess('force-leave', '--revoke', 'till-1')).toMatch(/^0 /);

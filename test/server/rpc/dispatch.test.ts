@@ -551,7 +551,10 @@ test('no method tells a remote host of another node, service, key or address', a
     expect(await revealing(atRemotePort(token)), token).toEqual([]);
   // A thief may take the tokens to another port.
   expect(await revealing({ ...web, token: 'web-1-admin' })).toEqual([]);
-  const ownRead = follower.handlers!.calls['catalog.query'](table['catalog.query'][1], atRemotePort('web-1-agent'));
+  const ownRead = follower.handlers!.calls['catalog.query'](
+    table['catalog.query'][1],
+    atRemotePort('web-1-agent'),
+  );
   expect((await until(cluster, ownRead)).rows.nodes).toMatchObject([{ name: node }]);
 });
 
@@ -565,7 +568,14 @@ test('the token of a remote host changes only its own node', async () => {
   for (const method of writes)
     if (await until(cluster, isAllowed(follower, method, atRemotePort('web-1-admin')))) allowed.push(method);
   expect(allowed.sort()).toEqual([
-    ...['acl.login', 'acl.logout', 'cron.ping', 'journal.compare', 'journal.deliver', 'liveness.confirmLeave'],
+    ...[
+      'acl.login',
+      'acl.logout',
+      'cron.ping',
+      'journal.compare',
+      'journal.deliver',
+      'liveness.confirmLeave',
+    ],
     ...['liveness.reportGaps', 'node.leaving', 'silence.put', 'targets.report'],
   ]);
 });
