@@ -2,3 +2,6 @@
 export const servicePattern = /^!?[\w.:/@+*?-]+$/;
 export const servicePatternLengthMax = 128;
 export const servicePatternRule = 'must be one service name or pattern, such as shop, web-* or !db';
+
+/** The list of a remote host whose join token has none. */
+export const noService = ['!*'] as const;

@@ -21,7 +21,7 @@ import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { PeerCertificate } from '../../proto/rpc/byte-stream.ts';
 import { isFormerCluster, sameCluster } from '../../proto/rpc/handshake/handshake.ts';
 import type { ClusterIdentity, Rpc } from '../../proto/rpc.ts';
-import { noService } from '../../proto/schema/api/allowed-services.ts';
+import { noService } from '../../proto/text/service-pattern.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { rejoinRefusalOf, remoteRefusalOf } from '../fsm/enrollment/rules.ts';

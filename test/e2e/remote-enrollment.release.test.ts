@@ -83,7 +83,7 @@ test('a join token for remote hosts needs a server with a URL', async () => {
   expect(await server.runInProcess('backup', join(server.home, 'before.backup'))).toMatch(/^0 /);
 });
 
-test('each port refuses the join tokens of the other', async () => {
+test('a join token works only for its own role, whatever its text says', async () => {
   const [ofServer, ofRemote] = [
     parseJoinToken(await server.joinToken('server')),
     parseJoinToken(await remoteToken()),

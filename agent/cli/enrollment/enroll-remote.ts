@@ -4,7 +4,7 @@ import { roleText } from '../../../proto/enrollment/join-token.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { RemoteDialer } from '../../../proto/remote/dialer.ts';
 import { remoteIn, servicesIn } from '../../../proto/rpc/tls.ts';
-import { noService } from '../../../proto/schema/api/allowed-services.ts';
+import { noService } from '../../../proto/text/service-pattern.ts';
 import { type EnrollmentPlan, gossipFlags, planEnrollment } from '../../config/enrollment-file.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 import { findRemoteCluster } from './ask-servers.ts';

@@ -14,9 +14,6 @@ export const servicePatterns = z
 /** How the API shows a host or join token that has no list. */
 export const anyService = ['*'] as const;
 
-/** The list of a remote host whose join token has none. */
-export const noService = ['!*'] as const;
-
 export const listedPatterns = z
   .array(text)
   .describe('Patterns for the names of the services that a host may register. `*` allows any name.');

@@ -9,7 +9,7 @@ import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { WireBody } from '../../../proto/schema/command.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
-import { siteNamed } from '../enrollment/site-names.ts';
+import { siteNamed } from './host-fields.ts';
 import type { ApplyResult, CommandError } from '../outcome.ts';
 import { reject } from '../outcome.ts';
 import { type AllowedServices, mayRegister, refusalText } from './allowed-services.ts';

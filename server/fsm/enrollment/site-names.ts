@@ -2,19 +2,10 @@
  * Keeps the names of sites and of other nodes apart. A name belongs to a site as soon as one host has enrolled in that site, even if no
  * agent has started yet. As for all nodes, names that differ only in case count as the same name.
  */
+import { siteNamed } from '../catalog/host-fields.ts';
 import type { CoreState } from '../core-state.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import type { EnrollmentState } from './state.ts';
-
-/** Returns the name of the site that has this name, ignoring case. It visits all enrolled hosts. */
-export function siteNamed(
-  { enrolledNodes }: { readonly enrolledNodes: ReadonlyMap<string, { readonly site?: string | undefined }> },
-  name: string,
-): string | undefined {
-  const lowerName = name.toLowerCase();
-  for (const { site } of enrolledNodes.values()) if (site?.toLowerCase() === lowerName) return site;
-  return undefined;
-}
 
 /** Returns why no host can enroll in this site, or null. `node` is the name of the host that wants to, if there is one yet. */
 export function siteProblem(

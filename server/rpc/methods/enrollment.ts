@@ -4,7 +4,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { fingerprintOf, joinTokenId } from '../../../proto/enrollment/join-token.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { isFormerCluster, sameCluster } from '../../../proto/rpc/handshake/handshake.ts';
-import { anyService, noService } from '../../../proto/schema/api/allowed-services.ts';
+import { anyService } from '../../../proto/schema/api/allowed-services.ts';
+import { noService } from '../../../proto/text/service-pattern.ts';
 import { type ApiJoinToken, listedHostsMax } from '../../../proto/schema/api/join-tokens.ts';
 import {
   enrollmentRpc,

@@ -1,18 +1,21 @@
+import { rootCertificates } from 'node:tls';
 import { expect, test, vi } from 'vitest';
 import { encode } from '../../../../proto/codec.ts';
+import { messageOf } from '../../../../proto/errors.ts';
 import type { RpcPeer } from '../../../../proto/rpc.ts';
 import { viewState } from '../../../../server/fsm/snapshot.ts';
 import { LostHistory } from '../../../../server/leader/lost-history.ts';
+import type { ServerConfig } from '../../../../server/server.ts';
 import { startApi } from '../../../agent/http/harness.ts';
 import { TestCluster, until } from '../../cluster.ts';
 import { applicant, hostOf, joinTokenOf } from '../../enrollment/fixtures.ts';
 import { FsmHarness, identityOf } from '../../fsm-harness.ts';
 import { forwarded } from '../forwarded.ts';
 
-async function start() {
+async function start(...configs: Array<Partial<ServerConfig>>) {
   const cluster = new TestCluster('enrollment');
   cluster.authority = {
-    ca: '',
+    ca: rootCertificates[0]!,
     caKey: '',
     datacenter: 'dc1',
     certificateTtlMs: 1,
@@ -23,7 +26,10 @@ async function start() {
     },
     issue: async ({ node, role }) => `${role} ${node}`,
   };
-  const leader = await cluster.grow(3, { acl: { defaultPolicy: 'deny', initialManagement: null } });
+  const acl = { defaultPolicy: 'deny', initialManagement: null } as const;
+  for (const server of [0, 1, 2].map((at) => cluster.add({ expect: 3, acl, ...configs[at] }))) await server.start();
+  cluster.updateGossip();
+  const leader = await cluster.leader();
   await cluster.settle(2_000);
   const follower = cluster.servers.find((server) => server !== leader)!;
   const enroll = async (who: ReturnType<typeof applicant>, clusterId = '') =>
@@ -155,4 +161,14 @@ test('a call that waits while its host is revoked does not bring the host back',
   });
   await expect(deliver()).rejects.toMatchObject({ code: 'TOKEN_UNKNOWN' });
   expect(leader.consensus.fsm.state.revokedNames.has('web-1')).toBe(true);
+});
+
+test.each([
+  ['the URLs of all servers', [{ remoteUrl: 'https://b' }, { remoteUrl: 'https://a' }, { remoteUrl: 'https://b' }], /^https:..a,https:..b$/],
+  ['what to configure', [], /advertise_url/],
+  ['to finalize the upgrade first', [{ remoteUrl: 'https://a' }, { commandLevel: 1 }], /finalize-upgrade/],
+])('the answer to a request for a remote join token has %s', async (_, configs, wanted) => {
+  const { cluster, follower } = await start(...configs);
+  const created = follower.rpc.call('joinToken.createRemote', { ...joinTokenOf('remote'), ttlMs: 1_000 });
+  expect(await until(cluster, created.then(({ servers }) => servers.join(), messageOf))).toMatch(wanted);
 });
