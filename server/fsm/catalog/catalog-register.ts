@@ -9,13 +9,12 @@ import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { WireBody } from '../../../proto/schema/command.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
 import type { Change } from '../change.ts';
-import { siteNamed } from './host-fields.ts';
 import type { ApplyResult, CommandError } from '../outcome.ts';
 import { reject } from '../outcome.ts';
 import { type AllowedServices, mayRegister, refusalText } from './allowed-services.ts';
 import type { CheckInput, EventMeta } from './checks.ts';
 import { putCheck } from './checks.ts';
-import { sameTexts } from './host-fields.ts';
+import { sameTexts, siteNamed } from './host-fields.ts';
 import { deleteNode, fleetNodeError, type RevokedNames } from './nodes.ts';
 import { hasService, putService } from './services.ts';
 import {

@@ -72,7 +72,10 @@ function siteOf(
 }
 
 /** Returns the site of enrolled hosts that has this name, ignoring case. It visits all enrolled hosts. */
-export function siteNamed({ enrolledNodes }: { readonly enrolledNodes: ReadonlyMap<string, Pick<EnrolledNode, 'site'>> }, name: string): string | undefined {
+export function siteNamed(
+  { enrolledNodes }: { readonly enrolledNodes: ReadonlyMap<string, Pick<EnrolledNode, 'site'>> },
+  name: string,
+): string | undefined {
   const lowerName = name.toLowerCase();
   for (const { site } of enrolledNodes.values()) if (site?.toLowerCase() === lowerName) return site;
   return undefined;

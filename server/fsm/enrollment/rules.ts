@@ -5,14 +5,14 @@
 
 import type { Refusal, RejoinRefusal } from '../../../proto/enrollment/exchange.ts';
 import { joinTokenId, roleText } from '../../../proto/enrollment/join-token.ts';
-import { noService } from '../../../proto/text/service-pattern.ts';
 import type { ApiJoinToken } from '../../../proto/schema/api/join-tokens.ts';
 import type { EnrolledNode, EnrollingHost, JoinTokenRow } from '../../../proto/schema/rpc/enrollment.ts';
+import { noService } from '../../../proto/text/service-pattern.ts';
 import type { AclState } from '../acl/state.ts';
+import { siteNamed } from '../catalog/host-fields.ts';
 import type { CoreState } from '../core-state.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { sharedLimits } from '../shared-limits.ts';
-import { siteNamed } from '../catalog/host-fields.ts';
 import { siteProblem } from './site-names.ts';
 import { type EnrollmentState, revokedKeysMax } from './state.ts';
 

@@ -5,7 +5,6 @@ import { fingerprintOf, joinTokenId } from '../../../proto/enrollment/join-token
 import { ExpectedError } from '../../../proto/errors.ts';
 import { isFormerCluster, sameCluster } from '../../../proto/rpc/handshake/handshake.ts';
 import { anyService } from '../../../proto/schema/api/allowed-services.ts';
-import { noService } from '../../../proto/text/service-pattern.ts';
 import { type ApiJoinToken, listedHostsMax } from '../../../proto/schema/api/join-tokens.ts';
 import {
   enrollmentRpc,
@@ -13,6 +12,7 @@ import {
   type JoinTokenRow,
 } from '../../../proto/schema/rpc/enrollment.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
+import { noService } from '../../../proto/text/service-pattern.ts';
 import { notFinalizedText } from '../../../proto/version.ts';
 import { type Authority, makeAccessorIds, requireInitialized } from '../../enrollment/authority.ts';
 import { levelOf } from '../../fsm/command.ts';

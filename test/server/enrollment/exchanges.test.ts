@@ -15,7 +15,11 @@ function start() {
   const clock = new VirtualClock();
   const harness = new FsmHarness();
   harness.commit({ kind: 'joinToken.create', v: 1, token: joinTokenOf('join') });
-  harness.commit({ kind: 'joinToken.createRemote', v: 1, token: { ...joinTokenOf('remote'), role: 'remote' } });
+  harness.commit({
+    kind: 'joinToken.createRemote',
+    v: 1,
+    token: { ...joinTokenOf('remote'), role: 'remote' },
+  });
   const seen = { leaderCalls: 0, warnings: [] as string[] };
   const exchanges = new EnrollmentExchanges({
     authority: {
@@ -55,7 +59,14 @@ function start() {
     const stream: Partial<ByteStream> = {
       remote: { host: '10.0.0.1', port: 1 },
       ...from,
-      certificate: () => ({ publicKey: '', isP256: true, isVerified: false, isServer: false, enrolledAs: null, ...certificate }),
+      certificate: () => ({
+        publicKey: '',
+        isP256: true,
+        isVerified: false,
+        isServer: false,
+        enrolledAs: null,
+        ...certificate,
+      }),
       receive: (events) => events.onData(Buffer.from(`${JSON.stringify({ ...request, clusterId: '' })}\n`)),
       write: (bytes) => void written.push(JSON.parse(String(bytes))),
       end() {},
@@ -65,7 +76,8 @@ function start() {
   }
   async function enroll(node: string, secret: string, address = '10.0.0.1') {
     const { publicKey, ...host } = hostOf(node);
-    return (await exchange({ host, secret }, { publicKey }, { remote: { host: address, port: 1 } }))[1]!.outcome;
+    return (await exchange({ host, secret }, { publicKey }, { remote: { host: address, port: 1 } }))[1]!
+      .outcome;
   }
   return { clock, seen, enroll, exchange };
 }
@@ -101,7 +113,11 @@ test('each port enrolls only its own roles, and the remote port reveals no key a
   expect((await enroll('remote', 'remote', false))[1]).toMatchObject({ outcome: 'refused' });
   expect(seen.leaderCalls).toBe(0);
   expect((await enroll('remote', 'join', true))[1]).toMatchObject({ outcome: 'refused' });
-  expect((await enroll('remote', 'remote', true))[1]).toEqual({ outcome: 'grantedRemote', certificate: '', datacenter: 'dc1' });
+  expect((await enroll('remote', 'remote', true))[1]).toEqual({
+    outcome: 'grantedRemote',
+    certificate: '',
+    datacenter: 'dc1',
+  });
 });
 
 test('a remote host gets no gossip key by asking to rejoin, and is never enrolled again as a client', async () => {

@@ -27,7 +27,8 @@ async function start(...configs: Array<Partial<ServerConfig>>) {
     issue: async ({ node, role }) => `${role} ${node}`,
   };
   const acl = { defaultPolicy: 'deny', initialManagement: null } as const;
-  for (const server of [0, 1, 2].map((at) => cluster.add({ expect: 3, acl, ...configs[at] }))) await server.start();
+  for (const server of [0, 1, 2].map((at) => cluster.add({ expect: 3, acl, ...configs[at] })))
+    await server.start();
   cluster.updateGossip();
   const leader = await cluster.leader();
   await cluster.settle(2_000);
@@ -164,11 +165,20 @@ test('a call that waits while its host is revoked does not bring the host back',
 });
 
 test.each([
-  ['the URLs of all servers', [{ remoteUrl: 'https://b' }, { remoteUrl: 'https://a' }, { remoteUrl: 'https://b' }], /^https:..a,https:..b$/],
+  [
+    'the URLs of all servers',
+    [{ remoteUrl: 'https://b' }, { remoteUrl: 'https://a' }, { remoteUrl: 'https://b' }],
+    /^https:..a,https:..b$/,
+  ],
   ['what to configure', [], /advertise_url/],
   ['to finalize the upgrade first', [{ remoteUrl: 'https://a' }, { commandLevel: 1 }], /finalize-upgrade/],
 ])('the answer to a request for a remote join token has %s', async (_, configs, wanted) => {
   const { cluster, follower } = await start(...configs);
   const created = follower.rpc.call('joinToken.createRemote', { ...joinTokenOf('remote'), ttlMs: 1_000 });
-  expect(await until(cluster, created.then(({ servers }) => servers.join(), messageOf))).toMatch(wanted);
+  expect(
+    await until(
+      cluster,
+      created.then(({ servers }) => servers.join(), messageOf),
+    ),
+  ).toMatch(wanted);
 });
