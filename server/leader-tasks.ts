@@ -203,7 +203,7 @@ export class LeaderTasks {
       {
         ...leader,
         identity,
-        ensureNode: (node) => this.#admit(node.node, '').then(() => this.liveness().ensureNode(node)),
+        ensureNode: (node) => this.liveness().ensureNode(node),
         isConnected: options.isConnected,
         raftNode,
         servers: () => fsm.state.servers,
@@ -247,18 +247,11 @@ export class LeaderTasks {
    * Rejects with BUSY if the agent has just left.
    */
   async ensureNode(identity: AgentIdentity, accessorId: string): Promise<void> {
-    await this.#admit(identity.node, accessorId);
     const { catalog, enrolledNodes } = this.#leader.state();
     // The two differ after a host was enrolled again with another role, until its agent has called.
     const isRemote =
       enrolledNodes.get(identity.node)?.role === 'remote' || isRemoteHost(catalog.node(identity.node));
-    await ((isRemote && this.#remote) || this.liveness()).ensureNode(identity);
-  }
-
-  /** Allows the name of a removed node again. `accessorId` is '' for a caller that needs no token. */
-  async #admit(node: string, accessorId: string): Promise<void> {
-    const { state, propose } = this.#leader;
-    if (state().revokedNames.has(node)) await propose({ kind: 'enrollment.admit', v: 1, node, accessorId });
+    await ((isRemote && this.#remote) || this.liveness()).ensureNode(identity, accessorId);
   }
 
   /** Finalizes an upgrade for an operator; see `finalizeNow`. */

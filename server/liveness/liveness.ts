@@ -22,6 +22,7 @@ import type { Body, CommandBody } from '../fsm/command.ts';
 import { lastChangeWallMs } from '../fsm/tables/clock.ts';
 import { mayStateDurations } from '../fsm/unconfirmed-stop.ts';
 import type { GossipChange } from '../gossip-view.ts';
+import { admitName } from './admit.ts';
 import { ClientReports } from './client-reports.ts';
 import type { LivenessContext } from './context.ts';
 import { type Facts, lastCallMs, needsOwnAgent } from './facts.ts';
@@ -121,15 +122,14 @@ export class Liveness {
   /**
    * Marks a node as alive because its agent has called with the right to this name and id. Resolves when the leader has logged the
    * return or has to wait, so that the events of the checks come after the return in the log. Rejects with BUSY if the agent
-   * is not in the catalog yet, and has just left.
+   * is not in the catalog yet, and has just left. `accessorId` names the token of the call; the default '' is for a caller that needs none.
    */
-  async ensureNode({
-    node,
-    nodeId,
-    address,
-    settings,
-  }: Pick<AgentIdentity, 'node' | 'nodeId' | 'address' | 'settings'>): Promise<void> {
+  async ensureNode(
+    { node, nodeId, address, settings }: Pick<AgentIdentity, 'node' | 'nodeId' | 'address' | 'settings'>,
+    accessorId = '',
+  ): Promise<void> {
     const { gossip, state } = this.#context;
+    await admitName(this.#context, node, accessorId);
     const row = state().catalog.node(node);
     if (row?.id === nodeId && row.state === 'alive') return;
     const watch = this.#watch(node);

@@ -13,6 +13,7 @@ import { every } from '../../../proto/tasks.ts';
 import { identityRefusal } from '../../fsm/catalog/nodes.ts';
 import type { CommandBody } from '../../fsm/command.ts';
 import type { Presence } from '../../leader/presence.ts';
+import { admitName } from '../admit.ts';
 import { leaveCommand } from '../commands.ts';
 import type { LivenessContext } from '../context.ts';
 import { exitMs } from '../facts.ts';
@@ -77,7 +78,8 @@ export class RemoteLiveness implements Presence {
    * Marks a node as alive because its agent has called with the right to this name and id. The row becomes that of a remote host, or
    * stops being one, as the enrollment says. Rejects like `RemoteReturns.write`.
    */
-  async ensureNode(identity: AgentIdentity): Promise<void> {
+  async ensureNode(identity: AgentIdentity, accessorId = ''): Promise<void> {
+    await admitName(this.#context, identity.node, accessorId);
     const state = this.#context.state();
     const row = state.catalog.node(identity.node);
     const isCurrent = isRemoteHost(row) && row.id === identity.nodeId && row.state === 'alive';

@@ -246,6 +246,7 @@ test('a restore brings back the rows of every table that is restored, and raises
   const omitted = kindsOf(state).filter((kind) => !kindsOf(harness.fsm.state).includes(kind));
   expect(omitted).toEqual([
     'index',
+    'remoteSilence',
     'electedTerm',
     'leaderless',
     'votersIndex',
