@@ -11,12 +11,12 @@
 import { AutoReload } from './config/reload/auto-reload.ts';
 import type { ConfigDifference } from './config/reload/config-diff.ts';
 import { startApi } from './start/api.ts';
-import { gossipLeave, startCluster, startRetryJoin } from './start/cluster.ts';
 import { type AgentContext, type AgentOptions, agentContext } from './start/context.ts';
-import { startEnrolledTasks } from './start/enrolled-host.ts';
+import { startRenewal } from './start/enrolled-host.ts';
+import { startGossipCluster } from './start/gossip-cluster.ts';
 import { openLocal, startChecks, stopChecks } from './start/local.ts';
 import { makeReloader } from './start/reload.ts';
-import { announceRetirement, connectToServers, type ServerConnection } from './start/server-connection.ts';
+import { announceRetirement, type ServerConnection, useServers } from './start/server-connection.ts';
 import { findUnknownNames, startNameSearch } from './start/unknown-names.ts';
 import { ownApi } from './watches/own-api.ts';
 import { Watches } from './watches/watches.ts';
@@ -69,9 +69,9 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
   // The local checks and the server connection depend on each other: servers ask this agent for check outputs, and some
   // checks query the servers. `connection` does not exist yet, so it is passed as a function.
   const local = await openLocal(context, () => connection);
-  const cluster = await startCluster(context, local);
-  const connection: ServerConnection = connectToServers(context, { ...local, ...cluster });
-  const parts = { ...local, ...cluster, ...connection };
+  const cluster = await startGossipCluster(context, local);
+  const connection: ServerConnection = useServers(context, local, cluster);
+  const parts = { ...local, ...connection };
 
   const watches = new Watches({
     secrets: context.secrets.current,
@@ -79,13 +79,19 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
     logger,
     api: ownApi(config, host.httpsCertificates),
   });
-  const reloader = makeReloader(context, parts, watches, autoReload);
-  const leaveGossip = gossipLeave(cluster, connection.reportLeave);
+  const reloader = makeReloader(context, local, cluster, watches, autoReload);
+  let hasLeft = false;
+  const leave = async (forGood: boolean) => {
+    // Do not leave if another agent has the same node id, because the cluster would take this leave for that of the other agent.
+    if (hasLeft || cluster.nodeId.isInUse) return;
+    hasLeft = true;
+    await cluster.leave(forGood);
+  };
   const agent: Agent = {
     stop: async (failure = null) => {
       stopChecks(local);
       try {
-        if (failure === null && current.config.leaveOnTerminate) await leaveGossip(false);
+        if (failure === null && current.config.leaveOnTerminate) await leave(false);
       } finally {
         await running.stop(failure);
       }
@@ -103,18 +109,18 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
     leave: async () => {
       // First tell the leader to stop expecting this node back. That must come first, because a server that has left
       // Raft no longer knows the leader.
-      if (!cluster.nodeId.check.isInUse) await announceRetirement(context, connection.rpc);
+      if (!cluster.nodeId.isInUse) await announceRetirement(context, connection.rpc);
       await cluster.server?.leave();
-      await leaveGossip(true);
+      await leave(true);
     },
   };
 
-  await startApi(context, parts, agent);
+  await startApi(context, parts, cluster, agent);
   running.onStop(() => watches.stop());
   watches.configure(current.config.watches);
   startChecks(context, local);
-  startRetryJoin(context, cluster);
-  startEnrolledTasks(context, parts);
+  cluster.startJoining();
+  startRenewal(context, local, cluster.rpc);
   startNameSearch(context, parts);
   return agent;
 }

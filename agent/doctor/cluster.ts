@@ -22,7 +22,6 @@ import { upgradeStatus, versionWarnings } from './versions.ts';
 export interface RunningAgent {
   readonly clock: Clock;
   readonly rpc: Rpc;
-  readonly gossip: GossipMembership;
   /** On a server, the notification rules of `rollcall apply`. Otherwise null. */
   readonly appliedNotify: AgentConfig['notify'];
   /**
@@ -35,13 +34,17 @@ export interface RunningAgent {
   readonly serviceRefusal: string;
   /** The secret of the agent's token; undefined without access control. */
   readonly token: string | undefined;
+  /** Returns a warning for each node or service that the configuration names and the cluster lacks; null if no server responds. */
+  readonly findUnknownNames?: () => Promise<readonly string[] | null>;
+}
+
+export interface GossipingAgent extends RunningAgent {
+  readonly gossip: GossipMembership;
   /**
    * Asks the servers whether they still accept this host's certificate (see `askToRejoin`). Null unless the host was
    * enrolled with a join token.
    */
   readonly askToRejoin: (() => Promise<Admission | Lockout>) | null;
-  /** Returns a warning for each node or service that the configuration names and the cluster lacks; null if no server responds. */
-  readonly findUnknownNames?: () => Promise<readonly string[] | null>;
 }
 
 const timeoutMs = 3_000;
@@ -52,7 +55,7 @@ const offsetCriticalMs = 30_000;
  * Examines the connection to the servers. A host that was enrolled with a join token also asks the servers whether they
  * still accept it (`askToRejoin`). Their answer explains a failure better than the errors of gossip and RPC do.
  */
-export async function examineServers(agent: RunningAgent): Promise<Result[]> {
+export async function examineServers(agent: GossipingAgent): Promise<Result[]> {
   const [results, reply] = await Promise.all([examineConnection(agent), agent.askToRejoin?.()]);
   if (reply?.outcome !== 'lockedOut') return results;
   if (needsRepair(reply)) return [critical(reply.message, reply.advice)];
@@ -67,7 +70,7 @@ async function examineConnection({
   syncError,
   serviceRefusal,
   askToRejoin,
-}: RunningAgent): Promise<Result[]> {
+}: GossipingAgent): Promise<Result[]> {
   const servers = gossip.members().filter((member) => serverAddressFromTags(member) !== null);
   const failed = joinNames(servers.filter(({ state }) => state === 'failed').map(({ name }) => name));
   const restart = failed && `Start the failed servers: ${failed}.`;
@@ -106,7 +109,7 @@ async function examineConnection({
   ];
 }
 
-export async function examineVersions({ rpc, gossip }: RunningAgent): Promise<readonly Result[]> {
+export async function examineVersions({ rpc, gossip }: GossipingAgent): Promise<readonly Result[]> {
   // `examineServers` reports it if no server responds.
   const upgrade = await upgradeStatus(rpc, gossip.members()).catch(() => null);
   return orPassing(versionWarnings(gossip.members(), upgrade), `All hosts run rollcall ${programVersion}.`);
@@ -157,7 +160,7 @@ export async function examineClock({ rpc, clock }: RunningAgent): Promise<Result
  */
 export async function examineKeys(
   { encrypt, bind }: AgentConfig,
-  agent: RunningAgent | null,
+  agent: GossipingAgent | null,
 ): Promise<Result[]> {
   if (encrypt === null) {
     if (/^(127\.|::1$)/.test(bind.host)) return [skipped('Gossip has no key, and listens only on loopback.')];

@@ -2,7 +2,7 @@
 import { findOpenFileError } from '../../checks/open-file-limits.ts';
 import { lazyImport } from '../../proto/lazy-import.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
-import type { RunningAgent } from './cluster.ts';
+import type { GossipingAgent } from './cluster.ts';
 import { critical, type Diagnosis } from './finding.ts';
 
 const load = lazyImport(() => import('./diagnose.ts'));
@@ -11,7 +11,7 @@ const load = lazyImport(() => import('./diagnose.ts'));
  * Runs the doctor's examinations inside the agent. If there are too few file descriptors to load their code, that is
  * the only finding.
  */
-export async function diagnoseAgent(config: AgentConfig, agent: RunningAgent): Promise<Diagnosis> {
+export async function diagnoseAgent(config: AgentConfig, agent: GossipingAgent): Promise<Diagnosis> {
   try {
     return await (await load()).diagnose(config, agent);
   } catch (error) {

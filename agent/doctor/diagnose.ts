@@ -13,7 +13,7 @@ import {
   examineKeys,
   examineServers,
   examineVersions,
-  type RunningAgent,
+  type GossipingAgent,
 } from './cluster.ts';
 import { examineDns, type JoinAddress, resolveJoinAddresses } from './dns.ts';
 import { askWithFiles, examineAdmission } from './enrollment.ts';
@@ -40,7 +40,7 @@ export interface ServiceRights {
 /** Examines this host and its connections. `agent` is null outside of an agent. Never rejects. */
 export async function diagnose(
   config: AgentConfig,
-  agent: RunningAgent | null,
+  agent: GossipingAgent | null,
   { read = readText, mayUseLowPorts = false }: ServiceRights = {},
 ): Promise<Diagnosis> {
   const joins = resolveJoinAddresses(config);
@@ -105,7 +105,7 @@ export async function diagnose(
  * Returns the RPC addresses of the other servers. Servers that gossip considers failed are included, because gossip is
  * wrong about them if they cannot reach this host.
  */
-function otherServers({ nodeName }: AgentConfig, { gossip }: RunningAgent): string[] {
+function otherServers({ nodeName }: AgentConfig, { gossip }: GossipingAgent): string[] {
   return gossip.members().flatMap((member) => {
     const server = member.name === nodeName || member.state === 'left' ? null : serverAddressFromTags(member);
     return server === null ? [] : [formatAddress(server.rpc)];

@@ -18,7 +18,7 @@ import type { RecentUserEvents } from '../gossip-events/user-events.ts';
 import type { KeyRotation } from '../gossip-runtime/key-rotation.ts';
 import type { LocalServices } from '../local/local-services.ts';
 import type { AgentLogger } from '../logger.ts';
-import type { PoolStatus } from '../server-client/server-pool.ts';
+import type { LinkStatus } from '../server-client/server-link.ts';
 import type { SyncStatus } from '../sync/anti-entropy.ts';
 
 export interface AgentFacts {
@@ -30,6 +30,27 @@ export interface AgentFacts {
   readonly nodeMeta: Readonly<Record<string, string>>;
   /** When the agent started, in Unix milliseconds. */
   readonly startedAtWallMs: number;
+}
+
+/** What the HTTP API reads and does by gossip. */
+export interface HttpGossip {
+  readonly membership: Membership;
+  readonly userEvents: Pick<RecentUserEvents, 'list' | 'waitForEvent'>;
+  readonly localEvents: Pick<LocalEvents, 'list' | 'follow' | 'counts'>;
+  /** Returns counts of the events about check status changes that this agent has sent by gossip. */
+  checkEventCounts: CheckEventSender['counts'];
+  /**
+   * Runs one operation on the keyrings of all gossip members. `key` is base64, or `''` to list the keys. In a cluster
+   * whose hosts were enrolled with join tokens, the leader runs the operation, with the rights of the ACL token
+   * `token`.
+   */
+  keys(operation: KeyringOperation, key: string, token?: string): Promise<KeyReport>;
+  readonly keyRotation: Pick<KeyRotation, 'status' | 'start' | 'resume' | 'abort'>;
+  /**
+   * Returns the source addresses that other members see on this agent's gossip packets, where these differ from its
+   * advertised address.
+   */
+  observedAddresses(): readonly ObservedAddress[];
 }
 
 export interface HttpContext {
@@ -51,7 +72,8 @@ export interface HttpContext {
   readonly acl: Pick<AccessControl, 'accessOf' | 'secretFor' | 'forget'> | null;
   /** The ACL tokens that the agent itself uses. Null if ACLs are off. */
   readonly agentTokens: Pick<AgentTokens, 'set'> | null;
-  readonly membership: Membership;
+  /** Null if this agent does not gossip; see `requireGossip`. */
+  readonly gossip: HttpGossip | null;
   /**
    * Sends RPC calls to the servers. A client agent uses its connections to the servers, and a server calls its own RPC
    * handlers.
@@ -59,19 +81,8 @@ export interface HttpContext {
   readonly rpc: Rpc;
   readonly local: LocalServices;
   readonly cronReports: Pick<CronReports, 'submit'>;
-  readonly userEvents: Pick<RecentUserEvents, 'list' | 'waitForEvent'>;
-  readonly localEvents: Pick<LocalEvents, 'list' | 'follow' | 'counts'>;
-  /** Returns counts of the events about check status changes that this agent has sent by gossip. */
-  checkEventCounts: CheckEventSender['counts'];
-  /**
-   * Runs one operation on the keyrings of all gossip members. `key` is base64, or `''` to list the keys. In a cluster
-   * whose hosts were enrolled with join tokens, the leader runs the operation, with the rights of the ACL token
-   * `token`.
-   */
-  keys(operation: KeyringOperation, key: string, token?: string): Promise<KeyReport>;
-  readonly keyRotation: Pick<KeyRotation, 'status' | 'start' | 'resume' | 'abort'>;
-  /** Returns the state of this agent's connections to the servers. Null on a server, which has no server pool. */
-  poolStatus(): PoolStatus | null;
+  /** Returns the state of this agent's connections to the servers. Null on a server. */
+  linkStatus(): LinkStatus | null;
   syncStatus(): SyncStatus;
   /** Resolves when all changes by API clients are on disk: registrations, maintenance, changes of status. */
   saved(): Promise<void>;
@@ -89,11 +100,6 @@ export interface HttpContext {
   refusedConnections(): Readonly<Record<string, number>>;
   /** Returns how many processes the agent has killed because a script check had left them running. */
   orphansKilled(): number;
-  /**
-   * Returns the source addresses that other members see on this agent's gossip packets, where these differ from its
-   * advertised address.
-   */
-  observedAddresses(): readonly ObservedAddress[];
   /** Examines the host for `rollcall doctor`. Concurrent calls share one examination. */
   diagnose(): Promise<Diagnosis>;
   reload(): Promise<ConfigDifference>;

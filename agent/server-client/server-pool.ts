@@ -14,7 +14,6 @@ import type {
   CallOptions,
   MessageMethod,
   ReadAnswer,
-  Rpc,
   RpcCalls,
   RpcMessages,
   RpcStreams,
@@ -23,6 +22,7 @@ import type {
 import { Backoff } from '../../proto/tasks.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { ServerChange, type ServerConnection } from './server-change.ts';
+import type { LinkStatus, ServerLink } from './server-link.ts';
 import { StandbyConnections } from './standby-connections.ts';
 
 /** Delay before the agent tries all servers again after none could be reached; doubled each time up to the maximum. */
@@ -77,15 +77,6 @@ export interface ServerPoolPorts {
   savedServers(): readonly KnownServer[];
 }
 
-export interface PoolStatus {
-  readonly known: readonly KnownServer[];
-  readonly used: KnownServer | null;
-  /** When the agent lost its connection, in Unix milliseconds; null while it is connected. */
-  readonly disconnectedSinceWallMs: number | null;
-  /** Error of the last failed connection attempt; '' while connected. */
-  readonly lastFailure: string;
-}
-
 interface Current {
   readonly server: KnownServer;
   readonly connection: ServerConnection;
@@ -96,7 +87,7 @@ interface Current {
   isReachable: boolean;
 }
 
-export class ServerPool implements Rpc {
+export class ServerPool implements ServerLink {
   readonly #ports: ServerPoolPorts;
   readonly #abort = new AbortController();
   readonly #listeners = new Set<() => void>();
@@ -203,10 +194,11 @@ export class ServerPool implements Rpc {
     }
   }
 
-  status(): PoolStatus {
+  status(): LinkStatus {
+    const linked = ({ name, address }: KnownServer) => ({ name, address: formatAddress(address) });
     return {
-      known: this.#candidates(),
-      used: this.#current?.server ?? null,
+      known: this.#candidates().map(linked),
+      used: this.#current === undefined ? null : linked(this.#current.server),
       disconnectedSinceWallMs: this.#disconnectedSinceWallMs,
       lastFailure: this.#current === undefined ? this.#lastFailure : '',
     };

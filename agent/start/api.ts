@@ -4,93 +4,78 @@ import { sharePending } from '../../proto/share-pending.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { programVersion } from '../../proto/version.ts';
 import { readable } from '../acl/readable.ts';
-import { withToken } from '../acl/with-token.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
-import { diagnoseAgent } from '../doctor/diagnose-agent.ts';
 import { CronReports, type SavedCronReports } from '../fleet/cron-reports.ts';
-import { KeyRotation, type SavedRotation } from '../gossip-runtime/key-rotation.ts';
 import type { HttpContext } from '../http/context.ts';
 import type { ListenerOptions } from '../http/server.ts';
 import { listenError } from '../startup-errors.ts';
-import type { ClusterParts } from './cluster.ts';
+import type { Cluster } from './cluster.ts';
 import type { AgentContext, AgentHost } from './context.ts';
-import { askServers } from './enrolled-host.ts';
 import type { LocalParts } from './local.ts';
 import type { ServerConnection } from './server-connection.ts';
 import { findUnknownNames } from './unknown-names.ts';
 
-type Parts = LocalParts & ClusterParts & ServerConnection;
+type Parts = LocalParts & ServerConnection;
 type Commands = Pick<HttpContext, 'reload' | 'leave'>;
 
 /**
  * Starts the HTTP and DNS listeners. If a port cannot be opened, rejects with a one-line error that names the port and
  * its configuration key.
  */
-export async function startApi(context: AgentContext, parts: Parts, agent: Commands): Promise<void> {
+export async function startApi(
+  context: AgentContext,
+  parts: Parts,
+  cluster: Cluster,
+  agent: Commands,
+): Promise<void> {
   const { current, host, onBug } = context;
-  const { acl, agentTokens, gossip, rpc } = parts;
+  const { acl, agentTokens, rpc } = parts;
   const { clock, random } = host;
-  await startHttpServers(context, httpContext(context, parts, agent), parts.apiPorts);
+  await startHttpServers(context, httpContext(context, parts, cluster, agent), parts.apiPorts);
+  // DNS leaves out the nodes that gossip knows to have failed.
+  if (cluster.gossip === null) return;
+  const { membership } = cluster.gossip;
   await startDnsServers(context, {
     clock,
     random,
     onBug,
     ...(acl === null
-      ? { rpc, membership: gossip }
-      : readable({ rpc, membership: gossip }, acl, () => agentTokens?.current().dns ?? '')),
+      ? { rpc, membership }
+      : readable({ rpc, membership }, acl, () => agentTokens?.current().dns ?? '')),
     config: () => current.config,
   });
 }
 
-function httpContext(context: AgentContext, parts: Parts, agent: Commands): HttpContext {
+function httpContext(context: AgentContext, parts: Parts, cluster: Cluster, agent: Commands): HttpContext {
   const { config, current, host, folder, logger, running, onBug, onEnd } = context;
-  const { local, acl, agentTokens, gossip, gossipEvents, messages, server, rpc, pool, sync } = parts;
+  const { local, acl, agentTokens, rpc, sync } = parts;
+  const { gossip, link, server } = cluster;
   const { nodeName, datacenter } = config;
   const { clock, random } = host;
-  const keys: HttpContext['keys'] = (operation, key, token) =>
-    config.enrollment === null
-      ? gossip.keys(operation, key)
-      : withToken(rpc, token).call('keyring.run', { operation, key }, { timeoutMs: 30_000 });
-  const keyRotation = new KeyRotation({
-    clock,
-    random,
-    saved: local.store.value<SavedRotation | null>('key-rotation'),
-    keys,
-    members: () => gossip.members(),
-    isEnrolled: config.enrollment !== null,
-    allowsGossipMembers: config.enrollment?.allowGossipMembers === true,
-  });
-  running.onStop(() => keyRotation.halt());
   const stored = local.store.value<SavedCronReports>('cron-reports');
   const cronReports = new CronReports({ clock, random, logger, rpc, stored, bootId: host.bootId });
   running.onStop(() => cronReports.stop());
-  const diagnose = sharePending(() => {
-    const errors = {
-      connectionError: pool?.status().lastFailure ?? '',
-      syncError: sync.status().lastFailure,
-      serviceRefusal: sync.serviceRefusal,
-    };
-    return diagnoseAgent(current.config, {
+  const diagnose = sharePending(() =>
+    cluster.diagnose({
       clock,
       rpc,
-      gossip,
-      ...errors,
+      connectionError: link?.status().lastFailure ?? '',
+      syncError: sync.status().lastFailure,
+      serviceRefusal: sync.serviceRefusal,
       appliedNotify: server?.appliedNotify() ?? null,
       token: agentTokens?.current().agent,
       findUnknownNames: () => findUnknownNames(current.config, parts),
-      askToRejoin: context.certificate === undefined ? null : () => askServers(context, parts),
-    });
-  });
+    }),
+  );
   return {
     acl,
     agentTokens,
     clock,
     random,
-    membership: gossip,
+    gossip,
     rpc,
     local: local.services,
     cronReports,
-    keyRotation,
     onBug,
     facts: {
       node: nodeName,
@@ -103,11 +88,7 @@ function httpContext(context: AgentContext, parts: Parts, agent: Commands): Http
     },
     config: () => current.config,
     secrets: context.secrets.current,
-    userEvents: gossipEvents.userEvents,
-    localEvents: gossipEvents.localEvents,
-    checkEventCounts: () => gossipEvents.checkEvents.counts(),
-    keys,
-    poolStatus: () => pool?.status() ?? null,
+    linkStatus: () => link?.status() ?? null,
     syncStatus: () => sync.status(),
     saved: async () => {
       await Promise.all([local.services.saved(), local.journal.settled()]);
@@ -115,7 +96,6 @@ function httpContext(context: AgentContext, parts: Parts, agent: Commands): Http
     journalLength: () => local.journal.length,
     raftStatus: () => server?.raftStatus() ?? null,
     orphansKilled: () => host.checkHost.sandbox.orphansKilled,
-    observedAddresses: () => messages.observedAddresses(),
     diagnose: () => diagnose(nodeName),
     reload: agent.reload,
     leave: agent.leave,

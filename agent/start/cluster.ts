@@ -1,312 +1,56 @@
-/** Makes this agent a member of the cluster: its node id, gossip and, on a server, Raft. */
-
-import { keyToBase64 } from '../../proto/gossip/encryption.ts';
-import type { Handlers } from '../../proto/rpc/client.ts';
-import { unverifiedServers } from '../acl/unverified-servers.ts';
-import type { AgentConfig } from '../config/agent-config.ts';
-import { nameConflictAdvice } from '../enrollment/advice.ts';
-import { serversAtEnrollment } from '../enrollment/server-list.ts';
-import { GossipEvents } from '../gossip-events/gossip-events.ts';
-import { GossipThreadMessages } from '../gossip-events/gossip-messages.ts';
-import { logMemberChanges } from '../gossip-events/member-log.ts';
-import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
-import { keyringPathIn, loadKeyring } from '../gossip-runtime/keyring-file.ts';
-import { localTags } from '../gossip-runtime/member-tags.ts';
-import { RetryJoin } from '../gossip-runtime/retry-join.ts';
-import type { GossipKeys, KeyringCopy } from '../gossip-runtime/thread-messages.ts';
-import { makeAgentRpcHandlers } from '../server-client/callbacks.ts';
-import type { EmbeddedServer, ListeningServer } from '../server-client/embedded-server.ts';
-import { knownServers, otherDatacenterReason, SavedServers } from '../server-client/known-servers.ts';
-import { OwnNodeId } from '../server-client/own-node-id.ts';
-import { openRunFile, type RunFile } from '../server-client/run-file.ts';
-import { RunHistory, type SavedRun } from '../server-client/run-history.ts';
-import type { KnownServer } from '../server-client/server-pool.ts';
-import { NameTakenError } from '../startup-errors.ts';
-import { announceFailure } from './announce-failure.ts';
-import type { AgentContext, AgentHost, AgentOptions } from './context.ts';
-import type { LocalParts } from './local.ts';
-
-export interface ClusterParts {
-  readonly gossip: GossipMembership;
-  readonly gossipEvents: GossipEvents;
-  readonly messages: GossipThreadMessages;
-  /** The server that runs inside this agent. Null on a client agent. */
-  readonly server: EmbeddedServer | null;
-  readonly nodeId: OwnNodeId;
-  readonly savedServers: SavedServers;
-  /** Returns the RPC addresses of the servers that most recently connected to this server or asked it for the gossip keys. */
-  readonly askingServers: () => readonly string[];
-  readonly retryJoin: RetryJoin;
-  readonly runHistory: RunHistory;
-  /** RPC methods that servers call on this agent. */
-  readonly handlers: Handlers;
-  readonly keys: () => GossipKeys;
-}
-
-const askingServersMax = 8;
-
 /**
- * Starts gossip and, on a server, Raft. If a port or the node id is in use, it rejects before gossip has announced the
- * agent.
+ * What an agent needs from its cluster, whatever way it takes part in it. `gossip-cluster.ts` implements this for the members of the
+ * gossip pool.
  */
-export async function startCluster(
-  context: AgentContext,
-  { local, agentTokens, apiPorts }: LocalParts,
-): Promise<ClusterParts> {
-  const { config, current, host, folder, identity, logger, running, onBug, onEnd } = context;
-  const { nodeName, datacenter } = config;
-  const { clock, random, disk, network, defer } = host;
-  const hasAccessControl = config.acl !== null;
-  const isEnrolled = config.enrollment !== null;
-  const unverified = unverifiedServers(config);
-  if (unverified !== null) logger.warn(`${unverified.message} ${unverified.advice}`);
-  const messages = new GossipThreadMessages({
-    clock,
-    logger,
-    record: local.record.bind(local),
-    checks: local.services.agentChecks,
-    hasAccessControl,
-    isEnrolled,
-    nameAdvice: nameConflictAdvice(config),
-    onNameTaken: (text) => onEnd(new NameTakenError(text)),
-  });
-  const keyringPath = keyringPathOf(context);
-  const rpcKeys = new RpcKeys(await loadKeyring(disk, keyringPath, context.keys));
-  const keys = () => rpcKeys.current().keys;
-  context.secrets.add(() => keys().map(keyToBase64));
-  const savedServers = new SavedServers(local.store.value<readonly KnownServer[]>('servers'), datacenter);
-  if (isEnrolled && savedServers.found.length === 0)
-    savedServers.replace(await serversAtEnrollment(disk, config));
-  const token = () => agentTokens?.current().agent;
-  const nodeId = new OwnNodeId({
-    config,
-    folder,
-    clock,
-    random,
-    network,
-    logger,
-    keys,
-    token,
-    servers: savedServers,
-    onInUse: (error) => {
-      local.dropResults();
-      onEnd(error);
-    },
-    onNameConflict: (node) => messages.reportSecondAgent(node),
-  });
-  const runFile = await openRunFile<SavedRun>(host.directDisk ?? disk, folder.part('local'));
-  let runHistory: RunHistory | null = null;
-  const handlers = makeAgentRpcHandlers(nodeName, local.services, nodeId.check, {
-    token,
-    runHistory: () => runHistory,
-    gossip: () => rpcKeys.gossip,
-  });
-  const retryJoin = new RetryJoin({ clock, logger, config });
-  let askingServers: readonly string[] = [];
+import type { Rpc } from '../../proto/rpc.ts';
+import type { AgentConfig } from '../config/agent-config.ts';
+import type { RunningAgent } from '../doctor/cluster.ts';
+import type { Diagnosis } from '../doctor/finding.ts';
+import type { HttpGossip } from '../http/context.ts';
+import type { EmbeddedServer } from '../server-client/embedded-server.ts';
+import type { NodeIdCheck } from '../server-client/node-id-check.ts';
+import type { RunFile } from '../server-client/run-file.ts';
+import { RunHistory, type SavedRun } from '../server-client/run-history.ts';
+import type { ServerLink } from '../server-client/server-link.ts';
+import type { AgentContext } from './context.ts';
 
-  const listening = await context.startServer?.({
-    config,
-    identity,
-    folder,
-    logger,
-    disk,
-    network,
-    clock,
-    random,
-    defer,
-    keyring: () => rpcKeys.current(),
-    onBug,
-    bootId: host.bootId,
-    handlers,
-    apiPorts,
-    currentConfig: () => current.config,
-    secrets: context.secrets.current,
-    confirmId: (others, onWait) => nodeId.confirm(others, onWait),
-    onIdInUse: () => nodeId.check.askSoon(),
-    hasTriedToJoin: () => retryJoin.hasTried,
-    onServerAsked: (address) => {
-      askingServers = [...new Set([address, ...askingServers])].slice(0, askingServersMax);
-    },
-    onRefused: context.refusals.onPort('server'),
-    onRemoteRefused: config.ports.remote === -1 ? undefined : context.refusals.onPort('remote'),
-    remoteNetwork: host.remoteNetwork,
-    onHalt: onEnd,
-  });
-  if (listening !== undefined) running.onStop(() => listening.stop());
-  running.onStop(() => nodeId.check.stop());
-  await nodeId.checkAtStart();
-
-  const gossip = await host.startGossip(gossipOptions(context, keyringPath, listening));
-  running.onStop(() => gossip.stop());
-  runHistory = beginRun(context, runFile, gossip);
-  running.onFailure((failure) => announceFailure(context, gossip, failure));
-  rpcKeys.follow(gossip);
-  gossip.onMessage((message) => messages.receive(message));
-  running.onStop(logMemberChanges(gossip, clock, logger));
-  // An enrolled agent learns from the servers who the servers are (`cluster-directory.ts`), and who owns its name.
-  if (isEnrolled) gossip.onMessage(({ kind }) => kind === 'name-conflict' && nodeId.check.askSoon());
-  else savedServers.follow(gossip);
-  const server = (await listening?.join(gossip)) ?? null;
-  if (server !== null) context.secrets.add(() => server.secrets());
-  if (server !== null) running.onFailure(() => server.reportExit());
-  const gossipEvents = new GossipEvents({
-    clock,
-    node: nodeName,
-    membership: gossip,
-    state: local.state,
-    hasAccessControl,
-  });
-  running.onStop(() => gossipEvents.stop());
-
-  return {
-    gossip,
-    gossipEvents,
-    messages,
-    server,
-    nodeId,
-    savedServers,
-    askingServers: () => askingServers,
-    retryJoin,
-    runHistory,
-    handlers,
-    keys,
-  };
+export interface Cluster {
+  readonly rpc: Rpc;
+  /** The connection to the servers. Null on a server, whose agent calls its own server without a socket. */
+  readonly link: ServerLink | null;
+  /** The server that runs inside this agent. Null on other agents. */
+  readonly server: EmbeddedServer | null;
+  /** What API clients can do by gossip. Null if this agent does not gossip. */
+  readonly gossip: HttpGossip | null;
+  readonly nodeId: Pick<NodeIdCheck, 'isInUse'>;
+  /** Returns the shortest time between two comparisons of this agent's services and checks with the catalog, in milliseconds. */
+  compareIntervalMs(): number;
+  /** Starts to look for other agents with this node id. `onCopy` is called when one has run. */
+  watchNodeId(onCopy: () => void): void;
+  /** Starts the tasks that find the cluster, and find it again after a long absence. Call it when the agent has started. */
+  startJoining(): void;
+  /** Applies a reloaded configuration. */
+  configure(config: AgentConfig): void;
+  /** Tells the cluster that this agent stops on purpose. With `forGood`, the agent does not rejoin by itself at its next start. */
+  leave(forGood: boolean): Promise<void>;
+  /** Examines the host for `rollcall doctor`. */
+  diagnose(agent: RunningAgent): Promise<Diagnosis>;
 }
 
-/** Records from now on when this agent runs. */
-function beginRun(
+/** Records from now on when this agent runs. Call it when the cluster can notice the agent. */
+export function beginRun(
   {
     host: { clock, bootId = null, bootedMs, previousKill = null },
     identity: { node, nodeId },
     running,
   }: AgentContext,
   file: RunFile<SavedRun>,
-  gossip: GossipMembership,
 ): RunHistory {
   const history = new RunHistory({ clock, file, node, nodeId, bootId, bootedMs, previousKill });
-  gossip.onMessage((message) => {
-    if (message.kind === 'stall') history.notePause(message.stallMs);
-  });
   // When the agent stops with an error, save that fact without waiting for the write. The disk may be the
   // cause of the error, and must not delay announcing the error to the cluster.
   running.onFailure(async () => void history.end('error'));
-  // Parts stop in reverse order, so the run ends just before gossip does.
+  // Parts stop in reverse order, so the run ends just before the part that was started before it.
   running.onStop(() => history.end('stopped'));
   return history;
-}
-
-export function startRetryJoin(
-  { config, running }: AgentContext,
-  { retryJoin, gossip, server }: ClusterParts,
-): void {
-  const { datacenter } = config;
-  running.onStop(() => retryJoin.stop());
-  retryJoin.start({
-    join: (addresses) => gossip.join(addresses),
-    hasServer: () => knowsServer(config, { gossip, server }),
-    noServerReason: () => otherDatacenterReason(gossip, datacenter),
-  });
-}
-
-/**
- * Whether this agent has found its cluster. That is the case if gossip knows another server that is alive, or if this
- * agent is the cluster's only server and is the leader.
- */
-export function knowsServer(
-  { nodeName, datacenter }: AgentConfig,
-  { gossip, server }: Pick<ClusterParts, 'gossip' | 'server'>,
-): boolean {
-  if (knownServers(gossip, datacenter).some(({ name }) => name !== nodeName)) return true;
-  // Raft can elect a leader while gossip has not joined anybody yet. So having a leader counts as having joined only in
-  // a cluster of one server.
-  return server?.hasLeader() === true && server.raftStatus().num_peers === 0;
-}
-
-/** Returns a function that tells the other members, at most once, that this agent leaves. */
-export function gossipLeave(
-  { gossip, nodeId, retryJoin }: ClusterParts,
-  reportLeave: () => void,
-): (forGood: boolean) => Promise<void> {
-  let hasLeft = false;
-  return async (forGood) => {
-    // Do not leave if another agent has the same node id, because members would apply this agent's leave message to the
-    // other agent.
-    if (hasLeft || nodeId.check.isInUse) return;
-    hasLeft = true;
-    retryJoin.stop();
-    reportLeave();
-    await gossip.leave({ forGood });
-  };
-}
-
-/**
- * Provides the gossip keys for authenticating RPC connections. Until gossip is running, it returns the keys that were
- * saved on disk.
- */
-class RpcKeys {
-  readonly #saved: KeyringCopy;
-  #gossip: GossipMembership | null = null;
-
-  constructor(saved: KeyringCopy) {
-    this.#saved = saved;
-  }
-
-  get gossip(): GossipMembership | null {
-    return this.#gossip;
-  }
-
-  follow(gossip: GossipMembership): void {
-    this.#gossip = gossip;
-  }
-
-  current(): KeyringCopy {
-    return this.#gossip?.ring() ?? this.#saved;
-  }
-}
-
-function gossipOptions(
-  { config, folder, keys }: AgentOptions,
-  keyringPath: string | null,
-  server: ListeningServer | undefined,
-): Parameters<AgentHost['startGossip']>[0] {
-  const { nodeId, copyOf } = folder.meta;
-  return {
-    name: config.nodeName,
-    bind: config.bind,
-    advertise: config.advertise,
-    tags: localTags({
-      accessControl: config.acl !== null,
-      nodeId,
-      datacenter: config.datacenter,
-      copyOf,
-      server: server === undefined ? null : { port: server.address.port, expect: config.bootstrapExpect },
-      httpPort: publicHttpPort(config),
-    }),
-    profile: config.gossipProfile,
-    config: {
-      ...config.gossipTiming,
-      reconnectTimeoutMs: config.reconnectTimeoutMs,
-      ...(config.gossipCrashDetection ? {} : { tcpPingDelayMs: 0 }),
-    },
-    isEnrolled: config.enrollment !== null,
-    label: config.gossipLabel,
-    keys,
-    snapshotPath: config.dataDir === null ? null : `${folder.part('local')}/gossip.snapshot`,
-    keyringPath,
-  };
-}
-
-/**
- * Returns the HTTP port if API clients on other hosts can connect to it. With the default `client_addr: 127.0.0.1` they
- * cannot, and the result is undefined.
- */
-function publicHttpPort({ ports, clientHosts, bind, advertise }: AgentConfig): number | undefined {
-  const hosts = ['0.0.0.0', '::', bind.host, advertise?.host];
-  return ports.http !== -1 && clientHosts.some((host) => hosts.includes(host)) ? ports.http : undefined;
-}
-
-/** Returns the path of the keyring file, or null if the keyring is not kept on disk or gossip is not encrypted. */
-function keyringPathOf({ config, folder, keys }: AgentOptions): string | null {
-  const isKept = config.dataDir !== null && config.keepsKeyring && keys.length > 0;
-  return isKept ? keyringPathIn(folder.path) : null;
 }

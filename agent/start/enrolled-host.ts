@@ -3,6 +3,7 @@
  * rejoin the cluster when the host is cut off.
  */
 import type { Admission, RejoinRequest } from '../../proto/enrollment/exchange.ts';
+import type { Rpc } from '../../proto/rpc.ts';
 import { readJson } from '../../proto/store/atomic-file.ts';
 import { startTask } from '../../proto/tasks.ts';
 import { formatAddress } from '../../proto/text/address.ts';
@@ -14,23 +15,21 @@ import { Rejoin } from '../enrollment/rejoin.ts';
 import { keepRenewed, type RenewalPorts } from '../enrollment/renewal.ts';
 import { addressesToAsk, readServerList, writeServerList } from '../enrollment/server-list.ts';
 import { knownServers } from '../server-client/known-servers.ts';
-import { type ClusterParts, knowsServer } from './cluster.ts';
+import type { ServerLink } from '../server-client/server-link.ts';
 import type { AgentContext } from './context.ts';
+import { type GossipParts, knowsServer } from './gossip-parts.ts';
 import type { LocalParts } from './local.ts';
-import type { ServerConnection } from './server-connection.ts';
-
-type Parts = LocalParts & ClusterParts & ServerConnection;
 
 /** A restored server repeats its invitation. For this long, the repetitions do not make the agent ask more often than it does anyway. */
 const sameInvitationMs = 60_000;
 
-/** Starts certificate renewal and rejoining. Does nothing on a host that is not enrolled. */
-export function startEnrolledTasks(context: AgentContext, parts: Parts): void {
-  const { certificate, config, host, logger, running } = context;
-  const { local, rpc, gossip, pool, server } = parts;
-  const { enrollment, nodeName: node } = config;
-  if (certificate === undefined || enrollment === null) return;
-  const { clock, random, disk } = host;
+/** Starts to renew the certificate. Does nothing on a host that is not enrolled. */
+export function startRenewal(
+  { certificate, config: { nodeName: node }, host: { clock }, logger, running }: AgentContext,
+  { local }: LocalParts,
+  rpc: Rpc,
+): void {
+  if (certificate === undefined) return;
   const renewal: RenewalPorts = {
     clock,
     logger,
@@ -38,8 +37,20 @@ export function startEnrolledTasks(context: AgentContext, parts: Parts): void {
     askServer: async () => (await rpc.call('enrollment.renew', { node }, { timeoutMs: 3_000 })).certificate,
     report: (problem, severity) => local.services.agentChecks.report('certificate', problem, severity),
   };
+  const stop = startTask((signal) => keepRenewed(renewal, signal));
+  // Do not wait for the task, which may be blocked in a call to a server. It replaces its file atomically.
+  running.onStop(() => void stop());
+}
+
+/** Starts to rejoin the gossip pool whenever the host is cut off. Does nothing on a host that is not enrolled. */
+export function startRejoin(context: AgentContext, parts: GossipParts, link: ServerLink | null): void {
+  const { certificate, config, host, logger, running } = context;
+  const { gossip, server } = parts;
+  const { enrollment } = config;
+  if (certificate === undefined || enrollment === null) return;
+  const { clock, random, disk } = host;
   const isCutOff = () =>
-    !knowsServer(config, parts) || (server === null ? pool!.status().used === null : !server.hasLeader());
+    !knowsServer(config, parts) || (server === null ? link!.status().used === null : !server.hasLeader());
   /** The RPC address of the restored server that has invited this host, if any. */
   let inviting: readonly string[] = [];
   let invitedMs = Number.NEGATIVE_INFINITY;
@@ -66,10 +77,7 @@ export function startEnrolledTasks(context: AgentContext, parts: Parts): void {
     inviting = [address];
     rejoin.askNow();
   });
-  const stops = [
-    startTask((signal) => keepRenewed(renewal, signal)),
-    startTask((signal) => rejoin.run(signal)),
-  ];
+  const stops = [startTask((signal) => rejoin.run(signal))];
   if (server !== null) {
     const invitations: InvitationPorts = {
       clock,
@@ -96,7 +104,7 @@ export function startEnrolledTasks(context: AgentContext, parts: Parts): void {
  */
 export async function askServers(
   context: AgentContext,
-  parts: ClusterParts,
+  parts: GossipParts,
   signal?: AbortSignal,
   inviting: readonly string[] = [],
 ): Promise<Admission | Lockout> {
@@ -133,13 +141,13 @@ async function readTokenHashes({ config, host }: AgentContext): Promise<RejoinRe
   return (await readJson(host.disk, path).catch(() => undefined)) as RejoinRequest['secretHashes'];
 }
 
-function serversInGossip({ config }: AgentContext, { gossip }: ClusterParts): string[] {
+function serversInGossip({ config }: AgentContext, { gossip }: GossipParts): string[] {
   return knownServers(gossip, config.datacenter)
     .filter(({ name }) => name !== config.nodeName)
     .map(({ address }) => formatAddress(address));
 }
 
-function confirmedServers({ config }: AgentContext, { gossip, savedServers }: ClusterParts): string[] {
+function confirmedServers({ config }: AgentContext, { gossip, savedServers }: GossipParts): string[] {
   return savedServers
     .reachable(gossip)
     .filter(({ name }) => name !== config.nodeName)

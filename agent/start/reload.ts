@@ -3,13 +3,14 @@
 import type { AutoReload } from '../config/reload/auto-reload.ts';
 import { Reloader } from '../config/reload/reloader.ts';
 import type { Watches } from '../watches/watches.ts';
-import type { ClusterParts } from './cluster.ts';
+import type { Cluster } from './cluster.ts';
 import type { AgentContext } from './context.ts';
 import type { LocalParts } from './local.ts';
 
 export function makeReloader(
   { current, logger, readConfig }: AgentContext,
-  { local, fleet, retryJoin, server }: LocalParts & ClusterParts,
+  { local, fleet }: LocalParts,
+  { server, configure }: Cluster,
   watches: Watches,
   autoReload: AutoReload,
 ): Reloader {
@@ -20,7 +21,7 @@ export function makeReloader(
       const difference = current.update(next);
       const items = local.apply(current.config);
       fleet.reload();
-      retryJoin.configure(current.config);
+      configure(current.config);
       watches.configure(current.config.watches);
       logger.setLevel(current.config.logLevel);
       autoReload.set(current.config.autoReload);

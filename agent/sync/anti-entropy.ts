@@ -24,7 +24,7 @@ import { revisionBefore } from '../../proto/schema/journal-revision.ts';
 import { batchRecordsMax } from '../../proto/schema/limits.ts';
 import { hashRows } from '../../proto/schema/rows-digest.ts';
 import type { CatalogStatus } from '../../proto/schema/rpc/journal.ts';
-import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
+import { compareIntervalMs } from '../../proto/sync-interval.ts';
 import { Backoff } from '../../proto/tasks.ts';
 import { plainMessage } from '../../proto/text/plain-words.ts';
 import { BatchSender, isInvalid, type RefusedRecord } from './batch-sender.ts';
@@ -80,8 +80,8 @@ export interface AntiEntropyPorts {
    * that the agent can take the catalog's status instead.
    */
   onCatalogStatus?(check: CatalogStatus): void;
-  /** Returns the number of gossip members. Agents in a larger cluster compare less often. */
-  clusterSize(): number;
+  /** Returns the shortest time between two comparisons, to which a random time of up to the same length is added. Default: a minute. */
+  compareIntervalMs?(): number;
   /** Calls `listener` after each new connection to a server. Returns a function that unsubscribes. */
   onConnected(listener: () => void): () => void;
 }
@@ -180,8 +180,7 @@ export class AntiEntropy {
   }
 
   #intervalMs(): number {
-    const { random, clusterSize } = this.#ports;
-    return compareIntervalMs * scaleFactor(clusterSize()) * (1 + random.unit());
+    return (this.#ports.compareIntervalMs?.() ?? compareIntervalMs) * (1 + this.#ports.random.unit());
   }
 
   #compareIn(delayMs: number): void {

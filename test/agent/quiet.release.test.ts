@@ -61,7 +61,6 @@ test('5,000 passing checks with changing outputs cause no Raft entry in ten minu
     journal: parts.journal,
     state: parts.state,
     identity,
-    clusterSize: () => 4,
     onConnected: () => () => {},
     logger: silent,
   });

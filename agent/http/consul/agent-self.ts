@@ -4,7 +4,8 @@ import { formatAddress } from '../../../proto/text/address.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import { consulRevision, consulVersion } from '../../../proto/version.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
-import { serverAddressFromTags } from '../../gossip-runtime/member-tags.ts';
+import type { Member, Membership } from '../../gossip/membership.ts';
+import { localTags, serverAddressFromTags } from '../../gossip-runtime/member-tags.ts';
 import type { HttpContext } from '../context.ts';
 import type { AgentInfo, AgentSelf } from './agent-schemas.ts';
 import { shapeCoordinate } from './coordinate.ts';
@@ -15,8 +16,8 @@ import { shapeMember } from './json-shapes.ts';
  * of `Stats` are strings.
  */
 export async function agentSelf(context: HttpContext): Promise<AgentSelf> {
-  const { facts, membership } = context;
-  const coordinate = (await membership.coordinates()).get(facts.node);
+  const { facts, gossip } = context;
+  const coordinate = (await gossip?.membership.coordinates())?.get(facts.node);
   return {
     Config: {
       Datacenter: facts.datacenter,
@@ -28,9 +29,22 @@ export async function agentSelf(context: HttpContext): Promise<AgentSelf> {
     },
     DebugConfig: { ...consulDebugFields(context.config()), ...withoutSecrets(context.config()) },
     Coord: coordinate && shapeCoordinate(coordinate),
-    Member: shapeMember(membership.self()),
+    Member: shapeMember(gossip?.membership.self() ?? describeAsMember(context)),
     Stats: await stats(context),
     Meta: facts.nodeMeta,
+  };
+}
+
+/** API clients of Consul read the name and the address of an agent from `Member`, so an agent that does not gossip fills it too. */
+function describeAsMember({ facts, config }: HttpContext): Member {
+  return {
+    name: facts.node,
+    address: { host: config().advertise.host, port: 0 },
+    tags: localTags({ ...facts, server: null, accessControl: config().acl !== null }),
+    state: 'alive',
+    incarnation: 0,
+    sinceWallMs: facts.startedAtWallMs,
+    vsn: [],
   };
 }
 
@@ -59,13 +73,11 @@ function withoutSecrets(config: AgentConfig): Readonly<Record<string, unknown>> 
 }
 
 async function stats(context: HttpContext): Promise<Record<string, Record<string, string>>> {
-  const { facts, local, membership } = context;
-  const gossip = await membership.stats();
+  const { facts, local } = context;
+  const membership = context.gossip?.membership;
   const checks = local.checks();
-  const members = membership.members();
-  const count = (state: string) => String(members.filter((member) => member.state === state).length);
   const raft = context.raftStatus();
-  const leaderMember = membership.member(String(raft?.leader));
+  const leaderMember = membership?.member(String(raft?.leader));
   const leader = leaderMember && serverAddressFromTags(leaderMember);
   return {
     agent: {
@@ -86,7 +98,7 @@ async function stats(context: HttpContext): Promise<Record<string, Record<string
         }
       : {
           acl: context.acl === null ? 'disabled' : 'enabled',
-          known_servers: String(context.poolStatus()?.known.length ?? 0),
+          known_servers: String(context.linkStatus()?.known.length ?? 0),
           server: 'false',
         },
     ...(raft === null ? {} : { raft: toStrings(raft) }),
@@ -96,20 +108,30 @@ async function stats(context: HttpContext): Promise<Record<string, Record<string
       os: process.platform,
       version: process.version,
     },
-    serf_lan: toStrings({
-      members: members.length,
-      failed: count('failed'),
-      left: count('left'),
-      encrypted: context.config().encrypt !== null,
-      health_score: gossip.health_score,
-      intent_queue: gossip.queue_intents,
-      event_queue: gossip.queue_events,
-      query_queue: gossip.queue_queries,
-      member_time: gossip.member_time,
-      event_time: gossip.event_time,
-      query_time: gossip.query_time,
-    }),
+    ...(membership && { serf_lan: await gossipStats(membership, context.config()) }),
   };
+}
+
+async function gossipStats(
+  membership: Membership,
+  { encrypt }: AgentConfig,
+): Promise<Record<string, string>> {
+  const gossip = await membership.stats();
+  const members = membership.members();
+  const count = (state: string) => members.filter((member) => member.state === state).length;
+  return toStrings({
+    members: members.length,
+    failed: count('failed'),
+    left: count('left'),
+    encrypted: encrypt !== null,
+    health_score: gossip.health_score,
+    intent_queue: gossip.queue_intents,
+    event_queue: gossip.queue_events,
+    query_queue: gossip.queue_queries,
+    member_time: gossip.member_time,
+    event_time: gossip.event_time,
+    query_time: gossip.query_time,
+  });
 }
 
 function toStrings(values: Readonly<Record<string, unknown>>): Record<string, string> {
@@ -120,13 +142,13 @@ function toStrings(values: Readonly<Record<string, unknown>>): Record<string, st
 }
 
 export async function agentInfo(context: HttpContext): Promise<AgentInfo> {
-  const { facts, clock, membership } = context;
-  const pool = context.poolStatus();
+  const { facts, clock, gossip } = context;
+  const link = context.linkStatus();
   const sync = context.syncStatus();
-  const members = membership.members();
+  const members = gossip?.membership.members() ?? [];
   const states = [...new Set(members.map(({ state }) => state))].sort();
-  const sent = context.checkEventCounts();
-  const received = context.localEvents.counts();
+  const sent = gossip?.checkEventCounts() ?? { sent: 0, omitted: 0, waiting: 0 };
+  const received = gossip?.localEvents.counts() ?? { received: 0, invalid: 0 };
   return {
     Name: facts.node,
     ID: facts.nodeId,
@@ -135,11 +157,11 @@ export async function agentInfo(context: HttpContext): Promise<AgentInfo> {
     Server: facts.server,
     StartedAt: isoTime(facts.startedAtWallMs),
     UptimeSeconds: Math.round((clock.wallMs() - facts.startedAtWallMs) / 1000),
-    Servers: pool && {
-      Known: pool.known.map(({ name, address }) => ({ Name: name, Address: formatAddress(address) })),
-      Current: pool.used?.name ?? '',
-      DisconnectedSince: isoTime(pool.disconnectedSinceWallMs),
-      LastError: pool.lastFailure,
+    Servers: link && {
+      Known: link.known.map(({ name, address }) => ({ Name: name, Address: address })),
+      Current: link.used?.name ?? '',
+      DisconnectedSince: isoTime(link.disconnectedSinceWallMs),
+      LastError: link.lastFailure,
     },
     Journal: { Unacknowledged: context.journalLength() },
     Sync: {
@@ -148,10 +170,12 @@ export async function agentInfo(context: HttpContext): Promise<AgentInfo> {
       LastError: sync.lastFailure,
     },
     Address: {
-      Advertised: formatAddress(membership.self().address),
-      Observed: context
-        .observedAddresses()
-        .map(({ address, by, atWallMs }) => ({ Address: address, ReportedBy: by, At: isoTime(atWallMs) })),
+      Advertised: gossip === null ? '' : formatAddress(gossip.membership.self().address),
+      Observed: (gossip?.observedAddresses() ?? []).map(({ address, by, atWallMs }) => ({
+        Address: address,
+        ReportedBy: by,
+        At: isoTime(atWallMs),
+      })),
     },
     Members: Object.fromEntries(
       states.map((state) => [state, members.filter((member) => member.state === state).length]),
@@ -168,7 +192,7 @@ export async function agentInfo(context: HttpContext): Promise<AgentInfo> {
       Undecodable: received.invalid,
     },
     OrphansKilled: context.orphansKilled(),
-    Gossip: await membership.stats(),
+    Gossip: (await gossip?.membership.stats()) ?? {},
     Raft: context.raftStatus(),
   };
 }

@@ -9,6 +9,7 @@ import { consulVersion } from '../../../proto/version.ts';
 import { serverAddressFromTags } from '../../gossip-runtime/member-tags.ts';
 import { error500, multiError } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
+import { requireGossip } from '../require-gossip.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import { persisted } from './agent-checks.ts';
@@ -55,8 +56,10 @@ export const agentRoutes = defineRoutes(schemas, {
 
 async function members(
   request: ApiRequest,
-  { clock, membership, facts }: RouteContext,
+  context: RouteContext,
 ): Promise<ApiResponse<readonly ApiMember[] | null>> {
+  const { clock, facts } = context;
+  const { membership } = requireGossip(context);
   const segment = request.get('segment');
   if (segment !== '' && segment !== '_all') {
     throw error500('Network segments are not supported in this version of Consul');
@@ -79,7 +82,8 @@ function wanMembers(lan: readonly ApiMember[]) {
     .map((server) => ({ ...server, Name: `${server.Name}.${server.Tags.dc}` }));
 }
 
-async function join(request: ApiRequest, { membership }: RouteContext): Promise<ApiResponse> {
+async function join(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+  const { membership } = requireGossip(context);
   if (request.has('wan')) throw error500('Must be a server to join WAN cluster');
   if (request.param === '') throw multiError('BAD_REQUEST', ['an address is missing']);
   const { joined, failures } = await membership.join([request.param]);
@@ -95,8 +99,10 @@ async function leave(_request: ApiRequest, context: RouteContext): Promise<ApiRe
 
 async function forceLeave(
   request: ApiRequest,
-  { membership, rpc, config, clock }: RouteContext,
+  context: RouteContext,
 ): Promise<ApiResponse<{ Revoked: true }>> {
+  const { rpc, config, clock } = context;
+  const { membership } = requireGossip(context);
   const name = request.param;
   const state = membership.members().find((member) => member.name === name)?.state;
   // Force-leave also revokes the certificate of an enrolled node, but normally not while the catalog shows the node as

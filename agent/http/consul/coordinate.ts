@@ -30,6 +30,11 @@ export function shapeCoordinate({ vec, error, adjustment, height }: Coordinate) 
   return { Vec: vec, Error: error, Adjustment: adjustment, Height: height };
 }
 
+/** An agent that does not gossip measures no round-trip times, and so knows no coordinates. */
+async function coordinatesOf(gossip: HttpContext['gossip']): Promise<ReadonlyMap<string, Coordinate>> {
+  return (await gossip?.membership.coordinates()) ?? new Map();
+}
+
 function shapeNodeCoordinate([Node, coordinate]: readonly [string, Coordinate]) {
   return { Node, Segment: '', Coord: shapeCoordinate(coordinate) };
 }
@@ -47,10 +52,10 @@ async function update(request: ApiRequest): Promise<ApiResponse> {
 /** Returns the coordinates of the servers. The list has one entry, because rollcall knows only its own datacenter. */
 async function datacenters(
   _request: ApiRequest,
-  { facts, membership }: RouteContext,
+  { facts, gossip }: RouteContext,
 ): Promise<ApiResponse<Datacenters>> {
-  const servers = [...(await membership.coordinates())].filter(
-    ([name]) => membership.member(name)?.tags.rc_port !== undefined,
+  const servers = [...(await coordinatesOf(gossip))].filter(
+    ([name]) => gossip?.membership.member(name)?.tags.rc_port !== undefined,
   );
   return json([
     { Datacenter: facts.datacenter, AreaID: 'wan', Coordinates: servers.map(shapeNodeCoordinate) },
@@ -59,7 +64,7 @@ async function datacenters(
 
 async function nodes(request: ApiRequest, context: RouteContext): Promise<ApiResponse<NodeCoordinate[]>> {
   const { rows, headers } = await context.catalog.read(request, { of: 'nodes' });
-  const known = await context.membership.coordinates();
+  const known = await coordinatesOf(context.gossip);
   const found = await runStep(context.clock, () =>
     rows.nodes.flatMap(({ name }) => {
       const coordinate = known.get(name);
@@ -72,7 +77,7 @@ async function nodes(request: ApiRequest, context: RouteContext): Promise<ApiRes
 async function node(request: ApiRequest, context: RouteContext): Promise<ApiResponse<NodeCoordinate[]>> {
   request.access.require('node:read', request.param);
   const { headers } = await context.catalog.read(request, { of: 'node', node: request.param });
-  const coordinate = (await context.membership.coordinates()).get(request.param);
+  const coordinate = (await coordinatesOf(context.gossip)).get(request.param);
   if (coordinate === undefined) return { status: 404, headers };
   return json([shapeNodeCoordinate([request.param, coordinate])], headers);
 }
@@ -83,13 +88,13 @@ async function node(request: ApiRequest, context: RouteContext): Promise<ApiResp
  */
 export async function sortByDistance<Row>(
   request: ApiRequest,
-  { clock, facts, membership }: Pick<HttpContext, 'clock' | 'facts' | 'membership'>,
+  { clock, facts, gossip }: Pick<HttpContext, 'clock' | 'facts' | 'gossip'>,
   rows: readonly Row[],
   nodeOf: (row: Row) => string,
 ): Promise<readonly Row[]> {
   const near = request.get('near');
   if (near === '') return rows;
-  const known = await membership.coordinates();
+  const known = await coordinatesOf(gossip);
   const from = known.get(near === '_agent' ? facts.node : near);
   if (from === undefined) return rows;
   const distances = new Map<string, number>();

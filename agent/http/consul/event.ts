@@ -1,4 +1,5 @@
 /** `/v1/event/…`: user events in Consul's form, and `/v1/agent/user-event/`: plain user events of Serf. */
+
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { compileRegex } from '../../../proto/filter/regex.ts';
 import {
@@ -11,6 +12,7 @@ import { makeUuid } from '../../../proto/text/uuid.ts';
 import { consulEventIndex, ownEventPrefix, payloadText } from '../../gossip-events/user-events.ts';
 import { error500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
+import { requireGossip } from '../require-gossip.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import { blockingIndex } from './blocking-query.ts';
@@ -57,7 +59,8 @@ async function fire(request: ApiRequest, context: RouteContext): Promise<ApiResp
  * already knows.
  */
 async function list(request: ApiRequest, context: RouteContext): Promise<ApiResponse<ApiUserEvent[]>> {
-  const { clock, userEvents } = context;
+  const { clock } = context;
+  const { userEvents } = requireGossip(context);
   context.catalog.checkDatacenter(request);
   const knownIndex = blockingIndex(request);
   const endMs = clock.nowMs() + (knownIndex === 0n ? 0 : request.waitMs());
@@ -88,11 +91,12 @@ async function fireSerfEvent(request: ApiRequest, context: RouteContext): Promis
 }
 
 async function send(
-  { membership }: RouteContext,
+  context: RouteContext,
   name: string,
   payload: Uint8Array,
   coalesce: boolean,
 ): Promise<void> {
+  const { membership } = requireGossip(context);
   try {
     // Copy the payload: posting a view to the gossip thread would clone the whole underlying buffer.
     await membership.fireEvent({ name, payload: new Uint8Array(payload), coalesce });

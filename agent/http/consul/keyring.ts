@@ -2,12 +2,14 @@
  * `/v1/operator/keyring` runs one operation on the gossip keys of all members, as in Consul. With
  * `/v1/agent/key-rotation`, this agent runs all the operations needed to replace the gossip key.
  */
+
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { KeyReport, KeyringOperation } from '../../../proto/gossip/keyring-operations.ts';
 import type { RotationStatus } from '../../gossip-runtime/key-rotation.ts';
 import { parseJsonBody } from '../body.ts';
 import { multiError } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
+import { requireGossip } from '../require-gossip.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import type { Keyrings, Rotation } from './keyring-schemas.ts';
@@ -31,12 +33,12 @@ export const keyringRoutes = defineRoutes(schemas, {
   },
   'GET /v1/agent/key-rotation': {
     access: 'keyring:read',
-    handler: (_request, { keyRotation }) => statusJson(keyRotation.status()),
+    handler: (_request, context) => statusJson(requireGossip(context).keyRotation.status()),
   },
   'PUT /v1/agent/key-rotation': { access: 'keyring:write', handler: startRotation },
   'DELETE /v1/agent/key-rotation': {
     access: 'keyring:write',
-    handler: async ({ token }, { keyRotation }) => statusJson(await keyRotation.abort(token)),
+    handler: async ({ token }, context) => statusJson(await requireGossip(context).keyRotation.abort(token)),
   },
 });
 
@@ -47,7 +49,7 @@ export const keyringRoutes = defineRoutes(schemas, {
 async function list(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Keyrings[]>> {
   parseRelayFactor(request.get('relay-factor'));
   request.boolean('local-only', (value) => `Bad request: Error parsing local-only: ${JSON.stringify(value)}`);
-  const report = await context.keys('list', '', request.token);
+  const report = await requireGossip(context).keys('list', '', request.token);
   rejectFailures(report, context);
   // Members that did not respond do not fail the request. They are listed in `Messages`.
   const messages = Object.fromEntries(report.silent.map((name) => [name, 'no answer']));
@@ -72,9 +74,11 @@ async function changeKeys(
 ): Promise<ApiResponse> {
   parseRelayFactor(request.get('relay-factor'));
   const key = parseKey(request);
-  const report = await context.keys(operation, key, request.token).catch((error: unknown) => {
-    throw isExpected(error, 'BAD_REQUEST') ? lanError(error.message, context) : error;
-  });
+  const report = await requireGossip(context)
+    .keys(operation, key, request.token)
+    .catch((error: unknown) => {
+      throw isExpected(error, 'BAD_REQUEST') ? lanError(error.message, context) : error;
+    });
   rejectFailures(report, context);
   const { members, succeeded, silent } = report;
   if (silent.length === 0) return empty();
@@ -86,10 +90,8 @@ async function changeKeys(
  * Starts a key rotation. The body is `{"Key": base64}`, or `{}` for a new random key. `?resume` continues an
  * interrupted rotation.
  */
-async function startRotation(
-  request: ApiRequest,
-  { keyRotation }: RouteContext,
-): Promise<ApiResponse<Rotation>> {
+async function startRotation(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Rotation>> {
+  const { keyRotation } = requireGossip(context);
   if (request.flag('resume')) return statusJson(keyRotation.resume(request.token));
   const { Key = null } = request.body.length === 0 ? {} : parseJsonBody(request);
   if (Key !== null && typeof Key !== 'string') {

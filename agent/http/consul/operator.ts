@@ -120,11 +120,13 @@ async function health(_request: ApiRequest, context: RouteContext): Promise<ApiR
   return json(body, {}, body.Healthy ? 200 : 429);
 }
 
-async function serverHealth({ rpc, membership }: RouteContext) {
+async function serverHealth({ rpc, gossip }: RouteContext) {
   const { servers, failureTolerance, term } = await rpc.call('server.health', {});
   // A renamed server appears in the gossip member list under both names, with the same node id. Sort reachable members
   // last, so that their entries overwrite the outdated ones in the map.
-  const members = membership.members().toSorted((a, b) => Number(isReachable(a)) - Number(isReachable(b)));
+  const members = (gossip?.membership.members() ?? []).toSorted(
+    (a, b) => Number(isReachable(a)) - Number(isReachable(b)),
+  );
   const versions = new Map(members.map((member) => [member.tags.id, member.tags.build]));
   return {
     Healthy: servers.every((server) => server.healthy),

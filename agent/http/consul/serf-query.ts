@@ -1,4 +1,5 @@
 /** `/v1/agent/query-members/NAME`: sends a Serf query to members and returns their responses. */
+
 import { ExpectedError } from '../../../proto/errors.ts';
 import { compileRegex } from '../../../proto/filter/regex.ts';
 import { parseCount } from '../../../proto/text/query-parameters.ts';
@@ -6,6 +7,7 @@ import type { QueryRequest } from '../../gossip/membership.ts';
 import { internalPrefix } from '../../gossip/serf/internal-queries.ts';
 import { payloadText } from '../../gossip-events/user-events.ts';
 import type { ApiRequest } from '../request.ts';
+import { requireGossip } from '../require-gossip.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import type { QueryResponses } from './serf-query-schemas.ts';
@@ -24,15 +26,12 @@ export const queryRoutes = defineRoutes(schemas, {
  * Sends the query with the request body as its payload. `node=NAME` and `tag=KEY=REGEX` select members and can be
  * repeated. The other parameters are `ack`, `relay-factor=` and `timeout=`.
  */
-async function query(
-  request: ApiRequest,
-  { membership }: RouteContext,
-): Promise<ApiResponse<QueryResponses>> {
+async function query(request: ApiRequest, context: RouteContext): Promise<ApiResponse<QueryResponses>> {
   const name = request.required('Missing name');
   if (name.startsWith(internalPrefix)) {
     throw new ExpectedError('BAD_REQUEST', `query names that begin with "${internalPrefix}" are reserved`);
   }
-  const { acks, answers } = await membership.query({
+  const { acks, answers } = await requireGossip(context).membership.query({
     name,
     payload: new Uint8Array(request.body),
     nodes: request.all('node'),

@@ -17,8 +17,8 @@ export const statusRoutes = defineRoutes(schemas, {
   },
   'GET /v1/status/upgrade': {
     access: 'anyone',
-    handler: withDatacenterCheck(async (_request, { rpc, membership }) =>
-      json(await upgradeStatus(rpc, membership.members())),
+    handler: withDatacenterCheck(async (_request, { rpc, gossip }) =>
+      json(await upgradeStatus(rpc, gossip?.membership.members() ?? [])),
     ),
   },
 });

@@ -3,12 +3,14 @@
  * `/v1/events/local/stream` sends new events as they arrive, and so does the first path if the `Accept` header asks for
  * a stream. The filters are the same as for the event log, except for `tag` and `label`, which need the catalog.
  */
+
 import { canReadEvent, requireEventRead } from '../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { compileEventFilter, kindsOf } from '../../../proto/filter/event-filter.ts';
 import type { LocalEvent, LocalRecord } from '../../../proto/schema/local-event.ts';
 import { localEventsKept, localKinds } from '../../gossip-events/local-events.ts';
 import type { ApiRequest } from '../request.ts';
+import { requireGossip } from '../require-gossip.ts';
 import { type ApiResponse, json, liveStream } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import { textForm } from './event-encoding.ts';
@@ -30,11 +32,13 @@ function listOrStream(request: ApiRequest, context: RouteContext): ApiResponse<L
   if (/text\/event-stream|application\/x-ndjson/.test(request.header('accept'))) {
     return streamLocalEvents(request, context);
   }
-  const events = context.localEvents.list().filter(compileFilter(request));
+  const events = requireGossip(context).localEvents.list().filter(compileFilter(request));
   return json(events.slice(-(request.count('limit', 1) ?? localEventsKept)));
 }
 
-function streamLocalEvents(request: ApiRequest, { clock, localEvents }: RouteContext): ApiResponse {
+function streamLocalEvents(request: ApiRequest, context: RouteContext): ApiResponse {
+  const { clock } = context;
+  const { localEvents } = requireGossip(context);
   const matches = compileFilter(request);
   const { form, headers } = textForm(request);
   const events = localEvents.follow(request.signal);

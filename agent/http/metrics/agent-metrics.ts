@@ -1,27 +1,32 @@
 /** Metrics that every agent has: its own checks, its view of gossip, and its connection to the servers. */
 import { checkStatuses } from '../../../proto/schema/constants.ts';
+import type { Membership } from '../../gossip/membership.ts';
 import type { HttpContext } from '../context.ts';
 import { countByState, counter, gauge, type Metric, stateSet } from './metric.ts';
 
 type Context = Pick<
   HttpContext,
-  'local' | 'membership' | 'facts' | 'journalLength' | 'poolStatus' | 'raftStatus' | 'refusedConnections'
+  'local' | 'gossip' | 'facts' | 'journalLength' | 'linkStatus' | 'raftStatus' | 'refusedConnections'
 >;
 
 const memberStates = ['alive', 'suspect', 'failed', 'leaving', 'left'];
 
 export async function agentMetrics(context: Context): Promise<Metric[]> {
-  const { facts, journalLength, poolStatus } = context;
-  const pool = poolStatus();
-  const gossipStats = await context.membership.stats();
-  const refused = { ...context.refusedConnections(), serf_lan: gossipStats.streams_too_many ?? 0 };
+  const { facts, journalLength, linkStatus } = context;
+  const link = linkStatus();
+  const membership = context.gossip?.membership;
+  const gossipStats = (await membership?.stats()) ?? {};
+  const refused = {
+    ...context.refusedConnections(),
+    ...(membership && { serf_lan: gossipStats.streams_too_many ?? 0 }),
+  };
   return [
     gauge('rollcall_build_info', 'Version of the agent; the value is always 1.', [
       { labels: { version: facts.version, datacenter: facts.datacenter, node: facts.node }, value: 1 },
     ]),
     ...processMetrics(facts.startedAtWallMs),
     ...checkMetrics(context),
-    ...gossipMetrics(context, gossipStats),
+    ...(membership ? gossipMetrics(membership, gossipStats) : []),
     counter(
       'rollcall_connections_refused_total',
       'Number of incoming connections that the agent has closed because of a connection limit. On the RPC port of a server, failed handshakes count too.',
@@ -32,13 +37,13 @@ export async function agentMetrics(context: Context): Promise<Metric[]> {
       'Number of changes of checks and services that wait on this agent, because the servers have not acknowledged them yet.',
       journalLength(),
     ),
-    ...(pool === null
+    ...(link === null
       ? []
       : [
           gauge(
             'rollcall_server_connected',
             'Whether this client agent is connected to a server.',
-            pool.used === null ? 0 : 1,
+            link.used === null ? 0 : 1,
           ),
         ]),
     ...raftMetrics(context),
@@ -83,7 +88,7 @@ function checkMetrics({ local }: Context): Metric[] {
   ];
 }
 
-function gossipMetrics({ membership }: Context, stats: Readonly<Record<string, number>>): Metric[] {
+function gossipMetrics(membership: Membership, stats: Readonly<Record<string, number>>): Metric[] {
   const states = membership.members().map(({ state }) => state);
   const total = (name: string) => stats[name] ?? 0;
   return [

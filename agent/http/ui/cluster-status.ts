@@ -39,7 +39,7 @@ export const clusterStatusRoutes = defineRoutes(schemas, {
 });
 
 async function clusterStatus(request: ApiRequest, context: RouteContext): Promise<ClusterStatus> {
-  const { clock, facts, membership, acl } = context;
+  const { clock, facts, gossip, acl } = context;
   // The server checks the token from its own state. A lookup by this agent could wait for a leader.
   const rpc = withToken(context.rpc, acl?.secretFor(secretOf(request)));
   const answer = await rpc.call('status', {}, { timeoutMs }).catch((error: unknown) => {
@@ -47,14 +47,14 @@ async function clusterStatus(request: ApiRequest, context: RouteContext): Promis
     throw error;
   });
   const status = typeof answer === 'string' ? null : answer;
-  const servers = membership.members().flatMap((member) => serverOf(member, status));
+  const servers = gossip?.membership.members().flatMap((member) => serverOf(member, status)) ?? [];
   return {
     Time: new Date(clock.wallMs()).toISOString(),
     Agent: facts.node,
     Datacenter: facts.datacenter,
     Version: acl === null || (status !== null && !status.isRestricted) ? facts.version : '',
     Error: typeof answer === 'string' ? plainMessage(answer) : '',
-    ConnectedTo: context.poolStatus()?.used?.name ?? '',
+    ConnectedTo: context.linkStatus()?.used?.name ?? '',
     Leader: status?.leaderName ?? '',
     Term: status?.term ?? 0,
     LastOffset: status?.lastOffset ?? 0,

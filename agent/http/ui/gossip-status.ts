@@ -7,6 +7,7 @@ import type { Access } from '../../../proto/acl/access.ts';
 import type { Coordinate } from '../../../proto/gossip/serf/coordinate.ts';
 import { startRead } from '../../../proto/slices/scheduler.ts';
 import { estimate } from '../../gossip/serf/coordinate-distance.ts';
+import { requireGossip } from '../require-gossip.ts';
 import { json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import type { GossipStatus } from './gossip-status-schemas.ts';
@@ -19,7 +20,8 @@ export const gossipStatusRoutes = defineRoutes(schemas, {
   'GET /v1/status/gossip': {
     access: { filtered: ['node:read'] },
     handler: async ({ access }, context) => {
-      const { clock, membership } = context;
+      const { clock } = context;
+      const { membership } = requireGossip(context);
       const [coordinates, stats] = await Promise.all([membership.coordinates(), membership.stats()]);
       return json(
         await startRead(clock, () => gossipStatus(access, context, coordinates, stats.health_score ?? 0)),
@@ -30,10 +32,12 @@ export const gossipStatusRoutes = defineRoutes(schemas, {
 
 function gossipStatus(
   access: Access,
-  { facts, membership }: RouteContext,
+  context: RouteContext,
   coordinates: ReadonlyMap<string, Coordinate>,
   healthScore: number,
 ): GossipStatus {
+  const { facts } = context;
+  const { membership } = requireGossip(context);
   const own = coordinates.get(facts.node);
   const readable = membership.members().filter(({ name }) => access.allows('node:read', name));
   const members = readable.map(({ name, state, sinceWallMs }) => {

@@ -13,7 +13,7 @@ import type {
 } from '../../../agent/gossip/membership.ts';
 import { LocalEvents } from '../../../agent/gossip-events/local-events.ts';
 import { RecentUserEvents } from '../../../agent/gossip-events/user-events.ts';
-import type { HttpContext } from '../../../agent/http/context.ts';
+import type { HttpContext, HttpGossip } from '../../../agent/http/context.ts';
 import { type ListenerOptions, type RunningHttp, startHttp } from '../../../agent/http/server.ts';
 import type { LocalServices } from '../../../agent/local/local-services.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
@@ -96,8 +96,10 @@ export interface TestResponse {
 export async function startApi(
   {
     config = {},
+    gossip = {},
     ...changes
-  }: Partial<Omit<HttpContext, 'config'>> & {
+  }: Partial<Omit<HttpContext, 'config' | 'gossip'>> & {
+    readonly gossip?: Partial<HttpGossip> | null;
     readonly config?: Partial<AgentConfig>;
   } = {},
   /** The responses of the members to a query. */
@@ -132,23 +134,26 @@ export async function startApi(
     httpsCertificates: () => listener.https?.certificates() ?? null,
     acl: null,
     agentTokens: null,
-    membership: {
-      ...fakeMembership(members, logged, (event) => userEvents.receive(event)),
-      query: async (request) => query(request),
+    gossip: gossip && {
+      membership: {
+        ...fakeMembership(members, logged, (event) => userEvents.receive(event)),
+        query: async (request) => query(request),
+      },
+      userEvents,
+      localEvents,
+      observedAddresses: () => [{ address: '192.0.2.1:8301', by: 'web-2', atWallMs: Date.UTC(2026, 10, 22) }],
+      checkEventCounts: () => ({ sent: 3, omitted: 1, waiting: 0 }),
+      keys: async () => {
+        throw new ExpectedError('STOPPING');
+      },
+      keyRotation: noRotation,
+      ...gossip,
     },
     rpc: server,
     local,
-    userEvents,
-    localEvents,
-    observedAddresses: () => [{ address: '192.0.2.1:8301', by: 'web-2', atWallMs: Date.UTC(2026, 10, 22) }],
-    checkEventCounts: () => ({ sent: 3, omitted: 1, waiting: 0 }),
-    keys: async () => {
-      throw new ExpectedError('STOPPING');
-    },
     cronReports: { submit: () => Promise.reject(new ExpectedError('NOT_FOUND', 'no cron job has this URL')) },
-    keyRotation: noRotation,
-    poolStatus: () => ({
-      known: [{ nodeId: 'id-s1', name: 's1', address: { host: '127.0.0.1', port: 8300 } }],
+    linkStatus: () => ({
+      known: [{ name: 's1', address: '127.0.0.1:8300' }],
       used: null,
       disconnectedSinceWallMs: Date.UTC(2026, 10, 22),
       lastFailure: 'connection refused',
@@ -199,7 +204,7 @@ function coordinateAt(seconds: number): Coordinate {
 }
 
 const nothing = { state: 'none', step: null, reason: '', to: '', from: '' } as const;
-const noRotation: HttpContext['keyRotation'] = {
+const noRotation: HttpGossip['keyRotation'] = {
   status: () => nothing,
   start: async () => nothing,
   resume: () => nothing,

@@ -78,7 +78,7 @@ class Harness {
         meta: {},
       },
       onCatalogStatus: ({ id }) => this.offered.push(id),
-      clusterSize: () => this.members,
+      compareIntervalMs: () => compareIntervalMs * scaleFactor(this.members),
       onConnected: (listener) => {
         this.#connected.push(listener);
         return () => this.#connected.splice(0);

@@ -36,7 +36,6 @@ class Host {
       journal: this.journal,
       state: { ownServices: () => [], ownChecks: () => this.checks },
       identity: identityOf('web-1'),
-      clusterSize: () => 2,
       onConnected: () => ignore,
       logger: { debug: ignore, info: ignore, warn: (text) => this.warnings.push(text), error: ignore },
     });

@@ -99,7 +99,6 @@ class LoadAgent {
       journal: this.#journal,
       state: this.#state,
       identity: own,
-      clusterSize: () => 50,
       onConnected: (listener) => pool.onConnected(listener),
       logger: silent,
     });

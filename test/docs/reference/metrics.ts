@@ -40,10 +40,10 @@ export async function sampleMetrics(): Promise<{ agent: Metric[]; cluster: Metri
   const context = {
     facts: { startedAtWallMs: 0 },
     local: { checks: () => [check], measured: () => [{ metrics: [{}] }] },
-    membership: { members: () => [], stats: async () => ({}) },
+    gossip: { membership: { members: () => [], stats: async () => ({}) } },
     refusedConnections: () => ({}),
     journalLength: () => 0,
-    poolStatus: () => ({ used: null }),
+    linkStatus: () => ({ used: null }),
     raftStatus: () => ({ state: 'Leader' }),
     rpc: { call: async (method: string) => answers[method] },
   } as unknown as Parameters<typeof agentMetrics>[0] & Parameters<typeof clusterMetrics>[0];

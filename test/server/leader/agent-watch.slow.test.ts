@@ -16,7 +16,7 @@ async function start() {
   await system.clock.settleFor(20_000);
   const sendHint = (Node: string) => {
     const payload = Buffer.from(JSON.stringify({ Node, Ms: 5_000 }));
-    void system.leader!.api!.membership.fireEvent({ name: stalledEvent, payload, coalesce: false });
+    void system.leader!.api!.gossip!.membership.fireEvent({ name: stalledEvent, payload, coalesce: false });
   };
   const events = () =>
     system.referenceLog.events

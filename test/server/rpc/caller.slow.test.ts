@@ -189,10 +189,10 @@ test.each([
   setToken(stolen, 'stolen');
   stolen.start();
   await settle(8_000);
-  const { membership } = stolen.api!;
+  const { membership } = stolen.api!.gossip!;
   if (hasId) await wait(membership.setTags({ ...membership.self().tags, id: nodeId }));
   await settle(8_000);
-  expect(system.leader!.api!.membership.member(name)?.address.host).toBe(stolen.host.site);
+  expect(system.leader!.api!.gossip!.membership.member(name)?.address.host).toBe(stolen.host.site);
   const { nodes, checks } = await rows('a1');
   expect(nodes).toMatchObject([{ id: nodeId, address: agent.host.site }]);
   expect(nodes[0]?.state).toBe('failed');
@@ -230,7 +230,7 @@ test.each([
   agent.end('power');
   await settle(waitMs);
   for (let round = 0; round < 20; round++) {
-    await wait(stolen.api!.membership.forceLeave('a1', { prune }));
+    await wait(stolen.api!.gossip!.membership.forceLeave('a1', { prune }));
     await settle(500);
   }
   await settle(70_000);

@@ -106,7 +106,7 @@ function readable(key: string, value: unknown): unknown {
 }
 
 function knowledgeOf(system: WholeSystem, random: SeededRandom, victim: SystemHost | null): Knowledge {
-  const members = system.hosts.map(({ api }) => api!.membership.self());
+  const members = system.hosts.map(({ api }) => api!.gossip!.membership.self());
   const self = members.find(({ name }) => name === liarName)!;
   const server = () => system.servers.find(({ api }) => api !== null)?.api;
   const firstStatus = server()!.raftStatus()!;
@@ -121,7 +121,7 @@ function knowledgeOf(system: WholeSystem, random: SeededRandom, victim: SystemHo
     })),
     victim: members.find(({ name }) => name === victim?.name) ?? null,
     raft: () => ({ ...firstStatus, ...server()?.raftStatus() }),
-    incarnation: (name) => server()?.membership.member(name)?.incarnation ?? 0,
+    incarnation: (name) => server()?.gossip?.membership.member(name)?.incarnation ?? 0,
     wallMs: () => system.clock.wallMs(),
     next: () => ++counter,
   };

@@ -123,12 +123,12 @@ class LiarRun {
   /** Counts the events and the changes of members that only a lie explains, as the first process of each host sees them. */
   #countAcceptedGossip(honest: readonly SystemHost[]): void {
     for (const { api } of honest) {
-      api!.membership.onChange(({ member }) => {
+      api!.gossip!.membership.onChange(({ member }) => {
         const real = honest.find(({ name }) => name === member.name);
         if (real === undefined ? member.name !== liarName : real.up && real.host.starts === 1)
           this.#count('accepted gossip');
       });
-      api!.membership.onUserEvent(({ name }) => {
+      api!.gossip!.membership.onUserEvent(({ name }) => {
         if (name !== 'rollcall:check') this.#count('accepted gossip');
       });
     }
@@ -204,7 +204,7 @@ class LiarRun {
     for (let attempt = 1; !this.#truth.isRevoked; attempt++) {
       violations.check(attempt <= 6, 'the liar can be revoked', () => 'force-leave has failed for 30 s');
       const api = this.#system.leader?.api;
-      void api?.membership
+      void api?.gossip?.membership
         .forceLeave(liarName, { prune: false })
         .then(() => api.rpc.call('node.retire', { node: liarName, evenIfAlive: true }))
         .then(() => {

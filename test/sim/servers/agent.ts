@@ -173,7 +173,6 @@ export class SimAgent implements FakeMember {
       journal,
       state,
       identity,
-      clusterSize: () => 10,
       onConnected: (subscriber) => pool.onConnected(subscriber),
       logger: { debug() {}, info() {}, warn() {}, error() {} },
     });

@@ -67,7 +67,7 @@ test('a server that restarts while only Raft gets through, and then leads, joins
   expect(server.isLeader).toBe(true);
   repair();
   await clock.settleFor(60_000);
-  expect(system.clients[0]!.api!.membership.member(server.name)?.state).toBe('alive');
+  expect(system.clients[0]!.api!.gossip!.membership.member(server.name)?.state).toBe('alive');
 });
 
 test('servers that restart on both sides of a split find each other soon after the repair', async () => {
@@ -79,7 +79,7 @@ test('servers that restart on both sides of a split find each other soon after t
   const repair = system.split(servers.slice(0, 2), { traffic: ['gossip-udp', 'gossip-tcp'] });
   for (const server of servers) server.start();
   await clock.settleFor(40_000);
-  const sizes = () => servers.map(({ api }) => api!.membership.members().length);
+  const sizes = () => servers.map(({ api }) => api!.gossip!.membership.members().length);
   expect(sizes()).toEqual([2, 2, 2, 2]);
   repair();
   await clock.settleFor(10_000);
@@ -94,7 +94,7 @@ test('a host that stops during a split stays failed, and is not logged as remove
   await clock.settleFor(10_000);
   repair();
   await clock.settleFor(90_000);
-  expect(system.leader!.api!.membership.member('a1')?.state).toBe('left');
+  expect(system.leader!.api!.gossip!.membership.member('a1')?.state).toBe('left');
   expect(exitsOfClients()).toEqual(['a1 failed', 'a2 failed']);
 });
 
@@ -132,7 +132,9 @@ test('a suspicion that times out during a probe of the closed port still ends in
   await clock.settleFor(600);
   system.cut(system.hosts, system.hosts, { traffic: ['gossip-udp'] });
   await clock.settleFor(70_000);
-  const states = system.hosts.filter(({ up }) => up).map(({ api }) => api!.membership.member('a1')?.state);
+  const states = system.hosts
+    .filter(({ up }) => up)
+    .map(({ api }) => api!.gossip!.membership.member('a1')?.state);
   expect(new Set(states)).toEqual(new Set(['failed']));
 });
 

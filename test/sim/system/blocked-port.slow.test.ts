@@ -10,7 +10,7 @@ import type { SystemHost } from './host.ts';
 const gossipPort = { traffic: allTraffic.filter((traffic) => traffic !== 'rpc') };
 
 function serverOf({ servers }: WholeSystem, agent: SystemHost): SystemHost {
-  return servers.find(({ name }) => name === agent.api!.poolStatus()!.used?.name)!;
+  return servers.find(({ name }) => name === agent.api!.linkStatus()!.used?.name)!;
 }
 
 function failedNodes({ referenceLog }: WholeSystem): string[] {
@@ -50,7 +50,7 @@ test('a failed check that cannot be sent is a warning within two minutes, and a 
   blocked.programs[0]!.isUp = false;
   const forged = { Node: 'a2', Check: 'shop', From: 'passing', To: 'critical', Cause: 'check', At: 0 };
   const payload = Buffer.from(JSON.stringify(forged));
-  void blocked.api!.membership.fireEvent({ name: checkEventName, payload, coalesce: false });
+  void blocked.api!.gossip!.membership.fireEvent({ name: checkEventName, payload, coalesce: false });
   await system.clock.settleFor(130_000);
   expect(system.violations.list).toEqual([]);
   const warnings = withoutProblems(system.referenceLog.events).filter(({ Check }) => Check === '_agent_sync');
@@ -64,7 +64,7 @@ test('an agent in its first run whose gossip port is blocked changes to another 
   const agent = system.clients[0]!;
   system.split([agent], gossipPort);
   await system.clock.settleFor(120_000);
-  expect(knownServers(agent.api!.membership, 'dc1')).toEqual([]);
+  expect(knownServers(agent.api!.gossip!.membership, 'dc1')).toEqual([]);
   const killed = serverOf(system, agent);
   killed.end('kill');
   await system.clock.settleFor(20_000);

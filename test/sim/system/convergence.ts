@@ -61,11 +61,11 @@ function namesThatAreGone({ histories, up }: SystemHost): string[] {
 
 function memberDifference(observer: SystemHost, host: SystemHost): string {
   for (const name of namesThatAreGone(host)) {
-    const state = observer.api?.membership.member(name)?.state ?? 'left';
+    const state = observer.api?.gossip?.membership.member(name)?.state ?? 'left';
     if (state !== 'failed' && state !== 'left') return `${name} is down, and ${state}`;
   }
   if (!host.up) return '';
-  const member = observer.api?.membership.member(host.name);
+  const member = observer.api?.gossip?.membership.member(host.name);
   // A host that has just returned may be suspected because of an older probe. It refutes that.
   if (member?.state !== 'alive' && member?.state !== 'suspect')
     return `${host.name} is up, and ${member?.state ?? 'missing'}`;

@@ -43,7 +43,7 @@ const left = (node: string): PacketMessage => ({
   from: node,
   incarnation: incarnationMax,
 });
-const selfOf = ({ api }: SystemHost) => api!.membership.self();
+const selfOf = ({ api }: SystemHost) => api!.gossip!.membership.self();
 const claimOfCopy = ({ clock }: WholeSystem, { name, api }: SystemHost) => ({
   node: name,
   nodeId: api!.facts.nodeId,
@@ -124,7 +124,7 @@ async function startCluster({ servers = 1, agents = 1, file = {}, hasReceiver = 
 test('a claimed name ends no agent, and causes a warning without advice to delete data', async () => {
   const { system, ended, listed, settle, wait, tell, checkOf } = await startCluster();
   listed.push(...system.hosts.map(({ name }) => alive(name, { id: 'other' }, 9)));
-  for (const { api } of system.hosts) await wait(api!.membership.join([forger.host]));
+  for (const { api } of system.hosts) await wait(api!.gossip!.membership.join([forger.host]));
   tell(...system.hosts.map(({ name }) => left(name)), ...listed);
   await settle(10_000);
   expect(ended).toEqual([]);
@@ -158,7 +158,7 @@ test('the member list has room for about a thousand invented members', async () 
   const { system, settle, tell } = await startCluster();
   for (let packet = 0; packet < 110; packet++) tell(...times(10, (n) => alive(`x${packet}-${n}`, {})));
   await settle(10);
-  expect(system.leader!.api!.membership.members().length).toBeLessThanOrEqual(1_028);
+  expect(system.leader!.api!.gossip!.membership.members().length).toBeLessThanOrEqual(1_028);
 });
 
 type Lie = (victim: ReturnType<typeof selfOf>, round: number) => PacketMessage[];
@@ -210,7 +210,7 @@ test('an exit with an error is a failure although gossip calls it a shutdown', a
   const { agent, settle, tell, stateOf } = await startCluster();
   tell(left('a1'));
   await settle(15_000);
-  void agent.api!.membership.setTags({ ...selfOf(agent).tags, rc_exit: 'disk' });
+  void agent.api!.gossip!.membership.setTags({ ...selfOf(agent).tags, rc_exit: 'disk' });
   await settle(3_000);
   agent.end('kill');
   await settle(10_000);
@@ -281,7 +281,7 @@ test('claimed names cause one notification and no alert event, and a real copy c
     hasReceiver: true,
   });
   listed.push(...system.hosts.map(({ name }) => alive(name, { id: 'other' }, 9)));
-  for (const { api } of system.hosts) await wait(api!.membership.join([forger.host]));
+  for (const { api } of system.hosts) await wait(api!.gossip!.membership.join([forger.host]));
   tell(...listed);
   await settle(20_000);
   expect(told()).toEqual(['firing']);

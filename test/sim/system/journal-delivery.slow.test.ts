@@ -15,7 +15,7 @@ async function start(skewMs = 0) {
 const pausedServers: Record<string, (system: WholeSystem, agent: SystemHost) => SystemHost[]> = {
   'in a socket': ({ servers }) => servers,
   'on a server without a leader': ({ servers }, { api }) =>
-    servers.filter(({ name }) => name !== api!.poolStatus()!.used!.name),
+    servers.filter(({ name }) => name !== api!.linkStatus()!.used!.name),
 };
 
 describe.each([0, 3_000, -3_600_000])('with a clock that is wrong by %i ms', (skewMs) => {

@@ -98,7 +98,8 @@ test('a host that no server reaches fails once, although it refutes each suspici
   const { system, eventsAfter, a1 } = await start();
   const repair = system.cut([a1], system.servers);
   const repairClients = system.cut([a1], system.clients.slice(1));
-  const gossipState = () => system.leader!.api!.membership.members().find(({ name }) => name === 'a1')!.state;
+  const gossipState = () =>
+    system.leader!.api!.gossip!.membership.members().find(({ name }) => name === 'a1')!.state;
   while (gossipState() === 'alive') await system.clock.settleFor(100);
   repairClients();
   expect(await eventsAfter(50_000)).not.toContain('node.failed a1');

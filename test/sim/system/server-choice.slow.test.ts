@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { WholeSystem } from './cluster.ts';
 
 const usedServers = ({ hosts }: WholeSystem) =>
-  hosts.slice(3).map(({ api }) => api?.poolStatus()?.used?.name);
+  hosts.slice(3).map(({ api }) => api?.linkStatus()?.used?.name);
 
 test('agents spread evenly over the servers after a start before them, and after a rolling restart', async () => {
   const system = await WholeSystem.create({ seed: 'spread', servers: 3, agents: 6 });

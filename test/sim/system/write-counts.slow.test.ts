@@ -62,7 +62,7 @@ async function countWrites({ system, leader, followers, agent, change }: Started
   await change(changes, everyMs);
   totals.entries = lastIndex() - before;
   // If the agent is connected to a follower, each change is also forwarded and answered.
-  if (agent.api!.poolStatus()!.used!.name !== leader.name) {
+  if (agent.api!.linkStatus()!.used!.name !== leader.name) {
     totals.toLeader -= changes;
     totals.toFollowers -= changes;
   }

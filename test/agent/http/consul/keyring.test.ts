@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { HttpContext } from '../../../../agent/http/context.ts';
+import type { HttpGossip } from '../../../../agent/http/context.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { KeyReport } from '../../../../proto/gossip/keyring-operations.ts';
 import { recordedExchanges, shapeOf, startApi, type TestApi, type TestResponse } from '../harness.ts';
@@ -21,9 +21,11 @@ const success: KeyReport = {
 async function members(report: Partial<KeyReport> = {}): Promise<{ api: TestApi; calls: string[] }> {
   const calls: string[] = [];
   const api = await startApi({
-    keys: async (operation, asks) => {
-      calls.push(`${operation} ${asks}`);
-      return { ...success, ...report };
+    gossip: {
+      keys: async (operation, asks) => {
+        calls.push(`${operation} ${asks}`);
+        return { ...success, ...report };
+      },
     },
   });
   return { api, calls };
@@ -82,8 +84,13 @@ test('members without a response are named: a change fails, a list succeeds', as
 
 test('wrong keyring requests are rejected', async () => {
   const api = await startApi({
-    keys: async () => {
-      throw new ExpectedError('BAD_REQUEST', 'a gossip key is base64 of 16, 24 or 32 bytes; this one has 2');
+    gossip: {
+      keys: async () => {
+        throw new ExpectedError(
+          'BAD_REQUEST',
+          'a gossip key is base64 of 16, 24 or 32 bytes; this one has 2',
+        );
+      },
     },
   });
   const relay = await again(api, 'keyring list, bad relay-factor');
@@ -112,7 +119,7 @@ test('a key rotation can be started, watched, resumed and aborted', async () => 
     to: 'new',
     from: 'old',
   } as const;
-  const keyRotation: HttpContext['keyRotation'] = {
+  const keyRotation: HttpGossip['keyRotation'] = {
     status: () => running,
     start: async (to) => {
       said.push(`start ${to}`);
@@ -126,7 +133,7 @@ test('a key rotation can be started, watched, resumed and aborted', async () => 
       throw new ExpectedError('BAD_REQUEST', 'there is no key rotation to abort');
     },
   };
-  const api = await startApi({ keyRotation });
+  const api = await startApi({ gossip: { keyRotation } });
   const path = '/v1/agent/key-rotation';
   expect((await api.request(path)).json()).toEqual({
     State: 'running',
