@@ -117,7 +117,7 @@ export class TargetMonitor {
       const startMs = clock.nowMs();
       this.#hasNews = false;
       const { agentTargets, catalog, fleet } = state();
-      this.#reports.count(this.#running.lapMs(), agentTargets, (node) => catalog.node(node) !== undefined);
+      this.#reports.count(this.#running.lapMs(), agentTargets, (node) => catalog.node(node));
       try {
         if (fleet.targets.size + fleet.cron_jobs.size > 0) await this.#round(signal);
       } catch (error) {

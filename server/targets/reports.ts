@@ -4,6 +4,7 @@
  */
 
 import type { ParamsOf } from '../../proto/rpc.ts';
+import type { NodeRow } from '../../proto/schema/catalog.ts';
 import { targetCheckId } from '../../proto/schema/constants.ts';
 import { fleetDefinitionsMax, type TargetResult } from '../../proto/schema/rpc/fleet.ts';
 import { isAbstention } from './majority.ts';
@@ -13,6 +14,11 @@ import { isAbstention } from './majority.ts';
  * that it was checking. Agents report every 3 s.
  */
 const silentMsMax = 9_000;
+/**
+ * A remote agent may be silent for longer by this multiple of its `remote.failed_after`. So its targets become stale only after its host or
+ * its site has failed, even if the servers were slow to decide that.
+ */
+const remoteFactor = 1.5;
 /**
  * When agents refuse to run the checks of a target (a host or URL without an agent), the leader tries other agents, up
  * to this many.
@@ -133,21 +139,26 @@ export class Reports {
 
   /**
    * Adds `passedMs` to the time since each agent's last report, and marks the agents that have been silent for too
-   * long. It covers the agents that have reported before or have been assigned something to check. `exists` tells
-   * whether a node is in the catalog.
+   * long. It covers the agents that have reported before or have been assigned something to check. `rowOf` returns
+   * a node's row in the catalog.
    */
-  count(passedMs: number, assigned: ReadonlyMap<string, unknown>, exists: (node: string) => boolean): void {
+  count(
+    passedMs: number,
+    assigned: ReadonlyMap<string, unknown>,
+    rowOf: (node: string) => NodeRow | undefined,
+  ): void {
     for (const node of assigned.keys()) {
       if (this.#reporters.has(node) || this.#silent.has(node)) continue;
       this.#reporters.set(node, { runId: '', sequence: 0, silentMs: -passedMs, results: new Map() });
     }
     for (const [node, reporter] of this.#reporters) {
       reporter.silentMs += passedMs;
-      if (reporter.silentMs < silentMsMax) continue;
+      if (reporter.silentMs < silentMsMax + remoteFactor * (rowOf(node)?.remote?.failedAfterMs ?? 0))
+        continue;
       this.#reporters.delete(node);
       if (assigned.has(node)) this.#silent.add(node);
     }
-    for (const node of this.#silent) if (!exists(node)) this.#silent.delete(node);
+    for (const node of this.#silent) if (rowOf(node) === undefined) this.#silent.delete(node);
   }
 
   /**

@@ -1,6 +1,7 @@
 import { beforeEach, expect, test } from 'vitest';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { NodeProbe, Observation } from '../../../proto/rpc.ts';
+import { builtInChecks, builtInRow } from '../../../proto/schema/built-in-checks.ts';
 import type { CommandBody } from '../../../server/fsm/command.ts';
 import type { LivenessContext } from '../../../server/liveness/context.ts';
 import { Liveness } from '../../../server/liveness/liveness.ts';
@@ -665,6 +666,29 @@ test.each(['alive', 'left'] as const)(
     lead({ hasAccessControl: true, isAfterRestart: () => false });
     await clock.settleFor(70_000);
     expect(proposed).toEqual(['node.failed']);
+  },
+);
+
+test.each([
+  ['connects after 30 s', 'connected', []],
+  ['is dead', 'timeout', ['node.failed']],
+] as const)(
+  'after a restore, a client agent behind NAT that %s gets a minute',
+  async (_, result, expected) => {
+    addEnrolled(harness, 'web-1');
+    const node = { ...identityOf('web-1'), name: 'web-1', id: 'id-web-1', skipUpdate: true };
+    const warning = builtInRow(builtInChecks.reachability, 'warning', 's1 cannot reach web-1');
+    const checks = [{ ...warning, node: 'web-1', serviceName: '', serviceTags: [] }];
+    harness.commit({ kind: 'catalog.register', v: 1, node, service: null, checks });
+    const exits = () => proposed.filter((kind) => kind.startsWith('node.'));
+    gossip.setMember('web-1', { state: 'failed' });
+    results['web-1'] = ['timeout', 'timeout', 'timeout'];
+    lead({ hasAccessControl: true });
+    await clock.settleFor(30_000);
+    expect(exits()).toEqual([]);
+    results['web-1'] = ['timeout', result, 'timeout'];
+    await clock.settleFor(35_000);
+    expect(exits()).toEqual(expected);
   },
 );
 

@@ -11,7 +11,10 @@ export function harnessAtLevel2(): FsmHarness {
 
 export function enrollRemote(harness: FsmHarness, node: string, site?: string): void {
   const secret = `join-${site}`;
-  const token = { ...joinTokenOf(secret, { services: [], ...(site && { site }) }), role: 'remote' as const };
+  const token = {
+    ...joinTokenOf(secret, { services: ['till'], ...(site && { site }) }),
+    role: 'remote' as const,
+  };
   harness.commit({ kind: 'joinToken.createRemote', v: 1, token });
   const { host, joinSecretHash } = applicant(node, secret);
   const enrolling = { host: { ...host, role: 'remote' as const }, joinSecretHash, ...tokenFields() };

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { TargetResult } from '../../../proto/schema/rpc/fleet.ts';
 import { Reports } from '../../../server/targets/reports.ts';
+import { addRemote, harnessAtLevel2, remoteIdentityOf } from '../liveness/remote-fixtures.ts';
 
 function report(sequence: number, isComplete: boolean, status: TargetResult['status']) {
   const results = [{ target: 'blog', check: 'home', revision: 7, status, isConfirmed: true, output: '' }];
@@ -26,4 +27,16 @@ test('earlier results count until the last part of a complete report has arrived
   expect(reports.resultOf('a', 'blog', 'home', 7)?.status).toBe('critical');
   reports.receive({ ...report(3, false, 'passing'), results: [] });
   expect(reports.resultOf('a', 'blog', 'home', 7)).toBeUndefined();
+});
+
+test('the results of a silent remote agent count until its host has failed', () => {
+  const harness = harnessAtLevel2();
+  addRemote(harness, remoteIdentityOf('a'));
+  const reports = new Reports();
+  reports.receive(report(1, true, 'passing'));
+  const statusAfter = (passedMs: number) => {
+    reports.count(passedMs, new Map(), (node) => harness.fsm.state.catalog.node(node));
+    return reports.resultOf('a', 'blog', 'home', 7)?.status;
+  };
+  expect([statusAfter(65_000), statusAfter(60_000)]).toEqual(['passing', undefined]);
 });

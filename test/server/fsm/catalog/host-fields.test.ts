@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { AgentIdentity } from '../../../../proto/schema/journal.ts';
 import { noEvidence } from '../../../../proto/text/failure-sentence.ts';
-import { type FsmHarness, identityOf } from '../../fsm-harness.ts';
+import { type FsmHarness, identityOf, serviceOf } from '../../fsm-harness.ts';
 import { enrollRemote, harnessAtLevel2, remoteIdentityOf } from '../../liveness/remote-fixtures.ts';
 
 function rowAfter(harness: FsmHarness, identity: AgentIdentity) {
@@ -35,4 +35,13 @@ test('the settings of a remote agent reach its row, but not below the minimum', 
   enrollRemote(harness, 'till-1');
   const row = rowAfter(harness, remoteIdentityOf('till-1', { failedAfterMs: 1, sleeps: true }));
   expect(row.remote).toEqual({ site: '', failedAfterMs: 15_000, sleeps: true });
+});
+
+test('a service of a remote host gives no name to an address in reverse DNS', () => {
+  const harness = harnessAtLevel2();
+  enrollRemote(harness, 'till-1');
+  const service = serviceOf('till', { address: '10.0.0.9' });
+  harness.journal('till-1', [{ kind: 'service.put', revision: 1, observedAtWallMs: 0, service }]);
+  expect(harness.query({ of: 'services' }).rows.services).toMatchObject([{ name: 'till' }]);
+  expect(harness.query({ of: 'address', address: '10.0.0.9' }).rows.services).toEqual([]);
 });

@@ -5,6 +5,7 @@ import {
   surveyOutages,
 } from '../../../../server/notify/suppression/outage-guard.ts';
 import { checkOf, FsmHarness, put, serviceOf } from '../../fsm-harness.ts';
+import { addRemote, remoteIdentityOf } from '../../liveness/remote-fixtures.ts';
 
 class Fleet extends FsmHarness {
   readonly #revisions = new Map<string, number>();
@@ -168,4 +169,14 @@ test('a few new failures do not make the survey read all nodes, or all old failu
   expect(fleet.report(recentlyFailed).begun).toEqual([]);
   // The 6 failing nodes, and the 21 nodes of which 6 are less than 30 %.
   expect(reads).toHaveBeenCalledTimes(27);
+});
+
+test('remote hosts neither make an outage of the datacenter nor hide one', () => {
+  const fleet = new Fleet(10);
+  fleet.commit({ kind: 'level.raise', v: 1, level: 2 });
+  for (const node of names(10, 40)) addRemote(fleet, remoteIdentityOf(node));
+  for (const node of names(10, 30)) fleet.failed(node);
+  expect(fleet.survey().begun).toEqual([]);
+  for (const node of names(0, 5)) fleet.disk(node, 'critical');
+  expect(fleet.survey().begun).toEqual(['datacenter dc1 5/10']);
 });
