@@ -1,5 +1,5 @@
 /**
- * Reads what Consul's endpoints do not say about nodes: which of them are targets or cron jobs, and which hosts are
+ * Reads what Consul's endpoints do not say about nodes: which of them are targets, cron jobs or sites, and which hosts are
  * expected back. This only adds to the output of a command, so a failed request gives an empty result.
  */
 import type { ListedNode } from '../../proto/schema/lists.ts';
@@ -21,9 +21,9 @@ async function readNodes(api: Api, query: Query): Promise<ListedNode[]> {
   }
 }
 
-/** Returns the kind of each target and cron job by its name. All other nodes are hosts. */
+/** Returns the kind of each target, cron job and site by its name. All other nodes are hosts. */
 export async function readKinds(api: Api): Promise<Map<string, NodeKind>> {
-  const others = await Promise.all(['target', 'job'].map((kind) => readNodes(api, { kind })));
+  const others = await Promise.all(['target', 'job', 'site'].map((kind) => readNodes(api, { kind })));
   return new Map(others.flat().map(({ Name, Kind }) => [Name, Kind]));
 }
 
@@ -44,6 +44,7 @@ const commandOfKind: Readonly<Record<NodeKind, string>> = {
   host: 'checks',
   target: 'targets',
   job: 'cron-jobs',
+  site: 'members',
 };
 
 /**

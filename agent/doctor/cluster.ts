@@ -12,12 +12,12 @@ import { programVersion } from '../../proto/version.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { type Lockout, needsRepair } from '../enrollment/ask-to-rejoin.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
-import { serverAddressFromTags } from '../gossip-runtime/member-tags.ts';
+import { serverAddressFromTags, versionFromTags } from '../gossip-runtime/member-tags.ts';
 import { joinCluster } from '../gossip-runtime/retry-join.ts';
 import { leaderClock } from '../server-client/clock-offset.ts';
 import { otherDatacenterReason } from '../server-client/known-servers.ts';
 import { critical, orPassing, passing, type Result, skipped, warning } from './finding.ts';
-import { upgradeStatus, versionWarnings } from './versions.ts';
+import { remoteVersions, upgradeStatus, versionWarnings } from './versions.ts';
 
 export interface RunningAgent {
   readonly clock: Clock;
@@ -112,7 +112,9 @@ async function examineConnection({
 export async function examineVersions({ rpc, gossip }: GossipingAgent): Promise<readonly Result[]> {
   // `examineServers` reports it if no server responds.
   const upgrade = await upgradeStatus(rpc, gossip.members()).catch(() => null);
-  return orPassing(versionWarnings(gossip.members(), upgrade), `All hosts run rollcall ${programVersion}.`);
+  const members = gossip.members().map((member) => ({ ...member, version: versionFromTags(member.tags) }));
+  const hosts = [...members, ...(await remoteVersions(rpc).catch(() => []))];
+  return orPassing(versionWarnings(hosts, upgrade), `All hosts run rollcall ${programVersion}.`);
 }
 
 export async function examineHeartbeat(

@@ -21,6 +21,7 @@ import { type Diagnosis, type Finding, type Result, skipped, warning } from './f
 import { examineNetwork } from './network.ts';
 import { examinePorts } from './ports.ts';
 import { examineReachability } from './reachability.ts';
+import { examineRemotePort } from './remote-port.ts';
 import { examineDescriptors, examineDisk } from './resources.ts';
 import { examineRights } from './rights.ts';
 
@@ -89,6 +90,8 @@ export async function diagnose(
     network: network(),
     // Run this after the port check, because both listen on the agent's ports.
     reachability: Promise.resolve(ports).then(reachability),
+    ...(config.server &&
+      config.ports.remote !== -1 && { remote: examineRemotePort(config, agent !== null, read) }),
     clock: agent === null ? Promise.resolve([skipped('Needs a running agent.')]) : examineClock(agent),
     keys: examineKeys(config, agent),
     certificates: examineCertificates(config, read),

@@ -4,6 +4,7 @@ import { packetBytesDefault } from '../../proto/gossip/packet.ts';
 import type { Endpoint } from '../../proto/host.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
+import { remoteAgentAdvice } from '../../proto/text/remote-advice.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { Member } from '../gossip/membership.ts';
 import { serverAddressFromTags } from '../gossip-runtime/member-tags.ts';
@@ -27,7 +28,7 @@ const faults = {
   refused: ['Nothing listens on the gossip port of', 'Start the agent there, or correct the address.'],
   unreachable: [
     'Neither TCP nor UDP reaches',
-    'Check that the host is up, and open this port for TCP and UDP. Hosts behind NAT are not supported yet.',
+    `Check that the host is up, and open this port for TCP and UDP. ${remoteAgentAdvice}`,
   ],
   'no-ack': [
     'The port is open, but pings get no response from',

@@ -12,6 +12,7 @@ import { connectRpc, makeRpcHost } from '../../proto/rpc/client.ts';
 import { tlsNetwork } from '../../proto/rpc/tls.ts';
 import type { OpenPorts } from '../../proto/schema/rpc/liveness.ts';
 import { parseAddress } from '../../proto/text/address.ts';
+import { remoteAgentAdvice } from '../../proto/text/remote-advice.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { readTlsMaterial } from '../config/sources/certificate-files.ts';
 import type { ReadText } from '../config/sources/files.ts';
@@ -111,11 +112,15 @@ async function judge({ config }: ReachabilityTest, answers: readonly Answer[]): 
   const closedNames = closed.map((port) => portNames[port]).join(', ');
   const translated = await addressBehindNat(config, failing[0]!.address);
   const open = `Open ${closedNames} for the other hosts in the firewalls of this host and of its network, or choose another address with advertise_addr (\`rollcall enroll --advertise\`).`;
+  // A server cannot be a remote agent.
+  const forNat = config.server
+    ? 'A server behind NAT needs a VPN, or these ports forwarded to it; see docs/concepts/networks.md.'
+    : remoteAgentAdvice;
   return critical(
     `Other hosts cannot reach this host: ${namesOf(failing)} got no answer from ${advertise.host} on ${closedNames}. ${consequenceOf(closed)}`,
     translated === undefined
-      ? `${open} Hosts behind NAT are not supported yet; see docs/concepts/networks.md.`
-      : `This host is behind NAT: its packets arrive from ${translated}. That is not supported yet. Connect it through a VPN, or forward these ports to it and advertise ${translated}; see docs/concepts/networks.md.`,
+      ? `${open} ${forNat}`
+      : `This host is behind NAT: its packets arrive from ${translated}. ${forNat} If you forward these ports to this host, advertise ${translated}.`,
   );
 }
 
@@ -137,7 +142,7 @@ function consequenceOf(closed: ReadonlyArray<keyof OpenPorts>): string {
   if (closed.includes('rpc'))
     return 'Client agents cannot use this server, and it may be missing from the quorum.';
   if (closed.length === 2)
-    return 'Its checks are still recorded, but other members will list it as failed while it runs, and it will have the warning _agent_reachability.';
+    return 'Its checks are still recorded, but gossip will consider it failed while it runs, and it will have the warning _agent_reachability.';
   return closed.includes('gossipUdp')
     ? 'It misses gossip, so it learns late of other members and may not answer a key rotation.'
     : 'Members cannot join through it, and a few lost packets are enough to make it seem failed.';

@@ -5,11 +5,11 @@ import { durationText } from '../../proto/text/duration.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { compareVersions } from '../../proto/version.ts';
 import type { Member } from '../gossip/membership.ts';
-import { versionFromTags } from '../gossip-runtime/member-tags.ts';
 import { type Result, warning } from './finding.ts';
 
 /** It is short, because `rollcall members` must also be quick while no server responds. */
 const timeoutMs = 1_000;
+const pageRows = 1_000;
 
 export interface UpgradeStatus {
   /** False if a server runs a version with new commands that the cluster does not use yet. */
@@ -18,10 +18,11 @@ export interface UpgradeStatus {
   readonly FinalizesInMs?: number;
 }
 
-interface TaggedMember {
+export interface HostVersion {
   readonly name: string;
   readonly state: string;
-  readonly tags: Readonly<Record<string, string | undefined>>;
+  /** The version of rollcall; null for a member that runs another program. */
+  readonly version: string | null;
 }
 
 /** Compares the cluster's command level with the levels that the servers announce. Rejects if no server responds. */
@@ -33,8 +34,20 @@ export async function upgradeStatus(rpc: Rpc, members: readonly Member[]): Promi
   return { Finalized: !members.some(isNewer) };
 }
 
+/** Returns the versions of the remote hosts that the agent's token may read. Rejects if no server responds. */
+export async function remoteVersions(rpc: Rpc): Promise<HostVersion[]> {
+  const hosts: HostVersion[] = [];
+  for (let offset = 0; hosts.length === offset; offset += pageRows) {
+    const query = `remote&limit=${pageRows}&offset=${offset}`;
+    const { Rows } = await rpc.call('GET /v1/lists/nodes', { param: '', query }, { timeoutMs });
+    for (const { Name, State, Remote } of Rows)
+      if (Remote !== undefined) hosts.push({ name: Name, state: State, version: Remote.Version || null });
+  }
+  return hosts;
+}
+
 /** Returns a warning for mixed versions, and one for an upgrade that is not finalized. `upgrade` is null if unknown. */
-export function versionWarnings(members: readonly TaggedMember[], upgrade: UpgradeStatus | null): Result[] {
+export function versionWarnings(members: readonly HostVersion[], upgrade: UpgradeStatus | null): Result[] {
   const warnings: Result[] = [];
   const versions = namesByVersion(members);
   if (versions.length > 1) {
@@ -55,10 +68,9 @@ export function versionWarnings(members: readonly TaggedMember[], upgrade: Upgra
 }
 
 /** Groups the members that have not left by their version, oldest version first. */
-function namesByVersion(members: readonly TaggedMember[]): Array<[version: string, names: string[]]> {
+function namesByVersion(members: readonly HostVersion[]): Array<[version: string, names: string[]]> {
   const byVersion = new Map<string, string[]>();
-  for (const { name, state, tags } of members) {
-    const version = versionFromTags(tags);
+  for (const { name, state, version } of members) {
     if (version === null || state === 'left') continue;
     const names = byVersion.get(version) ?? [];
     byVersion.set(version, names);

@@ -44,3 +44,14 @@ export function outputOf({ Kind, Paused, Output }: ApiProblem): string {
     ? Output
     : `${pauseTexts[Paused]}.${Output && ` Last output: ${Output}`}`;
 }
+
+/** Says why a remote agent knows no leader. `Error` is why no server responds, or ''. */
+export function remoteTrouble({ Error: error }: { readonly Error: string }): string {
+  return error === ''
+    ? 'The servers have no leader: nothing is recorded'
+    : 'This remote agent reaches no server: its changes are recorded later';
+}
+
+/** Keeps a summary such as "Everything is passing" on a remote host from being taken for that of the cluster. */
+export const remoteViewNote =
+  'This is a remote host, whose own token reads only this host. Run the command on a server to see the whole cluster.';

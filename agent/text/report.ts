@@ -9,6 +9,7 @@ export const kindTitles: Readonly<Record<ReportKind, string>> = {
   host: 'Host',
   target: 'Target',
   job: 'Cron job',
+  site: 'Site',
 };
 
 /**

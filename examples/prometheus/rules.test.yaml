@@ -20,6 +20,30 @@ tests:
               description: "`rollcall why web-1` shows the evidence."
       - { eval_time: 45s, alertname: RollcallNodeFailed, exp_alerts: [] }
       - { eval_time: 45s, alertname: RollcallNoLeader, exp_alerts: [] }
+  - name: a failed site is one alert, and a host that stays down after the site's recovery is another
+    interval: 15s
+    input_series:
+      - { series: 'rollcall_problem{kind="node", status="failed", node="lisbon"}', values: "1 1 stale" }
+      - {
+          series: 'rollcall_problem{kind="node", status="failed", node="till-1", site="lisbon"}',
+          values: "1x3",
+        }
+      - { series: 'rollcall_site_up{site="lisbon"}', values: "0 0 1 1" }
+    alert_rule_test:
+      - eval_time: 15s
+        alertname: RollcallNodeFailed
+        exp_alerts:
+          - exp_labels: { severity: critical, kind: node, status: failed, node: lisbon }
+            exp_annotations:
+              summary: Node lisbon has failed
+              description: "`rollcall why lisbon` shows the evidence."
+      - eval_time: 45s
+        alertname: RollcallNodeFailed
+        exp_alerts:
+          - exp_labels: { severity: critical, kind: node, status: failed, node: till-1, site: lisbon }
+            exp_annotations:
+              summary: Node till-1 has failed
+              description: "`rollcall why till-1` shows the evidence."
   - name: a critical check is an alert after a minute, missing nodes and services have their own
     interval: 15s
     input_series:

@@ -4,7 +4,8 @@ groups:
   - name: rollcall-failures
     rules:
       - alert: RollcallNodeFailed
-        expr: rollcall_problem{kind="node", status="failed"} == 1
+        # A failed site is one alert. Its hosts have the label `site`, and are left out.
+        expr: rollcall_problem{kind="node", status="failed"} == 1 unless on (site) rollcall_site_up == 0
         labels: { severity: critical }
         annotations:
           summary: "Node {{ $labels.node }} has failed"

@@ -17,7 +17,9 @@ const maintenance = {
 };
 export const nodeKind = z
   .enum(nodeKinds)
-  .describe('A `target` is checked by agents from outside, and a `job` is a cron job.');
+  .describe(
+    'A `target` is checked by agents from outside, a `job` is a cron job, and a `site` is a group of remote hosts.',
+  );
 
 export const listedCheck = z
   .object({
@@ -41,6 +43,20 @@ export const listedCheck = z
   .meta({ id: 'ListedCheck' });
 export type ListedCheck = Readonly<z.infer<typeof listedCheck>>;
 
+const remoteHost = z.object({
+  ID: text.describe("The node id; '' if the catalog no longer has the host."),
+  Datacenter: text,
+  Version: text.describe("The version of rollcall on the host; '' if that is unknown."),
+  Site: text.describe("'' if the host belongs to no site."),
+  Server: text.describe(
+    "With `contacts`: the server that has last heard from a host that is alive. Otherwise ''.",
+  ),
+  LastContact: text.describe(
+    "When a server last heard from the host; '' if that is unknown. For a host that is alive, it needs `contacts`.",
+  ),
+});
+export type RemoteHost = Readonly<z.infer<typeof remoteHost>>;
+
 export const listedNode = z.object({
   Name: text,
   Address: text,
@@ -61,6 +77,7 @@ export const listedNode = z.object({
   ...maintenance,
   Services: names.describe('The first 100 names. Of a host that is away: those that it had.'),
   ServiceCount: count,
+  Remote: remoteHost.optional().describe('Only a host that runs a remote agent has this key.'),
 });
 export type ListedNode = Readonly<z.infer<typeof listedNode>>;
 
@@ -147,6 +164,7 @@ export const fleetMap = z.object({
   Total: count.describe('Hosts, including those that are expected back.'),
   Targets: count,
   Jobs: count,
+  Sites: count,
   Statuses: z
     .array(z.object({ Status: text, Count: count }))
     .readonly()

@@ -1,14 +1,14 @@
 /**
- * Tells apart the three kinds of things that the catalog stores as nodes. Consul's API calls all of them nodes, while
+ * Tells apart the four kinds of things that the catalog stores as nodes. Consul's API calls all of them nodes, while
  * the web page, reports and commands name the kind.
  */
 import type { NodeRow } from './catalog.ts';
 
 /**
- * A `target` is a device or URL that agents check from outside, and a `job` is a cron job that reports its runs. Every
- * other node is a `host`, also one that was registered through Consul's catalog API and has no agent.
+ * A `target` is a device or URL that agents check from outside, and a `job` is a cron job that reports its runs. A `site`
+ * is a group of remote hosts. Every other node is a `host`, also one that was registered through Consul's catalog API and has no agent.
  */
-export const nodeKinds = ['host', 'target', 'job'] as const;
+export const nodeKinds = ['host', 'target', 'job', 'site'] as const;
 export type NodeKind = (typeof nodeKinds)[number];
 
 /** The kinds of rows in an uptime report, in the order in which they are listed. */
@@ -20,6 +20,7 @@ export const nodeKindNames: Readonly<Record<NodeKind, string>> = {
   host: 'host',
   target: 'target',
   job: 'cron job',
+  site: 'site',
 };
 
 /** Returns the kind of a catalog row. A node without a row is a host, because only a host is expected back after its row is gone. */

@@ -114,6 +114,7 @@ const nodeList: List<Host, ListedNode> = {
       ...maintenanceJson(host, ''),
       Services: services.slice(0, nodeServicesMax),
       ServiceCount: services.length,
+      ...(host.remote && { Remote: host.remote }),
     };
   },
 };

@@ -26,7 +26,7 @@ interface Group {
 }
 
 /**
- * Returns the map of the hosts among `nodes`, and counts the targets and cron jobs. `problems` are the open problems.
+ * Returns the map of the hosts among `nodes`, and counts the sites, targets and cron jobs. `problems` are the open problems.
  * The hosts are grouped by `wantedKey`, or by the most useful key if no host has that one.
  */
 export function* fleetMap(
@@ -36,7 +36,7 @@ export function* fleetMap(
 ): Work<FleetMap> {
   const problemsByNode = new Map<string, ListedProblem[]>();
   yield* forEachSliced(problems, (problem) => append(problemsByNode, problem.node, problem));
-  const kinds = { host: 0, target: 0, job: 0 };
+  const kinds = { host: 0, target: 0, job: 0, site: 0 };
   const all: Tile[] = [];
   yield* forEachSliced(nodes, (host) => {
     const { name, meta } = host.node;
@@ -55,6 +55,7 @@ export function* fleetMap(
     Total: kinds.host,
     Targets: kinds.target,
     Jobs: kinds.job,
+    Sites: kinds.site,
     Statuses: [...counts].map(([Status, Count]) => ({ Status, Count })),
     Key: keys[0] ?? '',
     Keys: keys.toSorted(byName),

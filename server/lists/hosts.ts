@@ -14,6 +14,7 @@ import {
   serfHealth,
   serviceMaintenancePrefix,
 } from '../../proto/schema/constants.ts';
+import type { RemoteHost } from '../../proto/schema/lists.ts';
 import { nodeKindOf } from '../../proto/schema/node-kind.ts';
 import { isoTime } from '../../proto/text/iso-time.ts';
 import { maintenanceEndWallMs } from '../fsm/catalog/maintenance-limits.ts';
@@ -27,6 +28,8 @@ export interface Host {
   readonly checks: readonly CheckRow[];
   /** Set for a host that is expected back, but whose services and checks are no longer in the catalog. */
   readonly absence: Absence | null;
+  /** Set for a host that runs a remote agent. */
+  readonly remote?: RemoteHost | undefined;
   readonly maintenanceLimits?: ReturnType<State['maintenanceLimits']['get']>;
 }
 
@@ -45,13 +48,20 @@ interface Absence {
   readonly services: readonly string[];
 }
 
+type HostSelection = Pick<ListQuery, 'node' | 'service' | 'kind'> & {
+  /** Only remote hosts. Default: false. */
+  readonly remote?: boolean;
+  /** Only the remote hosts of this site. Default: '', for no such restriction. */
+  readonly site?: string;
+};
+
 /**
- * Returns the readable hosts, targets and cron jobs, sorted by name, including the hosts that are expected back. They
+ * Returns the readable hosts, sites, targets and cron jobs, sorted by name, including the hosts that are expected back. They
  * reflect the catalog at the time of this call, however slowly the caller iterates.
  */
 export function hostsOf(
   state: Readonly<State>,
-  { node, service, kind }: Pick<ListQuery, 'node' | 'service' | 'kind'>,
+  { node, service, kind, remote: onlyRemote = false, site = '' }: HostSelection,
   access: Access,
 ): Iterable<Host> {
   const { catalog } = state;
@@ -62,6 +72,8 @@ export function hostsOf(
   for (const name of names) {
     const row = catalog.node(name);
     if (kind && nodeKindOf(row) !== kind) continue;
+    const remote = remoteOf(state, name, row);
+    if ((onlyRemote && remote === undefined) || (site !== '' && remote?.Site !== site)) continue;
     const [services, checks] = [catalog.servicesOf(name), catalog.checksOf(name)];
     const absent = row === undefined || row.state === 'left' ? state.absentNodes.get(name) : undefined;
     const maintenanceLimits = state.maintenanceLimits.get(name);
@@ -74,14 +86,30 @@ export function hostsOf(
         meta: absent.subject.meta,
         state: nodeState,
       } as const;
-      hosts.push({ node: known, services, checks, absence, maintenanceLimits });
+      hosts.push({ node: known, services, checks, absence, remote, maintenanceLimits });
     } else if (row !== undefined && (row.state !== 'left' || services.length + checks.length > 0)) {
       // A node that has left for good is skipped. The catalog keeps its row only to remember which of its agent's
       // changes were applied.
-      hosts.push({ node: row, services, checks, absence: null, maintenanceLimits });
+      hosts.push({ node: row, services, checks, absence: null, remote, maintenanceLimits });
     }
   }
   return access.readsAll ? hosts : readable(hosts, access);
+}
+
+/** Describes a remote host. Undefined for any other node. Once the row of an absent host is reaped, only its enrollment is left. */
+function remoteOf(state: Readonly<State>, name: string, row: NodeRow | undefined): RemoteHost | undefined {
+  const enrolled = row === undefined ? state.enrolledNodes.get(name) : undefined;
+  const Site = enrolled?.role === 'remote' ? (enrolled.site ?? '') : row?.remote?.site;
+  if (Site === undefined) return undefined;
+  const exit = state.nodeExits.get(name)?.current;
+  return {
+    ID: row?.id ?? '',
+    Datacenter: row?.datacenter ?? '',
+    Version: row?.settings?.remote?.version ?? '',
+    Site,
+    Server: '',
+    LastContact: isoTime(exit?.contactWallMs ?? null),
+  };
 }
 
 /** Returns the sorted names of the nodes in the catalog, and of the hosts that are expected back after their row was reaped. */

@@ -7,6 +7,7 @@ import type { NodeRow } from '../../proto/schema/catalog.ts';
 import { forEachSliced } from '../../proto/slices/lists.ts';
 import { runSliced } from '../../proto/slices/scheduler.ts';
 import { every } from '../../proto/tasks.ts';
+import { remoteAgentAdvice } from '../../proto/text/remote-advice.ts';
 import type { LivenessContext } from './context.ts';
 import { hostsToWarn, warningText } from './reachability-rules.ts';
 import { askServers, isAnswer } from './verify.ts';
@@ -183,7 +184,10 @@ export class Reachability {
     const reaching = answers
       .filter(({ server, result }) => result === 'answered' && server !== name && !others.includes(server))
       .map(({ server }) => server);
-    const output = warningText(name, failing, this.#aliveRows(reaching.sort()));
+    // No server can ping a host behind NAT. A server cannot become a remote agent, and so gets no such advice.
+    const mayBeBehindNat = reaching.length === 0 && !this.#context.state().servers.has(row.id);
+    const text = warningText(name, failing, this.#aliveRows(reaching.sort()));
+    const output = mayBeBehindNat ? `${text} ${remoteAgentAdvice}` : text;
     const check = builtInRow(builtInChecks.reachability, 'warning', output);
     const { id, address, datacenter, taggedAddresses, meta } = row;
     const node = { name, id, address, datacenter, taggedAddresses, meta, skipUpdate: true };

@@ -3,11 +3,13 @@
  * "left". `--prune` also removes it from the member list.
  */
 import { Command } from 'commander';
+import { remoteAgentAdvice } from '../../../proto/text/remote-advice.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { HttpError, pathSegment } from '../http-api.ts';
-import { anyEquals, memberNames, unknownName } from '../names.ts';
+import { readUnreachable } from '../member-list.ts';
+import { anyEquals, memberNames, similarNames, unknownName } from '../names.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
 const statusAlive = 1;
@@ -29,12 +31,15 @@ export function command(io: Io): Command {
     .action(async (node: string, options: Options) => {
       const query = { ...(options.prune && { prune: '' }), ...(options.revoke && { revoke: '' }) };
       const api = apiOf(options, io);
+      // Gossip lists a host that it cannot reach as failed, and the agent would remove such a host although it runs.
+      if (!options.revoke && (await readUnreachable(api)).has(node))
+        throw new Exit(exitFailed, `${stillAlive(node)}. ${remoteAgentAdvice}`);
       const answer = await api
         .put(`/v1/agent/force-leave/${pathSegment(node)}`, query)
         .catch(async (error) => {
           // The servers may know a node that this agent does not list, and refuse for another reason.
           if (error instanceof HttpError && !error.message.includes('No node found')) throw error;
-          const names = await memberNames(api);
+          const names = (await similarNames(api, ['Node'], node)) ?? (await memberNames(api));
           throw names === undefined || names.includes(node) ? error : unknownName('node', node, names);
         });
       const result = tryParseJson(answer);
@@ -50,10 +55,7 @@ export function command(io: Io): Command {
       const status = members?.find(({ Name }) => Name === node)?.Status;
       const isAlive = status === statusAlive || status === statusLeaving;
       const name = stripControlChars(node);
-      if (isAlive && !isRevoked && !options.revoke) {
-        const text = `${name} is alive and was not removed. Run \`sudo rollcall leave\` on that host. For an enrolled client host on which you cannot log in, add --revoke`;
-        throw new Exit(exitFailed, text);
-      }
+      if (isAlive && !isRevoked && !options.revoke) throw new Exit(exitFailed, stillAlive(node));
       if (options.format === 'json')
         return printJson(io, {
           Node: node,
@@ -69,4 +71,8 @@ export function command(io: Io): Command {
       const gone = options.prune ? 'was removed' : 'has left';
       await io.print(`${name} ${isAlive ? 'is alive in gossip' : gone}.\n`);
     });
+}
+
+function stillAlive(node: string): string {
+  return `${stripControlChars(node)} is alive and was not removed. Run \`sudo rollcall leave\` on that host. For an enrolled client host on which you cannot log in, add --revoke`;
 }

@@ -1,22 +1,34 @@
-/** `rollcall members`: the member list of an agent. */
+/** `rollcall members`: the gossip members of an agent, and the remote hosts. */
 
 import { Command, Option } from 'commander';
-import { formatAddress } from '../../../proto/text/address.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
+import { remoteAgentAdvice } from '../../../proto/text/remote-advice.ts';
 import { versionWarnings } from '../../doctor/versions.ts';
-import type { ApiMember } from '../../http/consul/row-schemas.ts';
+import { versionFromTags } from '../../gossip-runtime/member-tags.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
+import {
+  addressOf,
+  correctMembers,
+  type ListedMember,
+  memberStates,
+  readRemoteHosts,
+  remoteCells,
+  remoteHeader,
+  stateOf,
+  typeOf,
+  unlessRemote,
+} from '../member-list.ts';
 import { nodesHidden, unknownName } from '../names.ts';
+import { timeOrAge } from '../output/age.ts';
 import { printTable } from '../output/table.ts';
-import { type Io, stripControlChars } from '../terminal.ts';
+import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
-const states = ['none', 'alive', 'leaving', 'left', 'failed'];
-/** How long the list waits for a server to name the revoked hosts. The list is most needed while no server responds. */
-const revokedTimeoutMs = 1_000;
-
-export type ListedMember = ApiMember & { readonly Revoked?: true };
+const withoutGossip =
+  'A remote agent does not gossip, so only the remote hosts that the token may read are listed. A server lists all members.';
+const notConnected =
+  'this remote agent gets the members from the servers, and none has answered. `sudo rollcall doctor` shows the cause';
 
 interface Options extends SharedOptions, WatchOptions {
   readonly status?: string;
@@ -24,8 +36,8 @@ interface Options extends SharedOptions, WatchOptions {
 
 export function command(io: Io): Command {
   return withWatch(withAgent(new Command()))
-    .argument('[name]', 'only this member')
-    .addOption(new Option('--status <state>', 'only members in this state').choices(states.slice(1)))
+    .argument('[name]', 'only this member, or the hosts of this site')
+    .addOption(new Option('--status <state>', 'only members in this state').choices(memberStates.slice(1)))
     .action((name: string | undefined, options: Options) =>
       watch(options, io, (screen) => show(name, options, screen)),
     );
@@ -33,69 +45,85 @@ export function command(io: Io): Command {
 
 async function show(name: string | undefined, options: Options, io: Io): Promise<void> {
   const api = apiOf(options, io, 'recovery');
-  const all = await markRevoked((await api.json('/v1/agent/members')) ?? [], apiOf(options, io));
-  if (all.length === 0) await io.printError(`rollcall: ${nodesHidden}\n`);
-  const names = all.map(({ Name }) => Name);
-  if (name !== undefined && !names.includes(name)) throw unknownName('member', name, names);
-  const members = all
-    .filter(({ Name }) => name === undefined || Name === name)
+  const ofGossip = await unlessRemote(api.json('/v1/agent/members').then((members) => members ?? []));
+  const reading = readRemoteHosts(apiOf(options, io));
+  const corrected = await correctMembers(ofGossip ?? [], reading, apiOf(options, io));
+  const remote = await reading;
+  if (ofGossip === null && remote === null) throw new Exit(exitFailed, notConnected);
+  const all = [...corrected, ...(remote ?? [])];
+  // These notes go to standard error, so that scripts can count the lines of the table.
+  const note = (text: string) => io.printError(`${stripControlChars(text)}\n`);
+  if (all.length === 0) await note(`rollcall: ${nodesHidden}`);
+  if (ofGossip === null) await note(withoutGossip);
+  if (remote === null && all.some(({ Tags }) => Tags.rc_port !== undefined))
+    await note('The servers have not answered, so remote hosts are not listed.');
+  const namesOf = ({ Name, Remote }: ListedMember) => (Remote?.Site ? [Name, Remote.Site] : [Name]);
+  const named = all.filter((member) => name === undefined || namesOf(member).includes(name));
+  if (name !== undefined && named.length === 0) throw unknownName('member', name, all.flatMap(namesOf));
+  const members = named
     .filter((member) => options.status === undefined || stateOf(member) === options.status)
     .toSorted((a, b) => (a.Name < b.Name ? -1 : 1));
   if (options.format === 'json') return printJson(io, members);
+  await printMembers(members, io);
+  for (const text of await notesOn(members, api)) await note(text);
+  // The member list is most needed while no server responds, so this request may fail.
+  const upgrade = await api.json('/v1/status/upgrade').catch(() => null);
+  const versions = all.map((member) => ({
+    name: member.Name,
+    state: stateOf(member),
+    version: member.Remote?.Version || versionFromTags(member.Tags),
+  }));
+  for (const { Message, Advice } of versionWarnings(versions, upgrade)) await note(`${Message} ${Advice}`);
+}
+
+/** The columns of remote hosts come last, and only if there are such hosts, so that the other columns keep their places. */
+function printMembers(members: readonly ListedMember[], io: Io): Promise<void> {
+  const hasRemote = members.some(({ Remote }) => Remote !== undefined);
   const rows = members.map((member) => [
     member.Name,
-    formatAddress({ host: member.Addr, port: member.Port }),
+    addressOf(member),
     stateOf(member),
     typeOf(member),
     member.Tags.dc ?? '',
     buildOf(member),
     member.Tags.id ?? '',
+    ...(hasRemote ? remoteCells(member, (time) => timeOrAge(time, io.display)) : []),
   ]);
-  await printTable(io, ['Node', 'Address', 'State', 'Type', 'DC', 'Build', 'Id'], rows, {
-    optional: ['Id', 'Build'],
-  });
-  const revoked = members.filter((member) => member.Revoked && stateOf(member) === 'alive');
-  if (revoked.length > 0) {
-    const hosts = stripControlChars(joinNames(revoked.map(({ Name }) => Name)));
-    await io.printError(
-      `Revoked and not monitored, but still in gossip: ${hosts}. \`rollcall keyring rotate\` locks such hosts out.\n`,
-    );
-  }
-  // The member list is most needed while no server responds, so this request may fail.
-  const upgrade = await api.json('/v1/status/upgrade').catch(() => null);
-  const tagged = all.map((member) => ({ name: member.Name, state: stateOf(member), tags: member.Tags }));
-  // These notes go to standard error, so that scripts can count the lines of the table.
-  for (const { Message, Advice } of versionWarnings(tagged, upgrade))
-    await io.printError(`${stripControlChars(`${Message} ${Advice}`)}\n`);
+  const header = [
+    'Node',
+    'Address',
+    'State',
+    'Type',
+    'DC',
+    'Build',
+    'Id',
+    ...(hasRemote ? remoteHeader : []),
+  ];
+  return printTable(io, header, rows, { optional: ['Id', 'Build', ...(hasRemote ? ['DC'] : [])] });
 }
 
-/** Marks the members that an operator has revoked, which gossip does not know. Marks none if no server answers. */
-export async function markRevoked(members: readonly ApiMember[], api: Api): Promise<ListedMember[]> {
-  const request = api
-    .inBackground(AbortSignal.timeout(revokedTimeoutMs))
-    .json('/v1/enrollment/revoked-members');
-  const revoked = await request.then((names) => new Set(names)).catch(() => null);
-  return members.map((member) => (revoked?.has(member.Name) ? { ...member, Revoked: true } : member));
-}
-
-export function stateOf(member: ApiMember): string {
-  return states[member.Status] ?? String(member.Status);
+/** Returns a sentence for each kind of member whose row needs an explanation. */
+async function notesOn(members: readonly ListedMember[], api: Api): Promise<string[]> {
+  const namesOf = (test: (member: ListedMember) => unknown) =>
+    joinNames(members.filter(test).map(({ Name }) => Name));
+  const revoked = namesOf((member) => member.Revoked && stateOf(member) === 'alive');
+  const unreachable = namesOf(({ Unreachable }) => Unreachable);
+  const hasRemote = members.some(({ Remote }) => Remote !== undefined);
+  const status = hasRemote ? await api.json('/v1/status/cluster').catch(() => null) : null;
+  return [
+    revoked &&
+      `Revoked and not monitored, but still in gossip: ${revoked}. \`rollcall keyring rotate\` locks such hosts out.`,
+    unreachable &&
+      `Running and monitored, but not reachable by gossip: ${unreachable}. Check the firewall. ${remoteAgentAdvice}`,
+    status?.Leader === '' ? 'The servers have no leader, so the states of remote hosts may be outdated.' : '',
+  ].filter((text) => text !== '');
 }
 
 /**
- * Returns the last part of a member's `build` tag. In rollcall the tag is the compatible Consul version followed by the
- * rollcall version. In Consul the last part is the revision.
+ * Returns the version of a remote host, or the last part of a member's `build` tag. In rollcall the tag is the
+ * compatible Consul version followed by the rollcall version. In Consul the last part is the revision.
  */
-function buildOf({ Tags: { build = '' } }: ApiMember): string {
+function buildOf({ Remote, Tags: { build = '' } }: ListedMember): string {
+  if (Remote?.Version) return `rollcall-${Remote.Version}`;
   return build.split(':').findLast((part) => part !== '') ?? '';
-}
-
-/**
- * Returns "revoked", or else "server", "agent" or '' from a member's tags. rollcall servers have the tag `rc_port`, and Consul agents have
- * the tag `role`. Plain Serf agents have neither.
- */
-export function typeOf(member: ListedMember): string {
-  if (member.Revoked) return 'revoked';
-  if (member.Tags.rc_port !== undefined || member.Tags.role === 'consul') return 'server';
-  return member.Tags.role === 'node' ? 'agent' : '';
 }

@@ -5,11 +5,11 @@ import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { ProblemCounts } from '../../../proto/schema/lists.ts';
 import { type NodeKind, nodeKindNames } from '../../../proto/schema/node-kind.ts';
-import { expectedText, headlineOf, nodesText, outputOf } from '../../text/problems.ts';
+import { expectedText, headlineOf, nodesText, outputOf, remoteViewNote } from '../../text/problems.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
 import { awaySentences, readExpectedHosts, readKinds } from '../listed-nodes.ts';
-import { checkNameFields, requireName } from '../names.ts';
+import { checkNameFields, requireName, unlessFailed } from '../names.ts';
 import { timeOrAge } from '../output/age.ts';
 import { paintStatus } from '../output/colors.ts';
 import { cutEnd, wrap } from '../output/width.ts';
@@ -93,6 +93,8 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
   // These hosts are no problem yet, but they explain a summary such as "No open problems; 4 of 5 hosts alive".
   const away = list.Nodes.Alive < list.Nodes.Expected ? await readExpectedHosts(api) : [];
   const notes = awaySentences(away).map((text) => wrap(text, io.display.columns).join('\n'));
+  if (all.Nodes.Expected === 1 && (await unlessFailed(api.json('/v1/status/cluster')))?.IsRemote)
+    notes.push(wrap(remoteViewNote, io.display.columns).join('\n'));
   // Always count the whole cluster, because a check without a problem of its own may be on a host that has failed.
   const summary = summaryOf(countProblems(all));
   const heading = isWhole

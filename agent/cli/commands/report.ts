@@ -36,7 +36,9 @@ export function command(io: Io): Command {
     .option('--since <time>', 'start: a duration such as 30d, a day or a time (default: 30d)')
     .option('--until <time>', 'end, in the same form; a day means its start (default: now)')
     .option('--timezone <name>', 'of days and months, such as Europe/Berlin (default: that of this host)')
-    .addOption(new Option('--kind <kind>', 'only services, hosts, targets or cron jobs').choices(reportKinds))
+    .addOption(
+      new Option('--kind <kind>', 'only services, hosts, targets, cron jobs or sites').choices(reportKinds),
+    )
     .option('--daily', 'a row for each day')
     .addOption(
       new Option('--format <form>', 'output format').choices(['table', 'csv', 'json']).default('table'),

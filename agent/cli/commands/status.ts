@@ -4,10 +4,11 @@ import { countProblems } from '../../../proto/problem-summary.ts';
 import { consulServiceName } from '../../../proto/schema/constants.ts';
 import type { ListPage } from '../../../proto/schema/lists.ts';
 import type { ClusterStatus } from '../../http/ui/cluster-status-schemas.ts';
+import { remoteViewNote } from '../../text/problems.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
 import { awaySentences, readKinds } from '../listed-nodes.ts';
-import { warnIfHidden } from '../names.ts';
+import { unlessFailed, warnIfHidden } from '../names.ts';
 import { wrap } from '../output/width.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
@@ -18,11 +19,12 @@ const shownMax = 5;
 const labelWidth = 10;
 
 const help = `
-Shows the servers and the leader, the numbers of hosts, targets, cron jobs and services by status, the hosts that were
-shut down and are expected back, and the ${shownMax} worst open problems. \`rollcall problems\` lists all problems.
+Shows the servers and the leader, the numbers of hosts, sites, targets, cron jobs and services by status, the hosts
+that were shut down and are expected back, and the ${shownMax} worst open problems. \`rollcall problems\` lists all problems.
 The exit code is 1 if the servers have no leader. Otherwise it is 0, also if there are problems.`;
 
 type Counts = Pick<ListPage<unknown>, 'Total' | 'Statuses'>;
+const none: Counts = { Total: 0, Statuses: [] };
 
 export function command(io: Io): Command {
   return withWatch(withAgent(new Command()))
@@ -40,7 +42,7 @@ async function show(options: SharedOptions, io: Io): Promise<void> {
   };
   const isJson = options.format === 'json';
   if (!isJson) {
-    await print('Agent', `${Agent} in ${Datacenter}`);
+    await print('Agent', `${Agent} in ${Datacenter}${cluster.IsRemote ? ', a remote agent' : ''}`);
     await print('Servers', serversText(cluster));
   }
   if (Leader === '') {
@@ -68,6 +70,8 @@ async function show(options: SharedOptions, io: Io): Promise<void> {
       Problems: open,
     });
   await print('Hosts', countsText(counts.Hosts));
+  if (counts.RemoteHosts.Total > 0) await print('  remote', countsText(counts.RemoteHosts));
+  if (counts.Sites.Total > 0) await print('Sites', countsText(counts.Sites));
   await print('Targets', countsText(counts.Targets));
   await print('Cron jobs', countsText(counts.Jobs));
   await print('Services', countsText(counts.Services));
@@ -76,6 +80,7 @@ async function show(options: SharedOptions, io: Io): Promise<void> {
   const entries = formatEntries(open, io.display, kinds);
   const wrapped = (text: string) => wrap(text, io.display.columns).join('\n');
   const blocks = [
+    ...(cluster.IsRemote && counts.Hosts.Total === 1 ? [wrapped(remoteViewNote)] : []),
     ...awaySentences(away.Rows).map(wrapped),
     ...entries.slice(0, shownMax),
     ...(entries.length > shownMax ? ['`rollcall problems` lists the others.'] : []),
@@ -85,8 +90,11 @@ async function show(options: SharedOptions, io: Io): Promise<void> {
 
 async function readOverview(api: Api) {
   const nodesOf = (kind: string) => api.json('/v1/lists/nodes', { kind, limit: '0' }).then(countsOf);
-  const [Hosts, Targets, Jobs, services, ofServers, away, list] = await Promise.all([
+  const [Hosts, remote, Sites, Targets, Jobs, services, ofServers, away, list] = await Promise.all([
     nodesOf('host'),
+    unlessFailed(api.json('/v1/lists/nodes', { remote: '', limit: '1' })),
+    // A server of version 1.0 refuses this kind, and ignores `remote`.
+    unlessFailed(nodesOf('site')).then((sites) => sites ?? none),
     nodesOf('target'),
     nodesOf('job'),
     api.json('/v1/lists/services', { limit: '0' }),
@@ -103,7 +111,18 @@ async function readOverview(api: Api) {
     })),
   });
   const open = list.Problems.filter(({ Expected }) => !Expected);
-  return { Hosts, Targets, Jobs, Services, ProblemCounts: countProblems(list), open, away };
+  const RemoteHosts = remote?.Rows[0]?.Remote === undefined ? none : countsOf(remote);
+  return {
+    Hosts,
+    RemoteHosts,
+    Sites,
+    Targets,
+    Jobs,
+    Services,
+    ProblemCounts: countProblems(list),
+    open,
+    away,
+  };
 }
 
 function countsOf({ Total, Statuses }: Counts): Counts {
@@ -119,7 +138,9 @@ function countsText({ Total, Statuses }: Counts): string {
 }
 
 /** For example `2 of 3 alive: s1 (leader), s2, s3 (failed)`. */
-function serversText({ Leader, Servers }: ClusterStatus): string {
+function serversText({ Leader, Servers, IsRemote, ConnectedTo }: ClusterStatus): string {
+  if (IsRemote)
+    return ConnectedTo === '' ? 'not connected' : `connected to ${ConnectedTo}; leader: ${Leader || 'none'}`;
   if (Servers.length === 0) return Leader === '' ? 'none is known' : `${Leader} (leader)`;
   const isAlive = (state: string) => state === 'alive' || state === 'suspect';
   const names = Servers.toSorted((a, b) => a.Name.localeCompare(b.Name)).map(({ Name, State }) => {

@@ -10,6 +10,7 @@ import type { ApiCheck } from '../../http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { readLocal, searchLog } from '../events/event-client.ts';
 import { type Api, HttpError } from '../http-api.ts';
+import { unlessRemote } from '../member-list.ts';
 import { checkNameFields, isKnownName, requireNode, warnIfHidden } from '../names.ts';
 import { ago } from '../output/age.ts';
 import { formatRecord } from '../output/format-event.ts';
@@ -59,9 +60,8 @@ export function command(io: Io): Command {
  */
 async function hasUnrecordedFailure(api: Api, node: string): Promise<boolean> {
   const status = await api.json('/v1/status/cluster').catch(() => null);
-  return (
-    status?.Leader === '' && (await readLocal(api, { node: [node], kind: ['node.failed'] }, 1)).length > 0
-  );
+  if (status?.Leader !== '' || status.IsRemote) return false;
+  return (await readLocal(api, { node: [node], kind: ['node.failed'] }, 1)).length > 0;
 }
 
 /**
@@ -148,7 +148,8 @@ async function printFromGossip(
   options: SharedOptions,
   io: Io,
 ): Promise<void> {
-  const events = await readLocal(api, { node: [node], kind: ['node.*'] }, localEventsMax);
+  const events = await unlessRemote(readLocal(api, { node: [node], kind: ['node.*'] }, localEventsMax));
+  if (events === null) throw reason;
   const at = events.findLastIndex((event) => event.Kind === 'node.failed');
   const failed = events[at];
   if (failed === undefined) {

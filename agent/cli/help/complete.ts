@@ -102,9 +102,12 @@ async function readNames(
   io: Io,
 ): Promise<string[]> {
   const api = apiOf(options, { ...io, signal: AbortSignal.timeout(agentTimeoutMs) });
-  // Take node names from the member list, which is available even without servers.
-  const names = fields.every((field) => field === 'Node')
-    ? await memberNames(api)
-    : (await unlessFailed(api.json('/v1/lists/names', { field: fields, prefix })))?.Names;
-  return [...new Set(names)].filter((name) => /^\P{Cc}+$/u.test(name)).sort();
+  const [members = [], catalog] = await Promise.all([
+    // The member list is available even without servers, but has no remote hosts and no sites.
+    fields.includes('Node') ? memberNames(api) : [],
+    unlessFailed(api.json('/v1/lists/names', { field: fields, prefix })),
+  ]);
+  return [...new Set([...members, ...(catalog?.Names ?? [])])]
+    .filter((name) => /^\P{Cc}+$/u.test(name))
+    .sort();
 }

@@ -8,11 +8,18 @@ import { messageOf } from '../../../proto/errors.ts';
 import type { ApiProblemPage } from '../../../proto/schema/api/lists.ts';
 import { kindsWithoutProblems } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import type { ListedCheck, ListPage } from '../../../proto/schema/lists.ts';
+import type { ListedCheck, ListedNode, ListPage } from '../../../proto/schema/lists.ts';
 import type { ClusterStatus } from '../../http/ui/cluster-status-schemas.ts';
 import type { GossipStatus } from '../../http/ui/gossip-status-schemas.ts';
-import { type ListedMember, markRevoked } from '../commands/members.ts';
 import type { Api } from '../http-api.ts';
+import {
+  asMembers,
+  correctMembers,
+  type ListedMember,
+  readRemoteHosts,
+  readUnreachable,
+  unlessRemote,
+} from '../member-list.ts';
 
 export type TabName = 'problems' | 'checks' | 'members' | 'events';
 
@@ -40,6 +47,10 @@ export class ClusterData {
   readonly gossip = emptySource<GossipStatus>();
   readonly problems = emptySource<ApiProblemPage>();
   readonly checks = emptySource<ListPage<ListedCheck>>();
+  /** The first page of the remote hosts, with the counts of all. */
+  readonly remote = emptySource<ListPage<ListedNode>>();
+  /** The hosts that run although gossip may list them as failed. */
+  readonly unreachable = emptySource<ReadonlySet<string>>();
   readonly members = emptySource<readonly ListedMember[]>();
   /** The most recent events, newest first. */
   readonly events = emptySource<readonly HealthEvent[]>();
@@ -82,7 +93,16 @@ export class ClusterData {
     };
     const pageOf = (tab: TabName) =>
       tab === this.#tab ? { q: this.#filter, limit: `${rowsMax}`, output: `${outputMax}` } : { limit: '0' };
-    const readMembers = async () => markRevoked((await api.json('/v1/agent/members')) ?? [], api);
+    const readMembers = async () => {
+      const ofGossip = (await unlessRemote(api.json('/v1/agent/members'))) ?? [];
+      const remote = readRemoteHosts(api);
+      return [...(await correctMembers(ofGossip, remote, api)), ...((await remote) ?? [])];
+    };
+    const readRemote = async () => {
+      const page = await api.json('/v1/lists/nodes', { remote: '', limit: `${rowsMax}` });
+      // A server of version 1.0 ignores `remote`, and has no remote hosts.
+      return asMembers(page.Rows).length === 0 ? { ...page, Rows: [], Statuses: [] } : page;
+    };
     const readEvents = async () =>
       (
         await api.json('/v1/events/search', {
@@ -93,9 +113,11 @@ export class ClusterData {
       ).Events.map(({ Event }) => Event);
     await Promise.all([
       repeat(this.status, () => api.json('/v1/status/cluster'), false),
-      repeat(this.gossip, () => api.json('/v1/status/gossip'), false),
+      repeat(this.gossip, () => unlessRemote(api.json('/v1/status/gossip')), false),
       repeat(this.problems, () => api.json('/v1/lists/problems', pageOf('problems'))),
       repeat(this.checks, () => api.json('/v1/lists/checks', { recorded: '', ...pageOf('checks') })),
+      repeat(this.remote, readRemote, false),
+      repeat(this.unreachable, () => (this.gossip.value?.Counts.failed ? readUnreachable(api) : null), false),
       repeat(this.members, () => (this.#tab === 'members' ? readMembers() : null)),
       repeat(this.events, () => (this.#tab === 'events' ? readEvents() : null)),
     ]);

@@ -1,5 +1,6 @@
 /** The first lines of `rollcall top`: leader, counts, and a banner while the data is not current. */
 import type { ClusterStatus } from '../../http/ui/cluster-status-schemas.ts';
+import { remoteTrouble } from '../../text/problems.ts';
 import { summaryOf } from '../commands/problems.ts';
 import { clockTime, staleSince } from '../output/age.ts';
 import { paint, paintStatus } from '../output/colors.ts';
@@ -18,26 +19,55 @@ export function warningsOf(data: ClusterData, shown: Source<unknown>, nowWallMs:
   return [...warnings, `${age}: ${data.problemOf(late, nowWallMs)}`];
 }
 
-function noLeader({ Servers }: ClusterStatus): string {
+function noLeader(status: ClusterStatus): string {
+  if (status.IsRemote) return `STALE: ${remoteTrouble(status)}`;
+  const { Servers } = status;
   const gone = Servers.filter(({ State }) => State !== 'alive').length;
   const reason = gone === 0 ? 'no leader' : `no leader, ${gone} of ${Servers.length} servers are gone`;
   return `STALE: ${Servers.length === 0 ? 'no server is known' : reason}: nothing is recorded`;
 }
 
 export function titleLines(data: ClusterData, display: Display, nowWallMs: number): string[] {
-  const { status, problems, checks, gossip } = data;
+  const { status, problems, checks } = data;
   const isCurrent = status.value?.Leader !== '' && data.problemOf(problems, nowWallMs) === '';
   const summary = isCurrent && problems.value !== null ? summaryOf(problems.value.Counts) : 'unknown';
-  const { Agent = '?', Datacenter = '?', Leader = '?' } = status.value ?? {};
+  const { Agent = '?', Datacenter = '?', Leader = '?', IsRemote } = status.value ?? {};
   const time = ` ${clockTime(new Date(nowWallMs).toISOString(), nowWallMs)}`;
   const width = display.columns - time.length;
-  const title = stripControlChars(`Agent    ${Agent} in ${Datacenter}, leader: ${Leader || 'none'}`);
+  const title = stripControlChars(
+    `Agent    ${Agent}${IsRemote ? ' (remote)' : ''} in ${Datacenter}, leader: ${Leader || 'none'}`,
+  );
   return [
     padded(cutEnd(title, width), width) + time,
     cutEnd(`Status   ${summary}`, display.columns),
     countLine('Checks   ', checks.value?.Statuses.map(({ Status, Count }) => [Status, Count]) ?? [], display),
-    countLine('Members  ', Object.entries(gossip.value?.Counts ?? {}).sort(), display),
+    countLine('Members  ', memberCounts(data), display),
   ];
+}
+
+/** The state of a host in the member list, for each status of the list of nodes that does not mean `alive`. */
+const memberStateOfStatus: Readonly<Record<string, string>> = {
+  failed: 'failed',
+  missing: 'left',
+  shutdown: 'left',
+  left: 'left',
+};
+
+/** Counts the gossip members and the remote hosts by state, with the same corrections as the list of members. */
+function memberCounts({ gossip, remote, unreachable }: ClusterData): Array<[state: string, count: number]> {
+  const counts = new Map(Object.entries(gossip.value?.Counts ?? {}));
+  const add = (state: string, count: number) => counts.set(state, (counts.get(state) ?? 0) + count);
+  const remoteNames = new Set(remote.value?.Rows.map(({ Name }) => Name));
+  for (const { Name, State } of gossip.value?.Members ?? []) {
+    if (remoteNames.has(Name)) add(State, -1);
+    else if (State === 'failed' && unreachable.value?.has(Name)) {
+      add('failed', -1);
+      add('alive', 1);
+    }
+  }
+  for (const { Status, Count } of remote.value?.Statuses ?? [])
+    add(memberStateOfStatus[Status] ?? 'alive', Count);
+  return [...counts].filter(([, count]) => count > 0).sort();
 }
 
 function countLine(

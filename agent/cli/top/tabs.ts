@@ -1,9 +1,8 @@
 /** The lists of `rollcall top`. */
 import { notifiedText } from '../../../proto/problem-summary.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import { shownCheckId } from '../../../proto/text/plain-words.ts';
 import { outputOf } from '../../text/problems.ts';
-import { stateOf, typeOf } from '../commands/members.ts';
+import { addressOf, remoteCells, remoteHeader, stateOf, typeOf } from '../member-list.ts';
 import { ago } from '../output/age.ts';
 import { formatEvidence } from '../output/format-evidence.ts';
 import { firstLine } from '../output/table.ts';
@@ -21,6 +20,8 @@ export interface Tab {
   readonly header: readonly string[];
   /** Columns that a narrow terminal leaves out. */
   readonly optional?: readonly string[];
+  /** Number of columns at the end that are left out while no row has a value in them. Default: 0. */
+  readonly sparse?: number;
   /** Returns the tab's rows that match the filter. */
   rows(data: ClusterData, nowWallMs: number, filter: string): Row[];
   /** Returns the total number of matching rows, for tabs where `rows` returns only the first page. */
@@ -63,8 +64,10 @@ export const tabs: readonly Tab[] = [
   },
   {
     name: 'members',
-    header: ['State', 'Node', 'Address', 'Type', 'DC'],
-    rows: ({ members }, _, filter) =>
+    header: ['State', 'Node', 'Address', 'Type', 'DC', ...remoteHeader],
+    optional: ['DC', 'Server'],
+    sparse: remoteHeader.length,
+    rows: ({ members }, nowWallMs, filter) =>
       (members.value ?? [])
         // Sort failed members first: `failed` has the highest status number.
         .toSorted((a, b) => b.Status - a.Status || a.Name.localeCompare(b.Name))
@@ -73,9 +76,10 @@ export const tabs: readonly Tab[] = [
           cells: [
             stateOf(member),
             member.Name,
-            formatAddress({ host: member.Addr, port: member.Port }),
+            addressOf(member),
             typeOf(member),
             member.Tags.dc ?? '',
+            ...remoteCells(member, (time) => ago(time, nowWallMs)),
           ],
           details: () =>
             Object.entries(member.Tags)

@@ -124,7 +124,10 @@ export class TopView {
       display: { ...display, columns: display.columns - 2 },
       optional: this.#tab.optional ?? [],
     };
-    const [header, ...lines] = formatTable(this.#tab.header, page, options).trimEnd().split('\n');
+    const { header: all, sparse = 0 } = this.#tab;
+    const isUsed = page.some((cells) => cells.slice(all.length - sparse).some((cell) => cell !== ''));
+    const columns = isUsed ? all : all.slice(0, all.length - sparse);
+    const [header, ...lines] = formatTable(columns, page, options).trimEnd().split('\n');
     return [
       paint('bold', `  ${header}`),
       ...lines.map((line, index) => `${index === at ? '>' : ' '} ${line}`),

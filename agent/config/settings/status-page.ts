@@ -38,7 +38,7 @@ const service = z
     node: name
       .optional()
       .describe(
-        'Name of the node to show: a host, a target (a website or device without an agent) or a cron job. Set either this key or `service`.',
+        'Name of the node to show: a host, a site, a target (a website or device without an agent) or a cron job. Set either this key or `service`.',
       ),
     name: name.optional().describe('Name on the page; default: the name in the catalog.'),
   })

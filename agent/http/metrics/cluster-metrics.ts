@@ -70,7 +70,8 @@ async function serverMetrics(rpc: Rpc): Promise<Metric[]> {
 }
 
 async function catalogMetrics(rpc: Rpc): Promise<Metric[]> {
-  const { nodes, checks } = await rpc.call('catalog.metrics', {});
+  const { nodes, checks, remote } = await rpc.call('catalog.metrics', {});
+  const sitesIn = (wanted: NodeState) => remote.sites.filter(([, state]) => state === wanted).length;
   const nodeUp =
     nodeUpMetrics.get(nodes) ??
     gauge('rollcall_node_up', 'Whether a node is alive. Nodes that have left have no value.', [
@@ -82,8 +83,22 @@ async function catalogMetrics(rpc: Rpc): Promise<Metric[]> {
     nodeUp,
     gauge(
       'rollcall_nodes',
-      'Number of nodes in the catalog that have this state.',
-      nodeStates.map((state) => ({ labels: { state }, value: nodes[state].length })),
+      'Number of nodes in the catalog that have this state. Sites are not counted.',
+      nodeStates.map((state) => ({ labels: { state }, value: nodes[state].length - sitesIn(state) })),
+    ),
+    gauge(
+      'rollcall_remote_hosts',
+      'Number of hosts with a remote agent that have this state. The label site is empty for hosts without a site.',
+      remote.hosts.flatMap(([site, counts]) =>
+        nodeStates.map((state) => ({ labels: { site, state }, value: counts[state] })),
+      ),
+    ),
+    gauge(
+      'rollcall_site_up',
+      'Whether a site is alive. The value is 0 while the servers hear none of its hosts.',
+      remote.sites
+        .filter(([, state]) => state !== 'left')
+        .map(([site, state]) => ({ labels: { site }, value: state === 'alive' ? 1 : 0 })),
     ),
     gauge(
       'rollcall_checks',
@@ -113,8 +128,8 @@ async function problemMetrics(rpc: Rpc): Promise<Metric[]> {
     ),
     gauge(
       'rollcall_problem',
-      `One series with the value 1 for each problem that rollcall_problems counts. At most ${problemsMax} problems get a series, critical ones first.`,
-      open.slice(0, problemsMax).map(({ checkName, kind, node, check, serviceName, status }) => ({
+      `One series with the value 1 for each problem that rollcall_problems counts. At most ${problemsMax} problems get a series, critical ones first. The problem of a host with \`site\` in its metadata also has the label \`site\`.`,
+      open.slice(0, problemsMax).map(({ checkName, kind, node, check, serviceName, status, meta }) => ({
         // Several warnings of the servers can have the same node and check, and Prometheus rejects duplicate series.
         labels: {
           kind,
@@ -122,6 +137,8 @@ async function problemMetrics(rpc: Rpc): Promise<Metric[]> {
           check,
           service: serviceName,
           status,
+          // With this label, an alert rule can leave out the hosts of a site that has failed.
+          ...(kind === 'node' && meta.site && meta.site !== node && { site: meta.site }),
           ...(kind === 'server' && { name: checkName }),
         },
         value: 1,

@@ -17,6 +17,9 @@ const clusterStatus = z.object({
   Agent: text,
   Datacenter: text,
   Version: text,
+  IsRemote: z
+    .boolean()
+    .describe('Whether the agent is a remote agent. Such an agent has no list of the servers.'),
   Error: text.describe("Why no server responds, or ''."),
   ConnectedTo: text.describe(
     "Name of the server that answers the agent; '' on a server, or if none responds.",

@@ -53,6 +53,7 @@ async function clusterStatus(request: ApiRequest, context: RouteContext): Promis
     Agent: facts.node,
     Datacenter: facts.datacenter,
     Version: acl === null || (status !== null && !status.isRestricted) ? facts.version : '',
+    IsRemote: gossip === null,
     Error: typeof answer === 'string' ? plainMessage(answer) : '',
     ConnectedTo: context.linkStatus()?.used?.name ?? '',
     Leader: status?.leaderName ?? '',

@@ -1,5 +1,6 @@
 /** Explains why the page may be out of date: the agent does not respond, or the servers have no leader. */
 import type { ClusterStatus } from '../../http/ui/cluster-status-schemas.ts';
+import { remoteTrouble } from '../../text/problems.ts';
 
 export interface Trouble {
   readonly kind: 'agent gone' | 'no quorum' | 'no leader';
@@ -39,6 +40,9 @@ export function describeTrouble({
   const { Servers } = status;
   const gone = Servers.filter(({ State }) => State !== 'alive' && State !== 'suspect').length;
   const kept = 'Agents keep their results and send them later.';
+  if (status.IsRemote) {
+    return { kind: 'no quorum', title: remoteTrouble(status), text: status.Error || kept };
+  }
   if (Servers.length === 0) {
     return { kind: 'no quorum', title: 'No server is known: nothing is recorded', text: kept };
   }

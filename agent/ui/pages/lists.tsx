@@ -49,7 +49,8 @@ export function Nodes() {
             )}
           </>
         ),
-        Kind: ({ Kind }) => kindTitles[Kind],
+        Kind: ({ Kind, Remote }) =>
+          Remote === undefined ? kindTitles[Kind] : `Remote host${Remote.Site && ` in ${Remote.Site}`}`,
         Address: ({ Address }) => Address,
         Services: (node) => listText(node.Services.map(serviceTitle), node.ServiceCount),
       }}

@@ -11,6 +11,7 @@ import { CheckList } from '../parts/check-list.tsx';
 import { Job } from '../parts/job.tsx';
 import { usePager } from '../parts/pager.tsx';
 import { ProblemList } from '../parts/problem-list.tsx';
+import { RemoteConnection, SiteHosts } from '../parts/remote.tsx';
 import { Resources } from '../parts/resources.tsx';
 import { SilenceNote } from '../parts/silence-note.tsx';
 import { Since, When } from '../parts/since.tsx';
@@ -32,14 +33,16 @@ export function NodePage({ name }: { name: string }) {
     <>
       <h1 tabIndex={-1}>{name}</h1>
       {node === undefined ? (
-        <p>There is no host, target or cron job with this name now.</p>
+        <p>There is no host, site, target or cron job with this name now.</p>
       ) : (
         <Summary node={node} />
       )}
+      {node?.Remote !== undefined && <RemoteConnection host={name} />}
       {node?.State === 'alive' && node.Kind === 'host' && <Resources host={name} />}
       <ProblemList selection={{ node: name }} />
       {node?.State === 'failed' && <FailureStorySection node={name} isFailed />}
       {node?.Kind === 'job' && <Job name={name} />}
+      {node?.Kind === 'site' && <SiteHosts site={name} />}
       {node !== undefined && node.ServiceCount > 0 && (
         <p>
           {node.State === 'alive' ? 'Services' : 'Its services were'}:{' '}

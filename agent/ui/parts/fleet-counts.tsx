@@ -3,7 +3,7 @@ import { countText, nodesText } from '../../text/problems.ts';
 import { problemCounts } from '../data/lists.ts';
 
 /**
- * Counts the hosts, targets and cron jobs, such as `4 of 5 hosts alive, 1 expected back; 2 targets, 1 cron job`. The
+ * Counts the hosts, sites, targets and cron jobs, such as `4 of 5 hosts alive, 1 expected back; 2 targets, 1 cron job`. The
  * overview and the list of nodes both show this line, so that their numbers agree.
  */
 export function FleetCounts({ map }: { map: FleetMap | undefined }) {
@@ -12,6 +12,7 @@ export function FleetCounts({ map }: { map: FleetMap | undefined }) {
   const shutDown = map?.Statuses.find(({ Status }) => Status === 'shutdown')?.Count;
   const hosts = [nodesText(counts), shutDown && `${shutDown.toLocaleString('en')} expected back`];
   const others = [
+    map?.Sites && countText(map.Sites, 'site'),
     map?.Targets && countText(map.Targets, 'target'),
     map?.Jobs && countText(map.Jobs, 'cron job'),
   ];

@@ -2,14 +2,19 @@
  * Shows the gossip members as the agent that serves this page sees them. That also works while the servers are down.
  */
 
+import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
 import type { GossipStatus } from '../../http/ui/gossip-status-schemas.ts';
+import { useList } from '../data/lists.ts';
 import { usePolled } from '../data/polled.ts';
+import { status } from '../data/status.ts';
 import { nodeHref } from '../route.ts';
 import { Since } from './since.tsx';
 import { Status } from './status.tsx';
 import { type Columns, Table } from './table.tsx';
 
 const everyMs = 5_000;
+
+type Member = GossipStatus['Members'][number];
 
 export const memberColumns: Columns<Readonly<Record<'Name' | 'State' | 'Since', string>>> = {
   State: ({ State, Since: since }) => (
@@ -23,13 +28,25 @@ export const memberColumns: Columns<Readonly<Record<'Name' | 'State' | 'Since', 
 export function Gossip() {
   const [found] = usePolled<GossipStatus>('/v1/status/gossip', everyMs);
   const gossip = typeof found === 'object' ? found : undefined;
+  const warnings = useList('checks', { check: builtInChecks.reachability.id, status: 'warning', output: 0 });
   if (gossip === undefined || gossip.Members.length === 0) return null;
-  const counts = Object.entries(gossip.Counts).map(([state, count]) => `${count} ${state}`);
+  // Without a leader, the catalog may have missed the failure of a host with this warning.
+  const running = new Set(status.value?.Leader ? warnings?.Rows.map(({ Node }) => Node) : []);
+  const isUnreachable = ({ Name, State }: Member) => State === 'failed' && running.has(Name);
+  const { failed = 0, ...others } = gossip.Counts;
+  const unreachable = gossip.Members.filter(isUnreachable).length;
+  const counts = Object.entries({
+    ...others,
+    failed: failed - unreachable,
+    'alive but unreachable': unreachable,
+  })
+    .filter(([, count]) => count > 0)
+    .map(([state, count]) => `${count} ${state}`);
   const total = Object.values(gossip.Counts).reduce((sum, count) => sum + count, 0);
   const slowest = Math.max(1, ...gossip.Members.map(({ RttMs }) => RttMs ?? 0));
   return (
     <section>
-      <h2>Members, as {gossip.Agent || 'this agent'} sees them</h2>
+      <h2>Gossip members, as {gossip.Agent || 'this agent'} sees them</h2>
       <p>
         {counts.join(', ')}.{' '}
         {gossip.HealthScore > 0 && (
@@ -49,6 +66,12 @@ export function Gossip() {
         keyOf={({ Name }) => Name}
         columns={{
           ...memberColumns,
+          State: (member) =>
+            isUnreachable(member) ? (
+              <Status status="warning" label="alive but unreachable" />
+            ) : (
+              memberColumns.State!(member)
+            ),
           'Round trip': ({ State, RttMs }) =>
             State === 'alive' &&
             RttMs !== null && (

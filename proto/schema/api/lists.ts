@@ -49,7 +49,7 @@ const listQuery = {
   ...page,
   kind: validated(z.enum(['', ...nodeKinds]))(
     'kind',
-    'List and count only the rows of this kind of node: `host`, `target` or `job` (a cron job).',
+    'List and count only the rows of this kind of node: `host`, `target`, `job` (a cron job) or `site`.',
   ),
   statuses: validated(z.array(queryText).max(16))('status', 'Only rows with this status; repeatable.'),
   tag: textParameter('tag', 'Only rows with this tag of a service.'),
@@ -77,6 +77,16 @@ const listQuery = {
   ),
 };
 export type ListQuery = ValuesOf<typeof listQuery>;
+
+const nodeQuery = {
+  ...listQuery,
+  remote: flagParameter('remote', 'List and count only the hosts that run a remote agent.'),
+  site: textParameter('site', 'List and count only the remote hosts of this site.'),
+  withContacts: flagParameter(
+    'contacts',
+    'Ask all servers when they last heard from the remote hosts of this page.',
+  ),
+};
 
 const problemQuery = {
   ...page,
@@ -151,8 +161,8 @@ export const listOperations = {
   }),
   'GET /v1/lists/nodes': operation({
     summary:
-      'Returns one page of the list of nodes, with the worst status first. A node is a host, a target (a website or device without an agent) or a cron job. The list includes hosts that were shut down and are expected to rejoin.',
-    query: listQuery,
+      'Returns one page of the list of nodes, with the worst status first. A node is a host, a target (a website or device without an agent), a cron job or a site. The list includes hosts that were shut down and are expected to rejoin.',
+    query: nodeQuery,
     undocumented: ['check', 'named', 'recorded', 'output'],
     answer: pageOf(listedNode),
   }),

@@ -73,6 +73,12 @@ const read = readWire<CatalogQuery, CatalogRows>(catalogQuery);
 
 const writeParams = z.object({ body: catalogCommand, idempotencyKey: idempotencyKey.nullable() });
 
+export interface RemoteCounts {
+  /** The number of remote hosts in each state, for each site. The site '' stands for the hosts without a site. */
+  readonly hosts: ReadonlyArray<readonly [site: string, counts: Record<NodeRow['state'], number>]>;
+  readonly sites: ReadonlyArray<readonly [name: string, state: NodeRow['state']]>;
+}
+
 export const catalogRpc = {
   'catalog.query': read.query,
   'catalog.indexes': read.indexes,
@@ -83,6 +89,7 @@ export const catalogRpc = {
   'catalog.metrics': call(z.object({})).returns<{
     nodes: Record<NodeRow['state'], readonly string[]>;
     checks: ReadonlyArray<readonly [status: string, count: number]>;
+    remote: RemoteCounts;
   }>(),
   'catalog.versions': read.versions,
   /**

@@ -1,6 +1,7 @@
 import { limitRegisteredChecks } from '../../../proto/schema/registration-limit.ts';
 import { catalogRpc } from '../../../proto/schema/rpc/catalog.ts';
 import { withKeys } from '../../../proto/with-keys.ts';
+import { remoteCounts } from '../../catalog/remote-counts.ts';
 import { refuseReservedWrite } from '../../catalog/reserved-writes.ts';
 import { costOf, type Writer } from '../../leader/rate-limits.ts';
 import { catalogRead } from '../../reads/catalog.ts';
@@ -21,8 +22,10 @@ export const catalogMethods = defineMethods(catalogRpc, {
     runsOn: 'any',
     idempotency: 'read',
     handle: (_, { consensus }) => {
-      const { lookups } = consensus.fsm.state.catalog;
-      return { nodes: lookups.namesByState(), checks: lookups.checkStatus.counts() };
+      const { catalog } = consensus.fsm.state;
+      const { lookups } = catalog;
+      const remote = remoteCounts(catalog.nodes());
+      return { nodes: lookups.namesByState(), checks: lookups.checkStatus.counts(), remote };
     },
   },
   'catalog.versions': versionsMethod(catalogRead),

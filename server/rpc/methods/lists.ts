@@ -15,17 +15,29 @@ import { fleetMap } from '../../lists/fleet-map.ts';
 import { type Host, hostsOf } from '../../lists/hosts.ts';
 import { listLocks } from '../../lists/lock-list.ts';
 import { type NodeLookup, problemPage } from '../../lists/problem-list.ts';
+import { type AskServers, type Contacts, withContacts } from '../../lists/remote-contacts.ts';
 import { listServices } from '../../lists/service-list.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
+import type { MethodContext } from './context.ts';
 import { readProblems, requireProblemRead } from './problems.ts';
 
 const allHosts = { node: '', service: '', kind: '' } as const;
+const contactsTimeoutMs = 500;
 const anyServer = { runsOn: 'any', idempotency: 'read' } as const;
 
 export const listMethods = defineMethods(listRpc, {
   'GET /v1/lists/checks': catalogList(listChecks),
   'GET /v1/lists/instances': catalogList(listInstances),
-  'GET /v1/lists/nodes': catalogList(listNodes),
+  'GET /v1/lists/nodes': {
+    ...anyServer,
+    handle: async (query, request) => {
+      const page = await catalogList(listNodes).handle(query, request);
+      if (!query.withContacts) return page;
+      const { context } = request;
+      const ask: AskServers = (hosts) => askForContacts(context, hosts);
+      return { ...page, Rows: await withContacts(page.Rows, ask, context.clock.wallMs()) };
+    },
+  },
   'GET /v1/lists/names': catalogList(listNames),
   'GET /v1/lists/locks': {
     ...anyServer,
@@ -103,6 +115,26 @@ function catalogList<Query extends object, Answer>(
       return runSliced(context.clock, list(hosts, query), caller.owner);
     },
   };
+}
+
+/** A server that does not answer in time is left out, so that it cannot delay the list for long. */
+async function askForContacts(context: MethodContext, hosts: Parameters<AskServers>[0]): Promise<Contacts[]> {
+  const params = { hosts: hosts.map((host) => ({ ...host, ping: false })) };
+  const ask = async (id: string): Promise<Contacts> => {
+    const reply = await context.rpc(id).call('liveness.contacts', params, { timeoutMs: contactsTimeoutMs });
+    return { server: reply.server, agoMs: reply.contacts.map(({ contactAgoMs }) => contactAgoMs) };
+  };
+  const own = {
+    server: context.name,
+    agoMs: hosts.map(({ node, nodeId }) => context.contactAgoMs(node, nodeId)),
+  };
+  const others = await Promise.allSettled(
+    context
+      .otherServers()
+      .filter((id) => context.isConnected(id))
+      .map(ask),
+  );
+  return [own, ...others.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []))];
 }
 
 function isAbout(problem: Problem, { node, service, check }: PageQuery): boolean {

@@ -18,6 +18,7 @@ import { labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import { runAtOnce } from '../../../proto/slices/scheduler.ts';
+import { remoteCounts } from '../../../server/catalog/remote-counts.ts';
 import { type PageLimits, StoredEvent } from '../../../server/events/event-cache.ts';
 import { EventIndex } from '../../../server/events/event-index.ts';
 import type { CommandBody } from '../../../server/fsm/command.ts';
@@ -179,8 +180,9 @@ export class FakeServer implements Rpc {
         return { ...this.#standing(result.index), ...result, rows };
       }
       case 'catalog.metrics': {
-        const { lookups } = this.#fsm.state.catalog;
-        return { nodes: lookups.namesByState(), checks: lookups.checkStatus.counts() };
+        const { catalog } = this.#fsm.state;
+        const checks = catalog.lookups.checkStatus.counts();
+        return { nodes: catalog.lookups.namesByState(), checks, remote: remoteCounts(catalog.nodes()) };
       }
       case 'catalog.versions': {
         const { state } = this.#fsm;

@@ -5,7 +5,7 @@ import { describeTrouble } from '../../../agent/ui/data/trouble.ts';
 function status(leader: string, ...states: string[]): ClusterStatus {
   const servers = states.map((State, at) => ({ Name: `s${at}`, Address: '', State, Since: '', Page: '' }));
   const agent = { Time: '', Agent: 'web-1', Datacenter: 'dc1', Version: '', Error: '', ConnectedTo: '' };
-  return { ...agent, Leader: leader, Term: 1, LastOffset: 0, Log: '', Servers: servers };
+  return { ...agent, IsRemote: false, Leader: leader, Term: 1, LastOffset: 0, Log: '', Servers: servers };
 }
 
 function titleOf(found: ClusterStatus | null, silentMs = 0): string | undefined {
@@ -20,6 +20,12 @@ test('the page says why nothing is recorded', () => {
   expect(titleOf(status('', 'failed'))).toBe('The only server is gone: nothing is recorded');
   expect(titleOf(status(''))).toBe('No server is known: nothing is recorded');
   expect(titleOf(status('', 'alive', 'suspect', 'failed'))).toBe('The servers are electing a leader');
+});
+
+test('a remote agent, which lists no servers, tells a lost connection from a missing leader', () => {
+  const remote = { ...status(''), IsRemote: true };
+  expect(titleOf(remote)).toBe('The servers have no leader: nothing is recorded');
+  expect(titleOf({ ...remote, Error: 'timeout' })).toMatch(/^This remote agent reaches no server/);
 });
 
 test('the page says that its agent is gone, but not after a single lost request', () => {

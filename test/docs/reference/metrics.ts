@@ -33,7 +33,11 @@ export async function sampleMetrics(): Promise<{ agent: Metric[]; cluster: Metri
     status: { firstOffset: 1, lastOffset: 1 },
     'cursor.list': { cursors: [{}] },
     'server.health': { servers: [{}], failureTolerance: 0 },
-    'catalog.metrics': { nodes: { alive: ['web-1'], failed: [], left: [] }, checks: [] },
+    'catalog.metrics': {
+      nodes: { alive: ['web-1'], failed: [], left: [] },
+      checks: [],
+      remote: { hosts: [['lisbon', {}]], sites: [['lisbon', 'alive']] },
+    },
     'problems.list': { problems: [{ suppressed: '' }], nodes: { expected: 1 } },
     'GET /v1/notify/status': { Configured: true, Lag: 0, Receivers: [{}] },
   };

@@ -8,7 +8,7 @@ test('force-leave --prune removes a member whose name has a slash', async () => 
   };
   const { code, out, requests } = await ask(answers, ['force-leave', 'web/3', '--prune']);
   expect({ code, out }).toEqual({ code: 0, out: 'web/3 was removed.\n' });
-  expect(requests[0]!.query.has('prune')).toBe(true);
+  expect(requests.find(({ method }) => method === 'PUT')!.query.has('prune')).toBe(true);
 });
 
 test('force-leave fails for an alive member, and names the command that removes it', async () => {
@@ -22,4 +22,14 @@ test('force-leave fails for an alive member, and names the command that removes 
       out: '',
       error: expect.stringContaining('web is alive and was not removed. Run `sudo rollcall leave`'),
     });
+});
+
+test('force-leave does not remove a running host that gossip cannot reach, and names the remote agent', async () => {
+  const answers = {
+    'GET /v1/status/cluster': { body: { Leader: 's1' } },
+    'GET /v1/lists/checks': { body: { Rows: [{ Node: 'home', NodeState: 'alive' }] } },
+  };
+  const { code, error, requests } = await ask(answers, ['force-leave', 'home']);
+  expect([code, error]).toEqual([1, expect.stringMatching(/home is alive .* --role remote/)]);
+  expect(requests.map(({ method }) => method)).not.toContain('PUT');
 });

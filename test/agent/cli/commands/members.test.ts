@@ -87,3 +87,60 @@ test('a revoked host that still gossips is marked', async () => {
   const listed = JSON.parse((await ask(routes, ['members', '--format', 'json'])).out);
   expect(listed).toEqual([{ ...members[1], Revoked: true }, members[0], members[2]]);
 });
+
+const remoteHost = (Name: string, State: string, Site: string, Server = '', LastContact = '') => ({
+  Name,
+  Address: '',
+  State,
+  Remote: { ID: 'r', Datacenter: 'dc1', Version: '0.1.0', Site, Server, LastContact },
+});
+
+test('remote hosts are listed with their site and contact, and replace the gossip member that they were', async () => {
+  const Rows = [
+    remoteHost('till-1', 'failed', 'lisbon'),
+    remoteHost('web-2', 'alive', '', 'server-1', '2027-01-01T10:00:00.000Z'),
+  ];
+  const routes = {
+    'GET /v1/agent/members': { body: members.slice(0, 2) },
+    'GET /v1/lists/nodes': { body: { Rows } },
+  };
+  expect((await ask(routes, ['members'])).out.split('\n')).toEqual([
+    'Node      Address        State   Type    DC   Build           Id  Site    Server    Heard',
+    'server-1  10.0.0.1:8301  alive   server  dc1  rollcall-0.1.0  a',
+    'till-1    -              failed  remote  dc1  rollcall-0.1.0  r   lisbon  -         -',
+    'web-2     -              alive   remote  dc1  rollcall-0.1.0  r   -       server-1  2027-01-01T10:00:00.000Z',
+    '',
+  ]);
+  const ofSite = JSON.parse((await ask(routes, ['members', 'lisbon', '--format', 'json'])).out);
+  expect(ofSite).toMatchObject([{ Name: 'till-1', Status: 4, Remote: { Site: 'lisbon' } }]);
+  expect((await ask(routes, ['members', 'lisbn'])).error).toContain('did you mean "lisbon"');
+});
+
+test('members says when the servers cannot name the remote hosts', async () => {
+  const failing = { 'GET /v1/lists/nodes': { status: 500, body: 'No known Consul servers' } };
+  const onClient = await ask({ ...failing, 'GET /v1/agent/members': { body: members } }, ['members']);
+  expect([onClient.code, onClient.error]).toEqual([
+    0,
+    expect.stringContaining('remote hosts are not listed'),
+  ]);
+  const onRemote = await ask({ ...failing, 'GET /v1/agent/members': { status: 400 } }, ['members']);
+  expect([onRemote.code, onRemote.error]).toEqual([1, expect.stringContaining('none has answered')]);
+});
+
+test.each([
+  ['server-1', 'alive', 'alive'],
+  ['server-1', 'failed', 'failed'],
+  ['', 'alive', 'failed'],
+])(
+  'with the leader "%s", a host that gossip cannot reach and the catalog has as %s is listed as %s',
+  async (Leader, NodeState, listed) => {
+    const routes = {
+      'GET /v1/agent/members': { body: members },
+      'GET /v1/status/cluster': { body: { Leader } },
+      'GET /v1/lists/checks': { body: { Rows: [{ Node: 'web-2', NodeState }] } },
+    };
+    const { out, error } = await ask(routes, ['members', 'web-2']);
+    expect(out).toMatch(new RegExp(`^web-2 +\\S+ +${listed} `, 'm'));
+    expect(error.includes('--role remote')).toBe(listed === 'alive');
+  },
+);

@@ -8,7 +8,7 @@ import { TopView } from '../../../../agent/cli/top/view.ts';
 import type { ClusterStatus, ServerState } from '../../../../agent/http/ui/cluster-status-schemas.ts';
 import { countProblems } from '../../../../proto/problem-summary.ts';
 import type { ApiProblem } from '../../../../proto/schema/api/problem.ts';
-import type { ListedCheck, ListPage } from '../../../../proto/schema/lists.ts';
+import type { ListedCheck, ListedNode, ListPage } from '../../../../proto/schema/lists.ts';
 import { noProblems, problem } from '../../ui/problem.ts';
 import { fakeAgent } from '../harness.ts';
 
@@ -59,6 +59,24 @@ test('a list of problems that cannot be read any more does not look empty', () =
   expect(press('1')).toContain('Everything is passing');
   data.problems.error = 'Permission denied';
   expect(press()).not.toMatch(/Everything is passing|no problems/);
+});
+
+test('the heading counts remote hosts, and counts a running host that gossip cannot reach as alive', () => {
+  const { data, press } = top();
+  const Members = ['dead', 'behind-nat', 'now-remote'].map((Name) => ({
+    Name,
+    State: 'failed',
+    Since: '',
+    RttMs: null,
+  }));
+  data.gossip.value = { Agent: 's1', Counts: { alive: 1, failed: 3 }, HealthScore: 0, Members };
+  data.unreachable.value = new Set(['behind-nat']);
+  const Statuses = [
+    { Status: 'warning', Count: 1 },
+    { Status: 'shutdown', Count: 2 },
+  ];
+  data.remote.value = { ...checkPage([]), Statuses, Rows: [{ Name: 'now-remote' } as ListedNode] };
+  expect(press()).toContain('Members  3 alive, 1 failed, 2 left');
 });
 
 test('the selection stays on its row when the order changes', () => {

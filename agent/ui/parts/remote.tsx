@@ -1,0 +1,66 @@
+/** Shows how a remote host is connected to the servers, and the hosts of a site. */
+import type { ListedNode, ListPage, RemoteHost } from '../../../proto/schema/lists.ts';
+import { countText } from '../../text/problems.ts';
+import { type Params, withParams } from '../data/api.ts';
+import { useLive } from '../data/live.ts';
+import { nodeHref } from '../route.ts';
+import { usePager } from './pager.tsx';
+import { When } from './since.tsx';
+import { Status } from './status.tsx';
+import { Table } from './table.tsx';
+
+/** Interval at which the contacts are polled. They change without any event. */
+const everyMs = 5_000;
+const hostsPerPage = 50;
+
+function useRemoteHosts(params: Params): ListPage<ListedNode> | undefined {
+  return useLive(withParams('/v1/lists/nodes', { ...params, contacts: true }), { everyMs });
+}
+
+export function RemoteConnection({ host }: { host: string }) {
+  const remote = useRemoteHosts({ node: host })?.Rows[0]?.Remote;
+  if (remote === undefined) return null;
+  return (
+    <p>
+      This host runs a remote agent
+      {remote.Site !== '' && (
+        <>
+          {' '}
+          in the site <a href={nodeHref(remote.Site)}>{remote.Site}</a>
+        </>
+      )}
+      . Last contact: <Contact remote={remote} />.
+    </p>
+  );
+}
+
+export function SiteHosts({ site }: { site: string }) {
+  const pager = usePager(hostsPerPage);
+  const page = useRemoteHosts({ site, ...pager.page });
+  if (page === undefined) return null;
+  return (
+    <section>
+      <h2>{countText(page.Total, 'host')} in this site</h2>
+      <Table
+        rows={page.Rows}
+        keyOf={({ Name }) => Name}
+        columns={{
+          Status: (host) => <Status status={host.Status} />,
+          Host: ({ Name }) => <a href={nodeHref(Name)}>{Name}</a>,
+          'Last contact': ({ Remote }) => Remote && <Contact remote={Remote} />,
+        }}
+      />
+      {pager.buttons(page.Matching)}
+    </section>
+  );
+}
+
+function Contact({ remote: { LastContact, Server } }: { remote: RemoteHost }) {
+  if (LastContact === '') return <>unknown</>;
+  return (
+    <>
+      <When ms={Date.parse(LastContact)} />
+      {Server !== '' && `, with ${Server}`}
+    </>
+  );
+}
