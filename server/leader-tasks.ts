@@ -38,7 +38,6 @@ import { ConfirmedLeaves } from './liveness/confirmed-leaves.ts';
 import type { LivenessContext, LivenessLimits } from './liveness/context.ts';
 import { gossipPresence } from './liveness/gossip-presence.ts';
 import { Liveness } from './liveness/liveness.ts';
-import { noHooks } from './liveness/remote/hooks.ts';
 import { RemoteLiveness } from './liveness/remote/remote-liveness.ts';
 import { NotifyTask } from './notify/notify-task.ts';
 import type { SoftState } from './raft/ready.ts';
@@ -336,7 +335,7 @@ export class LeaderTasks {
         this.#leaderLostWallMs ?? Math.max(this.#savedLeaderWallMs, lastLedWallMs),
       );
       this.#liveness = new Liveness(this.#livenessContext, signal);
-      if (this.#leader.enrollment) this.#remote = new RemoteLiveness(this.#livenessContext, noHooks, signal);
+      if (this.#leader.enrollment) this.#remote = new RemoteLiveness(this.#livenessContext, signal);
       this.targets = new TargetMonitor(this.#leader, signal);
       this.sessions = new SessionExpiry(this.#leader, signal);
       const { agentWatch, autopilot, cursors, notify } = this;

@@ -77,7 +77,9 @@ export class CatalogReader {
       return { items: [], current: true };
     }
     const read = await this.#cache.read(`node ${node}`, { of: 'node', node }, ({ nodes }) =>
-      nodes.map(({ name, address, meta }) => ({ name, address, meta: meta ?? {} })),
+      nodes
+        .filter((row) => row.appliedAs !== 'sites')
+        .map(({ name, address, meta }) => ({ name, address, meta: meta ?? {} })),
     );
     if (allowStale && read.items.length === 0 && this.#unknownNodes.add()) void this.#readNodeList();
     return read;

@@ -58,9 +58,15 @@ export const nodeRow = z.object({
   external: z.boolean(),
   /**
    * The kind of definition from which `rollcall apply` created this external node: a target (a host or URL without an
-   * agent, checked by other agents) or a cron job. Only `rollcall apply` can change such a node.
+   * agent, checked by other agents) or a cron job. Only `rollcall apply` can change such a node. `sites` marks a site,
+   * which only the servers create and change.
    */
-  appliedAs: z.enum(['targets', 'cron_jobs']).optional(),
+  appliedAs: z.enum(['targets', 'cron_jobs', 'sites']).optional(),
+  /**
+   * Set while a remote host or site is failed because a link has failed: that of the host's site, or that of the servers. Such a failure
+   * is not notified.
+   */
+  failedWith: z.enum(['site', 'servers']).optional(),
   /**
    * A counter that is incremented each time the node comes back. A failure report carries the value that its sender
    * saw, and is ignored if the node has come back since then.
@@ -88,6 +94,12 @@ export const nodeRow = z.object({
 });
 export type NodeRow = z.infer<typeof nodeRow>;
 export type RemoteRow = NodeRow & { readonly remote: NonNullable<NodeRow['remote']> };
+
+export type SiteRow = NodeRow & { readonly appliedAs: 'sites' };
+
+export function isSite(row: NodeRow | undefined): row is SiteRow {
+  return row?.appliedAs === 'sites';
+}
 
 export function isRemoteHost(row: NodeRow | undefined): row is RemoteRow {
   return row?.remote !== undefined;

@@ -104,7 +104,7 @@ export const failureEvidence = gossipEvidence.extend({
     .string()
     .optional()
     .describe("Only for a remote host: the server that heard the agent last, or ''."),
-  Site: z.string().optional().describe("Only for a remote host: its site, or ''."),
+  Site: z.string().optional().describe("Only for a remote host or a site: the name of the site, or ''."),
   ReachedInSite: z
     .number()
     .optional()

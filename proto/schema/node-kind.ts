@@ -26,5 +26,10 @@ export const nodeKindNames: Readonly<Record<NodeKind, string>> = {
 /** Returns the kind of a catalog row. A node without a row is a host, because only a host is expected back after its row is gone. */
 export function nodeKindOf(row: Pick<NodeRow, 'appliedAs'> | undefined): NodeKind {
   if (row?.appliedAs === undefined) return 'host';
-  return row.appliedAs === 'targets' ? 'target' : 'job';
+  return ({ targets: 'target', cron_jobs: 'job', sites: 'site' } as const)[row.appliedAs];
+}
+
+/** Whether the node is a target or cron job. Such a node never fails itself, only its checks do. */
+export function hasOnlyChecks(row: Pick<NodeRow, 'appliedAs'> | undefined): boolean {
+  return row?.appliedAs === 'targets' || row?.appliedAs === 'cron_jobs';
 }

@@ -42,8 +42,9 @@ export function failureSentence(evidence: FailureEvidence): string {
 }
 
 /** For example: `No server hears the remote agent. s1 last heard it at 2027-03-01T10:00:00Z. 11 other hosts of site lisbon answer.` */
-function remoteSentence({ LastContact, Server, Site, ReachedInSite = 0 }: FailureEvidence): string {
+function remoteSentence({ LastContact, Server, Site, ReachedInSite }: FailureEvidence): string {
   const contact = LastContact ? ` ${Server} last heard it at ${LastContact.replace(/\.\d+Z$/, 'Z')}.` : '';
+  if (ReachedInSite === undefined) return `No server hears site ${Site}.${contact}`;
   const others =
     ReachedInSite > 1
       ? `${ReachedInSite} other hosts of site ${Site} answer`

@@ -31,9 +31,11 @@ export interface CatalogChanges {
    * excludes an instance.
    */
   readonly services: readonly string[];
+  /** The sites from which a host was removed. */
+  readonly formerSites: readonly string[];
 }
 
-const noChanges: CatalogChanges = { nodes: [], nodeSettings: [], services: [] };
+const noChanges: CatalogChanges = { nodes: [], nodeSettings: [], services: [], formerSites: [] };
 
 export class Catalog {
   /** Which instances are in service discovery, as of the last call of `takeChanges`. */
@@ -41,6 +43,7 @@ export class Catalog {
   readonly instanceLabels = new InstanceLabels();
   readonly #changedNodes = new Set<string>();
   readonly #changedSettings = new Set<string>();
+  readonly #formerSites = new Set<string>();
   readonly indexes = new Indexes();
   readonly #nodes = new Map<string, NodeRow>();
   readonly #nameOfId = new Map<string, string>();
@@ -177,7 +180,9 @@ export class Catalog {
         this.nodeHealth.notPassing(name),
         services,
       );
-    return { nodes, nodeSettings, services: [...services].sort() };
+    const formerSites = [...this.#formerSites].sort();
+    if (formerSites.length > 0) this.#formerSites.clear();
+    return { nodes, nodeSettings, services: [...services].sort(), formerSites };
   }
 
   putNode(row: NodeRow): void {
@@ -192,6 +197,8 @@ export class Catalog {
     }
     this.#nodes.set(row.name, row);
     this.lookups.updateNode(row.name, before, row);
+    if (before?.remote?.site && before.remote.site !== row.remote?.site)
+      this.#formerSites.add(before.remote.site);
     this.#nodeChanged(row.name, row.modifyIndex);
     const affectsRoutes =
       before?.datacenter !== row.datacenter || before.state === 'left' || row.state === 'left';
@@ -235,6 +242,7 @@ export class Catalog {
     this.#removeId(row.id, index);
     this.#nodes.delete(name);
     this.lookups.updateNode(name, row, undefined);
+    if (row.remote?.site) this.#formerSites.add(row.remote.site);
     this.#sortedNames = null;
     this.#nodeChanged(name, index);
     this.indexes.change(topicOf('nodeChecks', name), index, false);

@@ -11,6 +11,8 @@ export class Lookups {
   /** Nodes by their name in lower case. */
   readonly nodeName = new ValueIndex();
   readonly nodeState = new ValueIndex();
+  /** Remote hosts by their site. */
+  readonly nodeSite = new ValueIndex();
   readonly nodeAddress = new ValueIndex();
   /** Nodes by their metadata entries, each encoded with `metaPair`. */
   readonly nodeMeta = new ValueIndex();
@@ -36,6 +38,7 @@ export class Lookups {
     this.nodeName.replace(name, before?.name.toLowerCase(), after?.name.toLowerCase());
     this.nodeState.replace(name, before?.state, after?.state);
     if (before?.state !== after?.state) this.#namesByState = null;
+    this.nodeSite.replace(name, before?.remote?.site || undefined, after?.remote?.site || undefined);
     this.nodeAddress.replace(name, before?.address, after?.address);
     if (before?.meta !== after?.meta)
       this.nodeMeta.replaceAll(name, metaPairs(before?.meta), metaPairs(after?.meta));

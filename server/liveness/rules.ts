@@ -193,8 +193,9 @@ function decideRevoked(facts: Facts): Decision {
   return row.state === 'left' ? reapIfExpired(row, facts) : write(leaveCommand(row, 'operator'));
 }
 
-function reapIfExpired({ name: node, life }: NodeRow, { isExpired }: Facts): Decision {
-  return isExpired ? write({ kind: 'node.reap', v: 1, node, life }) : none();
+/** A host that has failed with its link is kept, because the problem of its site must last for as long as the link is down. */
+function reapIfExpired({ name: node, life, failedWith }: NodeRow, { isExpired }: Facts): Decision {
+  return isExpired && failedWith === undefined ? write({ kind: 'node.reap', v: 1, node, life }) : none();
 }
 
 function firstOf<Input>(rules: ReadonlyArray<Rule<Input>>, facts: Input): Decision {

@@ -8,6 +8,7 @@ import type { Explanation } from '../../proto/schema/api/notify.ts';
 import { isReservedServiceId } from '../../proto/schema/built-in-checks.ts';
 import { affectsDiscovery, startPeriodOf } from '../../proto/schema/check-labels.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
+import { hasOnlyChecks } from '../../proto/schema/node-kind.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import type { Problem, ProblemNotifications } from '../../proto/schema/rpc/problems.ts';
 import { forEachSliced } from '../../proto/slices/lists.ts';
@@ -224,7 +225,7 @@ export function knownSubject(
   id: string,
 ): Subject {
   const check = storedCheckId(id) === serfHealth ? '' : id;
-  if (check === '' && catalog.node(node)?.appliedAs !== undefined) {
+  if (check === '' && hasOnlyChecks(catalog.node(node))) {
     const names = catalog.checksOf(node).map((row) => `${node}/${row.id}`);
     throw new ExpectedError(
       'BAD_REQUEST',

@@ -43,6 +43,7 @@ export function findWarnings(context: MonitorContext): WarningDraft[] {
     ]),
     ...names.map((name) => deliveryWarning(context, name, names)),
     notifyWarning(context),
+    remoteWarning(context),
     ...(leader.state().appliedNotify === '' ? configWarnings(context) : appliedWarnings(context)),
   ].filter((warning) => warning !== null);
 }
@@ -112,6 +113,14 @@ function notifyWarning({ leader, notifyTask }: MonitorContext): WarningDraft | n
   const { isOpen: _, ...draft } = draftOf(leader, 'notify', '', leader.id);
   if (notifyTask.stalledMs < notifyStuckMs) return null;
   const output = `The leader ${draft.node} records failures but does not notify them. See its log, and run \`rollcall operator raft transfer-leader\`.`;
+  return { ...draft, output };
+}
+
+function remoteWarning({ leader }: MonitorContext): WarningDraft | null {
+  if (!leader.state().remoteOutage?.isOpen) return null;
+  const { isOpen: _, ...draft } = draftOf(leader, 'remote', '', leader.id);
+  const output =
+    'The servers have lost all remote agents at once, so the fault is probably at their own end. Check the reverse proxy, the DNS name in `remote.advertise_url`, and the link to the internet. Until a remote agent answers, no remote host or site is monitored.';
   return { ...draft, output };
 }
 

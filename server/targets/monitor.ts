@@ -17,6 +17,7 @@ import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import type { TargetUpdate } from '../fsm/fleet/commands.ts';
 import { agentNodes, parsedOrNull } from '../fsm/fleet/definitions.ts';
 import type { FleetRow } from '../fsm/fleet/state.ts';
+import { linkParentOf } from '../fsm/problems/link-parents.ts';
 import type { LeaderContext } from '../leader/context.ts';
 import { type Assignment, type AvailableAgent, planMoves } from './assign.ts';
 import { Reports } from './reports.ts';
@@ -149,7 +150,12 @@ export class TargetMonitor {
     if (inputs === this.#planned.inputs && this.#running.nowMs() < this.#planned.againMs) return;
     this.#reports.forgetRefusals(state().fleet.targets, this.#availableSince);
     const assignments = await runSliced(clock, this.#assignments());
-    const moves = await runSliced(clock, planMoves(assignments, available));
+    const planned = await runSliced(clock, planMoves(assignments, available));
+    // A target keeps its last agents while their link is down, so that it is known to be stale because of that link.
+    const isBehindLink = (node: string) => linkParentOf(state(), { node, check: '' }) !== null;
+    const moves = planned.filter(
+      ([name, nodes]) => nodes.length > 0 || !state().targetAgents.get(name)?.every(isBehindLink),
+    );
     const wanted = new Map(assignments.map(({ target }) => [target.name, target.agents]));
     for (let at = 0; at < moves.length && !signal.aborted; at += movesMax) {
       const some = moves.slice(at, at + movesMax);

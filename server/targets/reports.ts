@@ -153,8 +153,10 @@ export class Reports {
     }
     for (const [node, reporter] of this.#reporters) {
       reporter.silentMs += passedMs;
-      if (reporter.silentMs < silentMsMax + remoteFactor * (rowOf(node)?.remote?.failedAfterMs ?? 0))
-        continue;
+      const row = rowOf(node);
+      // A host that has failed with its link can stay assigned, but its results no longer count.
+      if (row?.failedWith !== undefined) this.#reporters.delete(node);
+      if (reporter.silentMs < silentMsMax + remoteFactor * (row?.remote?.failedAfterMs ?? 0)) continue;
       this.#reporters.delete(node);
       if (assigned.has(node)) this.#silent.add(node);
     }

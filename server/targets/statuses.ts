@@ -167,7 +167,7 @@ export class TargetStatuses {
       }
       if (isChecked || isTie || current === 'stale') continue;
       const uncheckedMs = Math.min(uncheckedMsMax, Math.max(uncheckedMsMin, limitMs));
-      if (lastedMs(`unchecked ${name}/${id}`) < uncheckedMs) continue;
+      if (lastedMs(`unchecked ${name}/${id}`) < uncheckedMs && !this.#isCutOff(row)) continue;
       const views = this.#views(row, id);
       const output = target === null ? unreadableText(row) : uncheckedText(views);
       update({ check: id, status: 'stale', output }, views);
@@ -272,6 +272,13 @@ export class TargetStatuses {
 
   #agents({ name }: Pick<FleetRow, 'name'>): readonly string[] {
     return this.#leader.state().targetAgents.get(name) ?? [];
+  }
+
+  /** Whether all agents of the target have failed with their link. They have been silent for long, and no agent can take over. */
+  #isCutOff(row: FleetRow): boolean {
+    const { catalog } = this.#leader.state();
+    const agents = this.#agents(row);
+    return agents.length > 0 && agents.every((node) => catalog.node(node)?.failedWith !== undefined);
   }
 
   #results(row: FleetRow, check: string) {

@@ -5,12 +5,14 @@
  * The checks of the target and of its parent run at different times. The target may therefore become critical shortly before
  * the parent, and stay critical for a short time after it. Both times are first recorded as down, and corrected afterwards.
  */
+
 import { isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
 import { affectsDiscovery } from '../../../proto/schema/check-labels.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
 import type { CoreState } from '../core-state.ts';
 import { noChanges } from '../problems/change-feed.ts';
 import { causeOf, type Failure, hasParent } from '../problems/dependencies.ts';
+import type { LinkState } from '../problems/link-parents.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import type { Health } from './health.ts';
 import type { AvailabilityState, FailingDependent } from './state.ts';
@@ -22,7 +24,7 @@ interface DetectionTime {
 }
 
 /** What these rules read of the definitions that `rollcall apply` has stored. */
-export interface AppliedTargets {
+export interface AppliedTargets extends Omit<LinkState, 'catalog'> {
   readonly fleet: {
     readonly targets: ReadonlyMap<string, { readonly detection?: readonly DetectionTime[] }>;
   };

@@ -3,7 +3,7 @@
  * `docs/reference/uptime.md` describes these rules for users.
  */
 import { isMaintenanceId, isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
-import type { CheckRow, NodeRow } from '../../../proto/schema/catalog.ts';
+import { type CheckRow, isSite, type NodeRow } from '../../../proto/schema/catalog.ts';
 import { affectsDiscovery } from '../../../proto/schema/check-labels.ts';
 import { nodeMaintenance } from '../../../proto/schema/constants.ts';
 import { consulStatus } from '../../../proto/schema/consul-status.ts';
@@ -60,7 +60,8 @@ export function healthOfParts(catalog: Catalog, node: NodeRow): PartHealth[] {
   }
   const healthOf = (id: string, own: Readonly<Findings>, shared: Readonly<Findings>): Health => {
     if (ofNode.isInMaintenance || own.isInMaintenance) return 'maintenance';
-    if (node.state === 'failed') return 'failed';
+    // While the servers' own link is down, nobody knows whether a remote host works.
+    if (node.state === 'failed') return node.failedWith === 'servers' ? 'unknown' : 'failed';
     if (own.isDown || shared.isDown) return 'down';
     if (own.isUnknown || shared.isUnknown) return 'unknown';
     // An external node without checks that affect discovery is unknown, because neither an agent nor a check shows that it is up.
@@ -69,7 +70,11 @@ export function healthOfParts(catalog: Catalog, node: NodeRow): PartHealth[] {
     return catalog.nodeHealth.hasPassing(node.name, id) ? 'up' : 'unknown';
   };
   const parts = [
-    { id: '', service: '', health: healthOf('', node.external ? ofTarget : noFindings, noFindings) },
+    {
+      id: '',
+      service: '',
+      health: healthOf('', node.external && !isSite(node) ? ofTarget : noFindings, noFindings),
+    },
   ];
   for (const { id, name } of services)
     parts.push({ id, service: name, health: healthOf(id, byService.get(id) ?? noFindings, ofNode) });

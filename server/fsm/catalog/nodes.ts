@@ -104,6 +104,8 @@ export function upsertAgentNode(
  * target (a host or URL without an agent).
  */
 export function fleetNodeError({ name, appliedAs }: NodeRow): { error: CommandError } {
+  if (appliedAs === 'sites')
+    return reject('BAD_REQUEST', `${name} is a site: it cannot be changed, and goes away with its last host`);
   return reject(
     'BAD_REQUEST',
     `${name} is one of the ${appliedAs}: change it with \`rollcall apply\`, or run \`rollcall remove ${appliedAs === 'targets' ? 'target' : 'cron-job'} ${name}\``,

@@ -5,7 +5,7 @@
 
 import { z } from 'zod';
 import { isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
-import { checkRow, type NodeRow, nodeRow, serviceRow } from '../../../proto/schema/catalog.ts';
+import { checkRow, isSite, type NodeRow, nodeRow, serviceRow } from '../../../proto/schema/catalog.ts';
 import { Catalog, isFleetNodeIn } from '../../catalog/catalog.ts';
 import type { Change } from '../change.ts';
 import type { CatalogState } from '../core-state.ts';
@@ -91,7 +91,7 @@ export const catalogTable = defineTable({
 
 /**
  * Merges a restored snapshot's catalog with the current one.
- * - Agents that the cluster knows keep their current rows, because gossip and the agents have newer data than any
+ * - Agents and sites that the cluster knows keep their current rows, because gossip and the agents have newer data than any
  *   snapshot. Going back to an older position in an agent's journal of changes would also write events twice.
  * - External nodes and unknown agents are taken from the snapshot.
  * - A node that `rollcall apply` created (a target or cron job) and that exists in both keeps its current status. The
@@ -100,7 +100,7 @@ export const catalogTable = defineTable({
 function mergeCatalogs(change: Change<AllowedServices>, saved: Catalog): Catalog {
   const { catalog: present } = change;
   const catalog = new Catalog();
-  const staying = present.nodes().filter((row) => !row.external || isFleetNodeIn(saved, row));
+  const staying = present.nodes().filter((row) => !row.external || isSite(row) || isFleetNodeIn(saved, row));
   const kept = new Set(staying.map(({ name }) => name));
   for (const row of staying) copyNode(change, catalog, present, row);
   for (const row of saved.nodes()) {

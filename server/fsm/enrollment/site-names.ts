@@ -2,6 +2,7 @@
  * Keeps the names of sites and of other nodes apart. A name belongs to a site as soon as one host has enrolled in that site, even if no
  * agent has started yet. As for all nodes, names that differ only in case count as the same name.
  */
+import { isSite } from '../../../proto/schema/catalog.ts';
 import { siteNamed } from '../catalog/host-fields.ts';
 import type { CoreState } from '../core-state.ts';
 import type { ProblemsState } from '../problems/state.ts';
@@ -21,6 +22,8 @@ export function siteProblem(
   if (known !== undefined)
     return `there is a site ${known} already: create a join token with --site ${known}`;
   const row = state.catalog.nodeIgnoringCase(site);
+  // The last host of the site was removed, but is still in the catalog.
+  if (isSite(row) && row.name === site) return null;
   const owner =
     row === undefined ? [...state.enrolledNodes.keys(), ...state.absentNodes.keys()].find(isSame) : row.name;
   if (owner === undefined) return null;

@@ -2,15 +2,19 @@
  * Finds out whether a check or node is failing because something in its `depends_on` has failed. Such a
  * failure is not notified.
  */
-import type { CheckRow } from '../../../proto/schema/catalog.ts';
+
+import { type CheckRow, isSite } from '../../../proto/schema/catalog.ts';
 import { affectsDiscovery, type Dependency, dependenciesOf } from '../../../proto/schema/check-labels.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import type { CoreState } from '../core-state.ts';
 import { maintenanceReason } from '../silences/maintenance.ts';
 import type { Inputs } from './change-feed.ts';
+import { type LinkState, linkParentOf } from './link-parents.ts';
 import type { ProblemsState } from './state.ts';
 
-type DependencyState = Readonly<Pick<CoreState, 'catalog' | 'index'> & Pick<ProblemsState, 'absentNodes'>>;
+type DependencyState = Readonly<
+  Pick<CoreState, 'catalog' | 'index'> & Pick<ProblemsState, 'absentNodes'> & LinkState
+>;
 
 /** Node metadata key whose value lists the nodes that this node depends on, separated by commas. */
 export const nodeDependenciesKey = 'depends_on';
@@ -70,6 +74,9 @@ export function causeOf(
   const entriesByNode = new Map<string, number>();
   const causesOf = (each: Failure) => {
     inputs?.nodes.add(each.node);
+    const link = isFollowed(each.node) ? linkParentOf(state, each, inputs) : null;
+    if (link !== null)
+      return [{ dependency: { node: link, service: '', check: '' }, causes: [{ node: link, check: '' }] }];
     const dependencies = isFollowed(each.node) ? dependenciesOfFailure(catalog, each) : [];
     entriesByNode.set(each.node, (entriesByNode.get(each.node) ?? 0) + dependencies.length);
     return dependencies
@@ -214,7 +221,7 @@ function nodeFailures(state: DependencyState, name: string): readonly Failure[] 
   if (isInMaintenance(state, name, '')) return [{ node: name, check: '', isMaintenance: true }];
   const row = catalog.node(name);
   if (row === undefined) return [];
-  if (!row.external) return row.state === 'failed' ? [{ node: name, check: '' }] : [];
+  if (!row.external || isSite(row)) return row.state === 'failed' ? [{ node: name, check: '' }] : [];
   const failed = catalog
     .checksOf(name)
     .find((check) => check.serviceId === '' && isDown(check) && affectsDiscovery(check));

@@ -2,17 +2,20 @@
  * Keeps the problems of nodes up to date. Consul forgets a node that has left, so a host that never returns from a reboot goes unnoticed.
  * rollcall instead expects a failed or stopped node back until the node is retired, for example with `rollcall force-leave`.
  */
+
 import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import {
   isAboutSecondAgent,
   isMaintenanceId,
   isReservedServiceId,
 } from '../../../proto/schema/built-in-checks.ts';
-import type { NodeRow } from '../../../proto/schema/catalog.ts';
+import { isSite, type NodeRow } from '../../../proto/schema/catalog.ts';
 import { missingAfterDefaultMs } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { FailureEvidence } from '../../../proto/schema/failure.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
+import type { Change } from '../change.ts';
+import type { SitesState } from '../sites/state.ts';
 import { resumeChecks } from './checks.ts';
 import { end, fail, momentOf, pause, put, storedOutput } from './lifecycle.ts';
 import { type AbsentNode, type ProblemChange, type ProblemRow, rowsOf } from './state.ts';
@@ -89,7 +92,7 @@ export function reportMissing(change: ProblemChange, absent: AbsentNode): void {
 }
 
 /** Handles the events whose kind begins with `node.`. They affect the problem of the node itself and the problems of its checks. */
-export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
+export function onNodeEvent(change: ProblemChange & Change<SitesState>, event: HealthEvent): void {
   const { state, catalog } = change;
   const { Node: node, Output: output } = event;
   const at = momentOf(change, event);
@@ -111,6 +114,11 @@ export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
     case 'node.recovered':
       state.absentNodes.delete(node);
       state.retiringNodes.delete(node);
+      if (isSite(catalog.node(node)) && state.siteFailures.get(node)?.returns) {
+        // The command `site.resolved` ends this problem; see `server/fsm/sites/recovery.ts`.
+        pause(change, own && withRealStart(own, event, at.wallMs), 'pending', at);
+        return;
+      }
       // End the problem of the node. The output of the event says why the host was gone, and becomes the text
       // of the recovery notification.
       end(change, own && withRealStart(own, event, at.wallMs), at, 'alive', output);

@@ -4,6 +4,7 @@
  * keeps its checks in the catalog. All other nodes get their problems from the snapshot.
  */
 
+import { isSite } from '../../../proto/schema/catalog.ts';
 import { setIn } from '../../catalog/by-node.ts';
 import { isFleetNodeIn } from '../../catalog/catalog.ts';
 import type { Change } from '../change.ts';
@@ -27,6 +28,7 @@ export function restoreProblems(
   const isKept = (node: string) =>
     node === '' ||
     catalogBefore.node(node)?.external === false ||
+    isSite(catalogBefore.node(node)) ||
     isFleetNodeIn(catalog, catalogBefore.node(node)) ||
     (state.absentNodes.has(node) && catalog.node(node) === undefined);
   // Whether the node gets the problems of the snapshot.

@@ -17,15 +17,16 @@ export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'n
     notify: 'Notifications',
     config: 'Configuration of notifications',
     members: 'Gossip membership',
+    remote: 'Link to the remote agents',
     subscriber: subject === '' ? 'Subscribers' : `Subscriber ${subject}`,
   };
   const name = isLimitName(kind) ? `Limit of ${sharedLimits[kind].what}` : names[kind];
   return { node, service: '', check: `_server_${kind}`, name };
 }
 
-/** A warning is critical if it means that notifications are not arriving, because other failures then go unnoticed. */
+/** A warning is critical if it means that notifications or reports are not arriving, because other failures then go unnoticed. */
 export function severityOf(warning: ServerWarning): Problem['severity'] {
-  return warning.kind === 'delivery' || warning.kind === 'notify' ? 'critical' : 'warning';
+  return ['delivery', 'notify', 'remote'].includes(warning.kind) ? 'critical' : 'warning';
 }
 
 /** Converts an open warning of the servers to a problem, with its durations counted up to `wallMs`. */

@@ -16,6 +16,7 @@ import { acknowledgementsTable } from '../problems/acknowledgements.ts';
 import { problemsTable } from '../problems/table.ts';
 import { restoreTable } from '../restore-table.ts';
 import { silencesTable } from '../silences/table.ts';
+import { sitesTable } from '../sites/table.ts';
 import { autopilotTable } from './autopilot.ts';
 import { clockTable } from './clock.ts';
 import { clusterTable } from './cluster.ts';
@@ -34,6 +35,8 @@ export const tableList = [
   catalogTable,
   nodeExitsTable,
   remoteSilencesTable,
+  // This table adds and removes the rows of sites, so it comes before all other tables that follow the catalog.
+  sitesTable,
   eventsTable,
   skippedIndexesTable,
   cursorsTable,

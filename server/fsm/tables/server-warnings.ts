@@ -11,7 +11,17 @@ import { limitNames } from '../shared-limits.ts';
 import { commandList, count, defineTable } from '../table.ts';
 
 export const serverWarning = z.object({
-  kind: z.enum(['voter', 'disk', 'delivery', 'notify', 'config', 'subscriber', 'members', ...limitNames]),
+  kind: z.enum([
+    'voter',
+    'disk',
+    'delivery',
+    'notify',
+    'config',
+    'subscriber',
+    'members',
+    'remote',
+    ...limitNames,
+  ]),
   /**
    * What the warning is about: the id of a server, the name of a receiver or cursor, or '' for the whole cluster. At most one
    * warning of each kind is open per subject.

@@ -6,27 +6,52 @@ import { noEvidence } from '../../../proto/text/failure-sentence.ts';
 import type { CommandBody } from '../../fsm/command.ts';
 import { failCommand, leaveCommand } from '../commands.ts';
 import { wallMsOf } from '../observation.ts';
-import type { OverdueHost } from './hooks.ts';
+import type { Verdict } from './links.ts';
 
-/** `witnesses` are the servers that have replied. The absence counts from the last contact only if no later contact can be missing. */
-export function silenceCommand(
-  { row, contact, reachedInSite }: OverdueHost,
+export interface Failure extends Verdict {
+  /** The last contact that a server remembers, in Unix milliseconds. */
+  readonly contact: { readonly server: string; readonly wallMs: number } | null;
+  /** Whether no later contact can be missing. Only then does the absence count from `contact`. */
+  readonly isLastContactKnown: boolean;
+}
+
+/** `witnesses` are the servers that have replied. The hosts of one link share a command, up to `hostsMax` in each. */
+export function failureCommands(
+  failures: readonly Failure[],
   witnesses: Iterable<string>,
-  isLastContactKnown: boolean,
-): CommandBody {
-  const evidence: FailureEvidence = {
-    ...noEvidence,
-    Reason: 'timeout',
-    Witnesses: [...witnesses].sort(),
-    LastContact: contact && new Date(contact.wallMs).toISOString(),
-    Server: contact?.server ?? '',
-    Site: row.remote.site,
-    ReachedInSite: reachedInSite,
+  hostsMax: number,
+): CommandBody[] {
+  const Witnesses = [...witnesses].sort();
+  const bodyOf = ({ row, contact, reachedInSite, isLastContactKnown }: Failure) => {
+    const evidence: FailureEvidence = {
+      ...noEvidence,
+      Reason: 'timeout',
+      Witnesses,
+      LastContact: contact && new Date(contact.wallMs).toISOString(),
+      Server: contact?.server ?? '',
+      Site: row.remote.site,
+      ReachedInSite: reachedInSite,
+    };
+    const { kind: _, v: __, ...body } = failCommand(row, evidence);
+    return { ...body, ...(contact && isLastContactKnown && { contactWallMs: contact.wallMs }) };
   };
-  return {
-    ...failCommand(row, evidence),
-    ...(contact && isLastContactKnown && { contactWallMs: contact.wallMs }),
-  };
+  const commands = failures
+    .filter(({ link }) => link === null)
+    .map((failure): CommandBody => {
+      const body = bodyOf(failure);
+      if (failure.row.state === 'alive') return { kind: 'node.failed', v: 1, ...body };
+      return { kind: 'node.failedAlone', v: 1, node: body.node, life: body.life, evidence: body.evidence };
+    });
+  for (const link of ['site', 'servers'] as const) {
+    // The first host of a site gives the site its evidence, so the host with the newest contact comes first.
+    const hosts = failures
+      .filter((failure) => failure.link === link)
+      .sort((a, b) => (b.contact?.wallMs ?? 0) - (a.contact?.wallMs ?? 0))
+      .map(bodyOf);
+    for (let at = 0; at < hosts.length; at += hostsMax)
+      commands.push({ kind: 'link.failed', v: 1, link, hosts: hosts.slice(at, at + hostsMax) });
+  }
+  return commands;
 }
 
 /** For a leave that the agent announced `agoMs` ago, or at an unknown time. A leave from before the election is logged with its time. */

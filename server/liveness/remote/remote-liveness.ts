@@ -4,7 +4,7 @@
  */
 import { isExpected, messageOf } from '../../../proto/errors.ts';
 import { RunningClock } from '../../../proto/running-time.ts';
-import { isRemoteHost, type NodeRow } from '../../../proto/schema/catalog.ts';
+import { isRemoteHost, type NodeRow, type RemoteRow } from '../../../proto/schema/catalog.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import type { RemoteContact } from '../../../proto/schema/rpc/liveness.ts';
 import { forEachSliced } from '../../../proto/slices/lists.ts';
@@ -18,8 +18,8 @@ import { leaveCommand } from '../commands.ts';
 import type { LivenessContext } from '../context.ts';
 import { exitMs } from '../facts.ts';
 import { wallMsOf } from '../observation.ts';
-import { silenceCommand, stopCommand } from './commands.ts';
-import type { OverdueHost, RemoteHooks, RemoteHost } from './hooks.ts';
+import { type Failure, failureCommands, stopCommand } from './commands.ts';
+import { judge, type LinkView, recoveryCommands } from './links.ts';
 import { doubtAfterMs, type RemoteWatch } from './remote-watch.ts';
 import { RemoteReturns } from './returns.ts';
 import { isOverdue, isWorthSaving, leaveOf, siteWindowMs } from './rules.ts';
@@ -34,10 +34,11 @@ const absentMs = 5_000;
 const compareMs = 60_000;
 /** Maximum number of commands that wait for Raft, and of hosts in one command. */
 const writesMax = 500;
+/** How many hosts the servers ping to test their own link. */
+const sampleSize = 20;
 
 export class RemoteLiveness implements Presence {
   readonly #context: LivenessContext;
-  readonly #hooks: RemoteHooks;
   readonly #signal: AbortSignal;
   readonly #running: RunningClock;
   readonly #watches: RemoteWatches;
@@ -49,16 +50,15 @@ export class RemoteLiveness implements Presence {
   #resumedMs = 0;
 
   /** Runs until `signal` aborts at the end of the term. */
-  constructor(context: LivenessContext, hooks: RemoteHooks, signal: AbortSignal) {
+  constructor(context: LivenessContext, signal: AbortSignal) {
     const { clock } = context;
     this.#context = context;
-    this.#hooks = hooks;
     this.#signal = signal;
     this.#running = new RunningClock(clock, pauseMsMin);
     this.#pausedMs = clock.nowMs();
     this.#watches = new RemoteWatches(context.state, () => this.#nowMs());
     this.#survey = new Survey(context, () => this.#nowMs());
-    this.#returns = new RemoteReturns(context, hooks, signal);
+    this.#returns = new RemoteReturns(context, signal);
     // A round can take longer than `pauseMsMin`, so the running clock is read by a loop of its own.
     void every({ clock, signal, intervalMs: tickMs }, () => void this.#nowMs());
     void every({ clock, signal, intervalMs: tickMs }, () => this.#round());
@@ -126,7 +126,7 @@ export class RemoteLiveness implements Presence {
     if (!isEnough || this.#signal.aborted) return;
     const nowMs = this.#nowMs();
     const exits: CommandBody[] = [];
-    const overdue: RemoteWatch[] = [];
+    const overdue: RemoteRow[] = [];
     const current = [...asked.keys()].filter((watch) => this.#watches.update(watch.row.name) === watch);
     for (const watch of current) {
       const { row } = watch;
@@ -143,16 +143,19 @@ export class RemoteLiveness implements Presence {
         exits.push(stopCommand(row, leave.agoMs, nowMs, clock.wallMs()));
       } else if (watch.isInDoubt && isOverdue(row, watch.silentMs(nowMs), nowMs - this.#resumedMs)) {
         if (row.remote.sleeps) exits.push(leaveCommand(row, 'leave'));
-        else overdue.push(watch);
+        else overdue.push(row);
       }
     }
     await this.#write([...exits, ...this.#saveCommands(current, nowMs)]);
-    if (overdue.length > 0) await this.#fail(overdue, witnesses);
+    // The reply of a slow server may have arrived meanwhile.
+    const silent = overdue.filter(({ name }) => this.#watches.get(name)?.isInDoubt);
+    await this.#write(this.#linkCommands(silent, witnesses));
   }
 
   /**
    * Returns the hosts to ask about. The servers ping a host that has been silent for half of its time. Shortly before the time is up,
-   * they also ping the other hosts of its site, whose answers show that the link of the site works.
+   * they also ping the other hosts of its site, whose answers show that the link of the site works, and some hosts elsewhere, whose answers
+   * show that the link of the servers works.
    */
   #questions(nowMs: number): Map<RemoteWatch, Question> {
     const asked = new Map<RemoteWatch, Question>();
@@ -167,8 +170,10 @@ export class RemoteLiveness implements Presence {
       const { failedAfterMs, site, sleeps } = watch.row.remote;
       const silentMs = watch.isInDoubt ? watch.silentMs(nowMs) : 0;
       add(watch, silentMs >= failedAfterMs / 2);
-      if (site !== '' && !sleeps && silentMs >= failedAfterMs - siteWindowMs(watch.row)) sites.add(site);
+      if (!sleeps && silentMs >= failedAfterMs - siteWindowMs(watch.row)) sites.add(site);
     }
+    if (sites.size > 0) for (const watch of this.#watches.sample(sampleSize)) add(watch, true);
+    sites.delete('');
     for (const site of sites) for (const watch of this.#watches.alive(site)) add(watch, true);
     return asked;
   }
@@ -185,40 +190,30 @@ export class RemoteLiveness implements Presence {
     return inBatches(hosts).map((batch) => ({ kind: 'node.silent', v: 1, hosts: batch }));
   }
 
-  async #fail(watches: readonly RemoteWatch[], witnesses: ReadonlySet<string>): Promise<void> {
-    const { clock } = this.#context;
+  /** Returns the commands for the `overdue` hosts, and for the sites and other hosts that share a link with a silent host. */
+  #linkCommands(overdue: readonly RemoteRow[], witnesses: ReadonlySet<string>): CommandBody[] {
+    const { clock, state, clusterMs } = this.#context;
     const nowMs = this.#nowMs();
-    const hostOf = (watch: RemoteWatch): RemoteHost => ({
-      row: watch.row,
-      silentMs: watch.silentMs(nowMs),
-      isInDoubt: watch.isInDoubt,
-    });
-    /** By site and time window, so that the hosts of a large site are counted once. */
-    const reached = new Map<string, number>();
-    const overdue = watches.map((watch): OverdueHost => {
-      const { row, contact } = watch;
-      const { site } = row.remote;
-      const key = `${siteWindowMs(row)} ${site}`;
-      const answers = (other: RemoteWatch) => other.heardAgoMs(nowMs) < siteWindowMs(row);
-      if (!reached.has(key))
-        reached.set(key, site === '' ? 0 : this.#watches.alive(site).filter(answers).length);
+    const view: LinkView = {
+      state: state(),
+      clusterMs: clusterMs(),
+      leadingMs: nowMs - this.#resumedMs,
+      alive: (site) =>
+        this.#watches.alive(site).map((watch) => ({
+          row: watch.row,
+          heardAgoMs: watch.heardAgoMs(nowMs),
+          silentMs: watch.isInDoubt ? watch.silentMs(nowMs) : 0,
+        })),
+    };
+    const recoveries = recoveryCommands(view);
+    // A verdict needs the state after these commands, so it waits for the next round.
+    if (recoveries.some(({ kind }) => kind === 'link.recovered')) return recoveries;
+    const failures = judge(view, overdue).map((verdict): Failure => {
+      const { contact = null, isLastContactKnown = false } = this.#watches.get(verdict.row.name) ?? {};
       const wallMs = wallMsOf(clock.nowMs() - (contact?.atMs ?? 0), clock.wallMs());
-      return {
-        ...hostOf(watch),
-        reachedInSite: reached.get(key)!,
-        contact: contact && { server: contact.server, wallMs },
-      };
+      return { ...verdict, contact: contact && { server: contact.server, wallMs }, isLastContactKnown };
     });
-    const failing = await this.#hooks.beforeFailures(overdue, (site) =>
-      this.#watches.alive(site).map(hostOf),
-    );
-    await this.#write(
-      failing.flatMap((host) => {
-        // The reply of a slow server may have arrived meanwhile.
-        const watch = this.#watches.get(host.row.name);
-        return watch?.isInDoubt ? [silenceCommand(host, witnesses, watch.isLastContactKnown)] : [];
-      }),
-    );
+    return [...recoveries, ...failureCommands(failures, witnesses, writesMax)];
   }
 
   /** An agent calls the leader when it connects. This method is for an agent that has kept its connection, or cannot sync. */

@@ -4,11 +4,9 @@ import { sleep } from '../../../proto/notifier.ts';
 import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import type { RunReport } from '../../../proto/schema/rpc/liveness.ts';
-import { hostFieldsOf } from '../../fsm/catalog/host-fields.ts';
 import type { LivenessContext } from '../context.ts';
 import { exitMs, lastCallMs } from '../facts.ts';
 import { explainReturn } from '../gaps.ts';
-import type { RemoteHooks } from './hooks.ts';
 
 /** How long the leader delays a return until the agent has said why it was gone, and how often the leader asks. */
 const reasonWaitMs = 5_000;
@@ -16,14 +14,12 @@ const reasonRetryMs = 250;
 
 export class RemoteReturns {
   readonly #context: LivenessContext;
-  readonly #hooks: RemoteHooks;
   readonly #signal: AbortSignal;
   /** The returns in progress, by node name. */
   readonly #pending = new Map<string, Promise<void>>();
 
-  constructor(context: LivenessContext, hooks: RemoteHooks, signal: AbortSignal) {
+  constructor(context: LivenessContext, signal: AbortSignal) {
     this.#context = context;
-    this.#hooks = hooks;
     this.#signal = signal;
   }
 
@@ -49,7 +45,6 @@ export class RemoteReturns {
       throw new ExpectedError('BUSY', `${node} has left, and its agent has not started again yet`);
     if (this.#signal.aborted) throw new ExpectedError('NO_LEADER');
     const evidence: AbsenceEvidence | null = report && explainReturn(state(), node, report, clock.wallMs());
-    await this.#hooks.beforeReturn(node, hostFieldsOf(state(), identity).remote?.site ?? '', evidence);
     await propose({
       kind: 'node.alive',
       v: 1,

@@ -66,6 +66,21 @@ export class RemoteWatches {
       .filter(({ row }) => row.state === 'alive' && (site === undefined || row.remote.site === site));
   }
 
+  /** Returns up to `size` alive hosts that are not in doubt, with at most two of each site. */
+  sample(size: number): RemoteWatch[] {
+    const found: RemoteWatch[] = [];
+    for (const [site, names] of this.#bySite) {
+      const limit = site === '' ? size : Math.min(size, found.length + 2);
+      for (const name of names) {
+        if (found.length >= limit) break;
+        const watch = this.#byNode.get(name)!;
+        if (watch.row.state === 'alive' && !watch.isInDoubt) found.push(watch);
+      }
+      if (found.length >= size) break;
+    }
+    return found;
+  }
+
   #remove({ row: { name, remote } }: RemoteWatch): void {
     this.#byNode.delete(name);
     const ofSite = this.#bySite.get(remote.site);

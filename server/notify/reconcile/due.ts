@@ -11,6 +11,7 @@ import type { Member } from '../../fsm/tables/notify.ts';
 import { earliest, never } from '../now.ts';
 import { activeRecipients, defaultDelayMs, groupOf, type Recipient, waitMsOf } from '../routing.ts';
 import { isBeforeLoss } from '../suppression/lost-history.ts';
+import { isLinkName } from '../suppression/suppression.ts';
 import type { IndexedIncident, Membership } from './incident-index.ts';
 import type { Pass } from './pass.ts';
 import type { Due, Progress, ReceiverInput } from './types.ts';
@@ -78,7 +79,9 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
   const isAcknowledged = pass.acknowledgedBy(problem) !== null;
   const isReleased =
     suppressedBy === null && (earlier !== null || (before?.isAcknowledged && !isAcknowledged));
-  const graceMs = earlier === 'parent' ? afterParentMs : 0;
+  // A host that has failed with its link has had its `remote.failed_after` to return.
+  const hasWaited = problem.status === 'failed' && isLinkName(before?.parent ?? '');
+  const graceMs = earlier === 'parent' && !hasWaited ? afterParentMs : 0;
   return {
     severity: isOpen ? problem.severity : null,
     suppressedBy,

@@ -2,6 +2,7 @@
  * Finds the problems that a change can affect. While a pass evaluates a key (the problems of one node, check or service),
  * it notes the inputs that it reads. A later pass evaluates that key again only if one of these inputs has changed.
  */
+import { isSite } from '../../../proto/schema/catalog.ts';
 import type { RouteConfig } from '../../../proto/schema/notify/settings.ts';
 import type { Silence } from '../../../proto/schema/rpc/silences.ts';
 import type { Acknowledgement } from '../../fsm/problems/acknowledgements.ts';
@@ -96,9 +97,10 @@ export class SilenceWatch {
     const affectsParents = [...active, ...changed].some(({ host }) => host !== undefined);
     for (const stored of problems.values()) {
       const subject = silenceSubjectOf(state, namedOf(subjectOf(stored)));
-      // A silence can also affect a whole service through any of its instances.
+      // A silence can also affect a whole service through any of its instances, and a site through its hosts.
       if (
         subject.node === '' ||
+        isSite(state.catalog.node(subject.node)) ||
         changed.some((each) => covers(each, subject)) ||
         (affectsParents && hasParent(state.catalog, subject))
       )

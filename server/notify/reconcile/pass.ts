@@ -3,6 +3,7 @@
  * problems, routes and times through this class, which notes what they have read and until when their result holds.
  */
 
+import { isSite } from '../../../proto/schema/catalog.ts';
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { type Inputs, inputKinds } from '../../fsm/problems/change-feed.ts';
@@ -17,6 +18,7 @@ import {
   selectsInstances,
   serviceRecipientsOf,
 } from '../routing.ts';
+import { hostSubjects, siteRecipientsOf } from '../site-subjects.ts';
 import { type Flap, lastingMs, updateFlap } from '../suppression/flapping.ts';
 import { needsConfirmation } from '../suppression/lost-history.ts';
 import {
@@ -59,7 +61,7 @@ export class Pass {
   dueClusterMs = never;
   #lastStartWallMs: number | null = null;
   readonly #problems = new Map<StoredProblem, Problem>();
-  readonly #serviceRecipients = new Map<Problem, readonly Recipient[]>();
+  readonly #combinedRecipients = new Map<Problem, readonly Recipient[]>();
   readonly #suppressions = new Map<Problem, Suppression | null>();
   readonly #dependencies: Inputs = { nodes: new Set(), nodeSettings: new Set(), services: new Set() };
 
@@ -148,9 +150,20 @@ export class Pass {
     const recipients =
       problem.kind === 'service' && selectsInstances(routes)
         ? this.#recipientsOfService(problem)
-        : this.before.problems.recipients(routes, problem, severity);
+        : (this.#recipientsOfSite(problem) ?? this.before.problems.recipients(routes, problem, severity));
     for (const { route } of recipients)
       if (route.hours !== null) this.inputs.add(inputOf('hours', routes.indexOf(route)));
+    return recipients;
+  }
+
+  /** Returns null if the problem is not that of a site. */
+  #recipientsOfSite(problem: Problem): readonly Recipient[] | null {
+    const { state, config } = this.input;
+    if (!isSite(state.catalog.node(problem.node))) return null;
+    const recipients =
+      this.#combinedRecipients.get(problem) ??
+      siteRecipientsOf(config.routes, state, problem, hostSubjects(state, problem.node), this.now.wallMs);
+    this.#combinedRecipients.set(problem, recipients);
     return recipients;
   }
 
@@ -158,12 +171,12 @@ export class Pass {
     const { state, config } = this.input;
     this.inputs.add(inputOf('services', problem.serviceName));
     const recipients =
-      this.#serviceRecipients.get(problem) ??
+      this.#combinedRecipients.get(problem) ??
       serviceRecipientsOf(config.routes, problem, [
         ...this.before.problems.routedInstances(config.routes, state, problem),
         ...formerSubjects(state, problem),
       ]);
-    this.#serviceRecipients.set(problem, recipients);
+    this.#combinedRecipients.set(problem, recipients);
     return recipients;
   }
 
@@ -204,6 +217,8 @@ export class Pass {
     // A failing check updates its problem when its `depends_on` changes, so the other checks of the node do not matter.
     const isFailing = problem.ended === null && problem.paused === '';
     read[isFailing ? 'nodeSettings' : 'nodes'].add(problem.node);
+    for (const host of this.input.state.catalog.lookups.nodeSite.nodes(problem.node).keys())
+      read.nodeSettings.add(host);
     // No input changes when the maintenance of a parent stops holding the problem back.
     if (isFailing && found?.kind === 'parent')
       this.hasReached(this.now.clusterMs + parentMaintenanceMsMax - problem.failingMs);

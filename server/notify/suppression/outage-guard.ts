@@ -72,7 +72,7 @@ export function* surveyOutages(
     onlyNodes ?? new Set([...nodeState.nodes('failed').keys(), ...checkStatus.nodes('critical').keys()]);
   yield* forEachSliced(names, (name) => {
     const node = catalog.node(name);
-    if (node === undefined || node.state === 'left') return;
+    if (node === undefined || node.state === 'left' || node.failedWith !== undefined) return;
     for (const scope of failingScopes(input, node, nowWallMs - settings.withinMs)) {
       if (!outages.has(scope)) recentlyFailed.add(name);
       else if (onlyNodes !== null) continue;
@@ -225,7 +225,7 @@ export function outageOf(
   alert: Pick<Alert, 'node' | 'service' | 'check' | 'sinceWallMs'>,
 ): Outage | null {
   const node = outages.size === 0 ? undefined : catalog.node(alert.node);
-  if (node === undefined) return null;
+  if (node === undefined || node.failedWith !== undefined) return null;
   // A failed node affects the tags of all its services. A failed check affects only the tags of its own service.
   const services = catalog
     .servicesOf(node.name)

@@ -3,12 +3,14 @@
  * log, and a receiver that was told about a failure is still told about its end.
  */
 
+import { isSite } from '../../../proto/schema/catalog.ts';
 import { type Dependency, labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { hostSilenceLimits } from '../../../proto/schema/rpc/silences.ts';
 import { ackKey } from '../../fsm/problems/acknowledgements.ts';
 import type { Inputs } from '../../fsm/problems/change-feed.ts';
 import { causeOf, type Failure } from '../../fsm/problems/dependencies.ts';
+import { linkParentOf, serversLink } from '../../fsm/problems/link-parents.ts';
 import {
   isSilencedByHost,
   maintenanceOf,
@@ -20,6 +22,7 @@ import {
 import type { State } from '../../fsm/state.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { instanceSubjects } from '../instance-subjects.ts';
+import { hostSubjects } from '../site-subjects.ts';
 
 export interface Suppression {
   readonly kind: 'silence' | 'maintenance' | 'start_period' | 'parent' | 'unconfirmed';
@@ -64,7 +67,14 @@ export function suppressionOf(
     problem.kind === 'service'
       ? silenceOfService(state, problem, nowWallMs, inputs)
       : suppressedBy(state, namedOf(problem), nowWallMs, inputs, problem.failingMs);
-  return found ?? (problem.isStarting ? starting : null);
+  return found ?? silenceOfSite(state, problem, nowWallMs) ?? (problem.isStarting ? starting : null);
+}
+
+/** A site is notified in place of its hosts, so it is silenced if all of them are silenced or in maintenance. */
+function silenceOfSite(state: Readonly<State>, problem: Problem, nowWallMs: number): Suppression | null {
+  if (!isSite(state.catalog.node(problem.node))) return null;
+  const all = hostSubjects(state, problem.node).map((host) => plannedOf(state, namedOf(host), nowWallMs));
+  return all.includes(null) ? null : (all[0] ?? null);
 }
 
 /** A whole service is silenced only if all its failed instances are. Otherwise one instance could silence it with a tag or label. */
@@ -113,7 +123,39 @@ export function suppressedBy(
   inputs?: Inputs,
   failingMs = 0,
 ): Suppression | null {
-  return plannedOf(state, subject, nowWallMs) ?? dependencyOf(state, subject, nowWallMs, failingMs, inputs);
+  return (
+    plannedOf(state, subject, nowWallMs) ??
+    linkOf(state, subject, nowWallMs, inputs) ??
+    dependencyOf(state, subject, nowWallMs, failingMs, inputs)
+  );
+}
+
+const serversLinkName = "the servers' link to the remote agents";
+
+/** Whether this `name` of a parent is that of a site or of the servers' link. */
+export function isLinkName(name: string): boolean {
+  return name === serversLinkName || name.startsWith('site ');
+}
+
+/** Returns the site, or the link of the servers, that explains the failure of a remote host or of something that needs that host. */
+function linkOf(
+  state: Readonly<State>,
+  subject: Named,
+  nowWallMs: number,
+  inputs?: Inputs,
+): Suppression | null {
+  const node = linkParentOf(state, subject, inputs);
+  if (node === null) return null;
+  const isServers = node === serversLink;
+  const name = isServers ? serversLinkName : `site ${node}`;
+  const isDown = isServers ? state.remoteOutage?.isOpen : state.catalog.node(node)?.state === 'failed';
+  const isSilenced =
+    !isServers && plannedOf(state, namedFailure(state, { node, check: '' }), nowWallMs) !== null;
+  return {
+    kind: 'parent',
+    reason: `${name} ${isDown ? 'is down' : 'has only just recovered'}`,
+    parent: { name, node, check: '', isSilenced },
+  };
 }
 
 /**
@@ -177,6 +219,10 @@ function dependencyOf(
   const cause = causeOf(state, subject, inputs, { isIgnored });
   if (cause === null) return null;
   const { node, check, isMaintenance = false } = cause;
+  if (node === serversLink) {
+    const parent = { name: serversLinkName, node, check, isSilenced: false };
+    return { dependency: cause.dependency, kind: 'parent', reason: `${serversLinkName} is down`, parent };
+  }
   const row = state.catalog.check(node, check);
   const named = namedFailure(state, cause);
   const name = check === '' ? `node ${node}` : `check ${check} on ${node}`;

@@ -85,6 +85,7 @@ export function problemLines(state: Readonly<State>, problem: Problem, wallMs: n
   if (problem.ended !== null) return lines;
   if (problem.paused === 'left')
     lines.push(`Its node ${shutdownText(state.absentNodes.get(problem.node)?.isUnconfirmed)}`);
+  else if (problem.paused === 'pending' && problem.kind === 'node') lines.push('The site answers again');
   else if (problem.paused !== '') lines.push(pausedLines[problem.paused]);
   if (problem.kind === 'check' && problem.service === '') {
     // Name the services that this node check takes down, because they get no notification of their own and would not be

@@ -7,6 +7,7 @@ import { canReadService } from '../../../proto/acl/event-access.ts';
 import { requireSilencing } from '../../../proto/acl/on-call.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
+import { hasOnlyChecks } from '../../../proto/schema/node-kind.ts';
 import { acknowledgementRpc } from '../../../proto/schema/rpc/acknowledgements.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
@@ -42,11 +43,7 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
       );
       // A node that was defined with `rollcall apply` (a cron job, or a host or URL that other agents check) has no
       // agent that could fail, only checks. Acknowledging such a node therefore acknowledges all its failing checks.
-      if (
-        body.incident === '' &&
-        body.check === '' &&
-        fsm.state.catalog.node(body.node)?.appliedAs !== undefined
-      ) {
+      if (body.incident === '' && body.check === '' && hasOnlyChecks(fsm.state.catalog.node(body.node))) {
         const checks = open
           .filter(({ node, ended }) => node === body.node && ended === null)
           .map(({ check }) => check);

@@ -3,7 +3,6 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import type { RemoteContact, RunReport } from '../../../proto/schema/rpc/liveness.ts';
 import type { LivenessContext } from '../../../server/liveness/context.ts';
 import { Liveness } from '../../../server/liveness/liveness.ts';
-import { noHooks } from '../../../server/liveness/remote/hooks.ts';
 import { RemoteLiveness } from '../../../server/liveness/remote/remote-liveness.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { FakeGossip } from '../fakes.ts';
@@ -74,7 +73,7 @@ function context(gossip = new FakeGossip()): LivenessContext {
 function lead(): RemoteLiveness {
   term.abort();
   term = new AbortController();
-  return new RemoteLiveness(context(), noHooks, term.signal);
+  return new RemoteLiveness(context(), term.signal);
 }
 
 function connect(node: string, settings = {}, site?: string): void {
@@ -170,7 +169,7 @@ test.each(['election', 'pause'])(
     let pausedMs = 0;
     const nowMs = () => clock.nowMs() + pausedMs;
     const pausable = { nowMs, wallMs: () => clock.wallMs(), after: clock.after.bind(clock) };
-    new RemoteLiveness({ ...context(), clock: pausable }, noHooks, term.signal);
+    new RemoteLiveness({ ...context(), clock: pausable }, term.signal);
     silence('r1');
     await clock.settleFor(55_000);
     servers.s2.heardUntilMs.clear();

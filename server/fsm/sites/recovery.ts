@@ -1,0 +1,114 @@
+/**
+ * A site recovers with its first host. Its problem ends a little later, when the other hosts have said why they were gone and have sent
+ * their journals. So one notification can tell what happened.
+ */
+import { z } from 'zod';
+import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
+import { boundedName } from '../../../proto/schema/bounded.ts';
+import { isRemoteHost, isSite, type RemoteRow } from '../../../proto/schema/catalog.ts';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { type ApplyResult, unchanged } from '../outcome.ts';
+import { end, momentOf } from '../problems/lifecycle.ts';
+import { rowsOf } from '../problems/state.ts';
+import { putFailedWith, putSite, type SiteChange } from './rows.ts';
+import { hostsOfSite, type Returns } from './state.ts';
+import { endedChecksText, siteRecoveryText } from './texts.ts';
+
+/** Handles an event after which a remote host is no longer failed. Returns whether the table has changed. */
+export function onHostEvent(change: SiteChange, { Kind, Node, Evidence }: HealthEvent): boolean {
+  const hasReturned = Kind === 'node.recovered' || Kind === 'node.joined';
+  const row = hasReturned || Kind === 'node.left' ? change.catalog.node(Node) : undefined;
+  if (row === undefined || isSite(row)) return false;
+  if (row.failedWith !== undefined) putFailedWith(change, row, undefined);
+  if (!hasReturned || !isRemoteHost(row)) return false;
+  // The absence of a host that had failed alone says nothing about its site.
+  const absence = row.failedWith === undefined ? undefined : ((Evidence ?? {}) as AbsenceEvidence);
+  return recoverLinks(change, row, absence);
+}
+
+export const linkRecoveredBody = z.object({ node: boundedName });
+
+/** For a host that answers again before it has failed itself, such as one with a long `remote.failed_after`. */
+export function applyLinkRecovered(
+  change: SiteChange,
+  { node }: z.infer<typeof linkRecoveredBody>,
+): ApplyResult {
+  const row = change.catalog.node(node);
+  return isRemoteHost(row) && recoverLinks(change, row, undefined) ? {} : unchanged;
+}
+
+function recoverLinks(change: SiteChange, host: RemoteRow, absence: AbsenceEvidence | undefined): boolean {
+  const { catalog, state } = change;
+  const { clusterMs, siteFailures } = state;
+  const endsOutage = state.remoteOutage?.isOpen === true;
+  if (endsOutage) state.remoteOutage = { isOpen: false, changedClusterMs: clusterMs };
+  const site = catalog.node(host.remote.site);
+  if (!isSite(site)) return endsOutage;
+  const { name } = site;
+  const known = siteFailures.get(name) ?? { offset: 0, changedClusterMs: clusterMs, returns: null };
+  if (site.state === 'alive' && known.returns === null) return endsOutage;
+  const returns = withReturn(known.returns, absence, clusterMs);
+  if (site.state === 'alive') {
+    siteFailures.set(name, { ...known, returns });
+    return true;
+  }
+  // Nobody was told about a site that had failed with the servers' link, so there is no notification to wait for.
+  const isOwnFailure = site.failedWith === undefined;
+  siteFailures.set(name, { ...known, changedClusterMs: clusterMs, returns: isOwnFailure ? returns : null });
+  putSite(change, { ...site, state: 'alive', life: site.life + 1 });
+  change.emit({
+    Kind: 'node.recovered',
+    Node: name,
+    From: 'failed',
+    To: 'alive',
+    Cause: 'join',
+    Output: `${host.name} answers again. ${siteRecoveryText(returns, awayCount(change, name))}`.trim(),
+    Evidence: absence?.AbsentMs === undefined ? null : { AbsentMs: absence.AbsentMs },
+    Life: site.life + 1,
+  });
+  return true;
+}
+
+function withReturn(
+  known: Returns | null,
+  absence: AbsenceEvidence | undefined,
+  nowClusterMs: number,
+): Returns {
+  const returns = { keptRunning: 0, lostPower: 0, other: 0, ...known, lastClusterMs: nowClusterMs };
+  if (absence?.Absence === 'unreachable') returns.keptRunning += 1;
+  else if (absence?.Absence === 'host_crashed') returns.lostPower += 1;
+  else if (absence !== undefined) returns.other += 1;
+  return returns;
+}
+
+function awayCount({ catalog }: SiteChange, site: string): number {
+  return hostsOfSite(catalog, site).filter(({ failedWith }) => failedWith !== undefined).length;
+}
+
+export const siteResolvedBody = z.object({ site: boundedName });
+
+/** Ends the problem of a site that has recovered, at the time of the recovery. */
+export function applySiteResolved(
+  change: SiteChange,
+  { site }: z.infer<typeof siteResolvedBody>,
+): ApplyResult {
+  const { catalog, state } = change;
+  const [row, known] = [catalog.node(site), state.siteFailures.get(site)];
+  if (!isSite(row) || !known?.returns) return unchanged;
+  state.siteFailures.set(site, { ...known, returns: null });
+  const endedChecks = hostsOfSite(catalog, site)
+    .flatMap(({ name }) => rowsOf(state, name))
+    .filter(({ ended, severityOffset }) => ended?.status === 'passing' && severityOffset > known.offset)
+    .map(({ subject }) => `${subject.node} (${subject.checkName})`);
+  const lines = [
+    siteRecoveryText(known.returns, awayCount(change, site)),
+    endedChecksText(endedChecks.sort()),
+  ];
+  const now = momentOf(change);
+  const at = { ...now, wallMs: now.wallMs - Math.round(now.clusterMs - known.changedClusterMs) };
+  const output = lines.filter((line) => line !== '').join('\n');
+  end(change, state.problems.get(site)?.get(''), at, 'alive', output || 'The site answers again.');
+  // The leader reviews the problems that the site has suppressed when the row of the site changes.
+  putSite(change, row);
+  return {};
+}

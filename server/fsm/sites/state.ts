@@ -1,0 +1,46 @@
+/**
+ * What the servers keep about sites besides their rows in the catalog. A site is a group of remote hosts that share one link to the
+ * servers; see `docs/concepts/sites.md`.
+ */
+import { z } from 'zod';
+import { isRemoteHost, type RemoteRow } from '../../../proto/schema/catalog.ts';
+import type { Catalog } from '../../catalog/catalog.ts';
+import { count } from '../table.ts';
+
+/** Counts the hosts that had failed with their site and are back, by what their agents say about the absence. */
+const returns = z.object({ keptRunning: count, lostPower: count, other: count, lastClusterMs: z.number() });
+export type Returns = Readonly<z.infer<typeof returns>>;
+
+export const siteFailure = z.object({
+  /** The offset of the site's `node.failed`. */
+  offset: count,
+  /** When the site failed, or when it recovered if it is alive. */
+  changedClusterMs: z.number(),
+  /** Set from the recovery of the site until its problem ends, because the other hosts need some seconds to report. */
+  returns: returns.nullable(),
+});
+export type SiteFailure = Readonly<z.infer<typeof siteFailure>>;
+
+export const remoteOutage = z.object({
+  isOpen: z.boolean(),
+  /** When the outage began, or when it ended if it is not open. */
+  changedClusterMs: z.number(),
+});
+
+export interface SitesState {
+  /** The last failure of each site, by name. */
+  siteFailures: Map<string, SiteFailure>;
+  /** The last time that the servers lost all remote agents at once, or null. While it is open, `_server_remote` is raised. */
+  remoteOutage: Readonly<z.infer<typeof remoteOutage>> | null;
+}
+
+/** Returns all hosts of a site, sorted by name. */
+export function hostsOfSite(catalog: Catalog, site: string): RemoteRow[] {
+  const names = [...catalog.lookups.nodeSite.nodes(site).keys()].sort();
+  return names.map((name) => catalog.node(name)).filter(isRemoteHost);
+}
+
+/** Whether the silence of this host says something about its link: the host does not sleep, was not shut down, and has not failed alone. */
+export function isExpectedToAnswer({ state, remote, failedWith }: RemoteRow): boolean {
+  return !remote.sleeps && (state === 'alive' || (state === 'failed' && failedWith !== undefined));
+}
