@@ -12,6 +12,7 @@ import {
 } from '../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { compileEventFilter } from '../../../proto/filter/event-filter.ts';
+import { isSite } from '../../../proto/schema/catalog.ts';
 import {
   type ListedProblem,
   type LogPosition,
@@ -156,9 +157,12 @@ export async function readProblems(
     access.allowsAll('node:read')
       ? names.size
       : [...names.keys()].filter((name) => access.allows('node:read', name)).length;
-  const count = (wanted: NodeState) => countReadable(state.catalog.lookups.nodeState.nodes(wanted));
-  // Do not count targets (hosts or URLs without an agent) and cron jobs as alive nodes. They are catalog nodes whose
-  // state stays `alive` even while they are down.
+  const { lookups } = state.catalog;
+  const sites = lookups.nodeSite.counts().map(([name]) => state.catalog.node(name));
+  const count = (wanted: NodeState) =>
+    countReadable(lookups.nodeState.nodes(wanted)) -
+    sites.filter((row) => isSite(row) && row.state === wanted && access.allows('node:read', row.name)).length;
+  // Count only hosts. Targets and cron jobs are catalog nodes whose state stays `alive` even while they are down.
   const alive = count('alive') - countReadable(state.fleet.targets) - countReadable(state.fleet.cron_jobs);
   const counts = {
     offset: state.events.last,
