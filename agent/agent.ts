@@ -4,7 +4,9 @@
  *     local services and checks → (server port) → node id check → gossip → (Raft) → connection to the servers
  *     → anti-entropy → HTTP API and DNS → first run of the checks → retry_join
  *
- * They stop in reverse order. Errors of this host (a port in use, an unreadable folder, a copied data directory) end the
+ * A remote agent has no gossip, server port or DNS, and checks its node id on its first connection.
+ *
+ * The parts stop in reverse order. Errors of this host (a port in use, an unreadable folder, a copied data directory) end the
  * start before gossip announces the agent.
  */
 
@@ -16,6 +18,7 @@ import { startRenewal } from './start/enrolled-host.ts';
 import { startGossipCluster } from './start/gossip-cluster.ts';
 import { openLocal, startChecks, stopChecks } from './start/local.ts';
 import { makeReloader } from './start/reload.ts';
+import { startRemoteCluster } from './start/remote-cluster.ts';
 import { announceRetirement, type ServerConnection, useServers } from './start/server-connection.ts';
 import { findUnknownNames, startNameSearch } from './start/unknown-names.ts';
 import { ownApi } from './watches/own-api.ts';
@@ -69,7 +72,7 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
   // The local checks and the server connection depend on each other: servers ask this agent for check outputs, and some
   // checks query the servers. `connection` does not exist yet, so it is passed as a function.
   const local = await openLocal(context, () => connection);
-  const cluster = await startGossipCluster(context, local);
+  const cluster = await (config.remote === null ? startGossipCluster : startRemoteCluster)(context, local);
   const connection: ServerConnection = useServers(context, local, cluster);
   const parts = { ...local, ...connection };
 
@@ -118,9 +121,9 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
   await startApi(context, parts, cluster, agent);
   running.onStop(() => watches.stop());
   watches.configure(current.config.watches);
-  startChecks(context, local);
+  startChecks(context, local, cluster.slowLink);
   cluster.startJoining();
-  startRenewal(context, local, cluster.rpc);
+  startRenewal(context, local, cluster);
   startNameSearch(context, parts);
   return agent;
 }

@@ -157,6 +157,11 @@ export class CheckRunner {
     return [...this.#checks.values()].map((check) => check.view());
   }
 
+  /** Gives every check a new start period, as after a restart of the agent. */
+  restartStartPeriods(): void {
+    for (const check of this.#checks.values()) check.restartStartPeriod();
+  }
+
   #stop(check: ScheduledCheck, then = () => {}): void {
     const stopped = check.stop().then(() => {
       this.#stopping.delete(stopped);

@@ -145,6 +145,12 @@ export class ScheduledCheck {
     this.#scheduleExpiry();
   }
 
+  /** Begins a new start period, as after a restart of the agent. */
+  restartStartPeriod(): void {
+    this.#startedAtMs = this.#now().nowMs;
+    this.#isRestarting = true;
+  }
+
   /** Aborts the active run and resolves when it has ended. */
   async stop(): Promise<void> {
     this.#stopped = true;

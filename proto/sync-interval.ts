@@ -5,6 +5,8 @@
  * added.
  */
 export const compareIntervalMs = 60_000;
+/** The same for a remote agent. Its traffic may be metered, and it compares after each new connection anyway. */
+export const remoteCompareIntervalMs = 5 * 60_000;
 const membersPerScale = 128;
 
 /**

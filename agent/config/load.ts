@@ -10,6 +10,7 @@ import { type Definitions, readDefinitions } from './definitions/definitions.ts'
 import { expandDefinitions } from './definitions/expand.ts';
 import { isPackagedChecksFile } from './definitions/packaged-checks.ts';
 import { formatProblem, type Problem, Problems } from './problems.ts';
+import { isRemoteAgent, remoteLayer } from './remote-rules.ts';
 import { reportReplacedMeta } from './replaced-meta.ts';
 import { resolveConfig } from './resolve.ts';
 import { applyRules, hostLayer } from './rules.ts';
@@ -84,7 +85,7 @@ export async function loadConfig(
   );
   const right = given.map((layer) => validateSettings(layer, problems));
   const base = [defaultLayer(), hostLayer(host), ...(dev ? [devLayer()] : [])];
-  const merged = mergeLayers([...base, ...right]);
+  const merged = mergeLayers([...base, ...(right.some(isRemoteAgent) ? [remoteLayer()] : []), ...right]);
   reportReplacedMeta(right, merged, problems);
   reportConsulKeys(mergeLayers(given.map(consulPart)), problems);
 

@@ -6,6 +6,7 @@ import { isIPv6 } from 'node:net';
 import { isLoopback, isUnspecified } from '../../proto/text/address.ts';
 import { defaultPlace } from './defaults.ts';
 import type { Problems } from './problems.ts';
+import { checkRemote } from './remote-rules.ts';
 import { checkAcl } from './settings/acl.ts';
 import { checkEnrollment } from './settings/enrollment.ts';
 import { checkGossipTiming } from './settings/gossip-timing.ts';
@@ -56,6 +57,7 @@ export function applyRules(merged: SourceObject, context: RuleContext, problems:
     checkTls(tree, read(tree, ['server']) === true, problems);
     checkHttps(tree, problems);
     checkEnrollment(tree, problems);
+    checkRemote(tree, problems);
     checkRemotePort(tree, problems);
     checkUnusedKeys(tree, problems);
   }

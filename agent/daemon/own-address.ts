@@ -28,7 +28,8 @@ export async function followAddress(
   logger: Logger,
   signal: AbortSignal,
 ): Promise<AddressChoice | null> {
-  const { addressChoice, advertise, dataDir } = current();
+  const { addressChoice, advertise, dataDir, remote } = current();
+  if (remote !== null) return null;
   const ports = { clock, logger, signal, network: hostNetwork() };
   if (addressChoice === null) {
     logger.info(`this host advertises ${advertise.host}, as configured`);

@@ -24,7 +24,7 @@ export function isCertificateFor(certificate: string, { ca, key }: { ca: string;
 /**
  * Prepares the renewable certificate of a host that was enrolled with a join token, or returns undefined for other
  * hosts. Call it before the `TlsReloader` reads the certificate files. If the certificate has expired, a server signs a
- * new one for itself. On a client agent, the function rejects with BAD_REQUEST and advice. `store` receives each new
+ * new one for itself. On a client agent, the function rejects with BAD_REQUEST and advice. A remote agent may still renew it. `store` receives each new
  * certificate as PEM, and by default replaces the file.
  */
 export async function openOwnCertificate(
@@ -49,7 +49,7 @@ export async function openOwnCertificate(
     (Date.now() < validity.fromWallMs || validity.untilWallMs <= Date.now())
   )
     await store(await sign());
-  else if (validity !== null && validity.untilWallMs <= Date.now()) {
+  else if (validity !== null && config.remote === null && validity.untilWallMs <= Date.now()) {
     const [end, now] = [validity.untilWallMs, Date.now()].map((ms) => new Date(ms).toISOString());
     const text = `the certificate of this host expired at ${end}, and its clock says ${now}: if the clock is right, ${enrollAgain({ role: 'client' })}`;
     throw new ExpectedError('BAD_REQUEST', text);

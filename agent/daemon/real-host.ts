@@ -4,6 +4,7 @@
  */
 
 import { createHash } from 'node:crypto';
+import { uptime } from 'node:os';
 import { resolve } from 'node:path';
 import { readBootId } from '../../checks/host/host-facts.ts';
 import { realCheckHost } from '../../checks/host/real-check-host.ts';
@@ -65,12 +66,16 @@ export async function openHost(
   const warning = config.dataDir === null ? null : await makeDataDirPrivate(config.dataDir);
   if (warning !== null) logger.warn(warning);
   const checkHost = openCheckHost(folder, logger);
+  const remoteNetwork = realRemoteNetwork(config, tls);
   const host = {
     clock,
     random,
     disk,
     network: tls.network,
-    remoteNetwork: realRemoteNetwork(config, tls),
+    remoteNetwork,
+    enrollmentDialer: remoteNetwork,
+    // The uptime of Linux includes the time in suspend.
+    suspendedMs: () => uptime() * 1_000 - clock.nowMs(),
     checkHost,
     ...(disk instanceof FallbackDisk && { directDisk: new RealDisk() }),
     bootId: await readBootId(),

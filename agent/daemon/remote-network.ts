@@ -1,22 +1,23 @@
 /** The real `RemoteNetwork`. It loads its code on first use, so that other agents and servers never load `ws`. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { lazyImport } from '../../proto/lazy-import.ts';
-import type { RemoteDialer } from '../../proto/remote/dialer.ts';
 import type { RemoteNetwork } from '../../proto/remote/network.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
+import type { EnrollmentDialer } from '../enrollment/connect-remote.ts';
 import type { TlsReloader } from './tls-reloader.ts';
 
-const loadDialer = lazyImport(() => import('../../proto/remote/dialer.ts'));
-
 /** `config` must be that of an enrolled host before the network is used. */
-export function realRemoteNetwork(config: AgentConfig, tls: Pick<TlsReloader, 'material'>): RemoteNetwork {
-  let dialer: RemoteDialer | undefined;
+export function realRemoteNetwork(
+  config: AgentConfig,
+  tls: Pick<TlsReloader, 'material'>,
+): RemoteNetwork & EnrollmentDialer {
+  const dialer = lazyImport(async () => {
+    const { RemoteDialer } = await import('../../proto/remote/dialer.ts');
+    return new RemoteDialer(config.remote?.proxy ?? null);
+  });
   return {
-    async dial(url, signal) {
-      const { RemoteDialer } = await loadDialer();
-      dialer ??= new RemoteDialer(null);
-      return dialer.dial(url, tls.material!, signal);
-    },
+    dial: async (url, signal) => (await dialer()).dial(url, tls.material!, signal),
+    dialEnrollment: async (...given) => (await dialer()).dialEnrollment(...given),
     async listen(at, events) {
       const { ca, caKey } = await (await import('./authority.ts')).loadAuthority(config);
       const { issuePortCertificates } = await import('../enrollment/x509.ts');

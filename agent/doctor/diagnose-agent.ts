@@ -4,6 +4,7 @@ import { lazyImport } from '../../proto/lazy-import.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { GossipingAgent } from './cluster.ts';
 import { critical, type Diagnosis } from './finding.ts';
+import type { RemoteAgent } from './remote.ts';
 
 const load = lazyImport(() => import('./diagnose.ts'));
 
@@ -11,7 +12,10 @@ const load = lazyImport(() => import('./diagnose.ts'));
  * Runs the doctor's examinations inside the agent. If there are too few file descriptors to load their code, that is
  * the only finding.
  */
-export async function diagnoseAgent(config: AgentConfig, agent: GossipingAgent): Promise<Diagnosis> {
+export async function diagnoseAgent(
+  config: AgentConfig,
+  agent: GossipingAgent | RemoteAgent,
+): Promise<Diagnosis> {
   try {
     return await (await load()).diagnose(config, agent);
   } catch (error) {

@@ -21,6 +21,7 @@ import { type Diagnosis, type Finding, type Result, skipped, warning } from './f
 import { examineNetwork } from './network.ts';
 import { examinePorts } from './ports.ts';
 import { examineReachability } from './reachability.ts';
+import { examineLink, examineUrls, type RemoteAgent } from './remote.ts';
 import { examineRemotePort } from './remote-port.ts';
 import { examineDescriptors, examineDisk } from './resources.ts';
 import { examineRights } from './rights.ts';
@@ -41,9 +42,42 @@ export interface ServiceRights {
 /** Examines this host and its connections. `agent` is null outside of an agent. Never rejects. */
 export async function diagnose(
   config: AgentConfig,
-  agent: GossipingAgent | null,
+  agent: GossipingAgent | RemoteAgent | null,
   { read = readText, mayUseLowPorts = false }: ServiceRights = {},
 ): Promise<Diagnosis> {
+  const ports = agent === null ? examinePorts(config, mayUseLowPorts) : null;
+  const clock = agent === null ? Promise.resolve([skipped('Needs a running agent.')]) : examineClock(agent);
+  const names = agent?.findUnknownNames?.().then((found) => (found ?? []).map((text) => warning(text, '')));
+  const examineCluster = (): Subjects => {
+    if (agent === null && config.remote !== null) return { servers: examineUrls(config), clock };
+    if (agent !== null && 'link' in agent)
+      return { servers: examineLink(agent), ...(names && { names }), clock };
+    return examineGossipCluster(config, agent, read, { ports, names, clock });
+  };
+  const subjects = {
+    ...(ports && { ports }),
+    ...examineCluster(),
+    certificates: examineCertificates(config, read),
+    heartbeat: examineHeartbeat(config, agent),
+    rights: examineRights(config),
+    disk: examineDisk(config),
+    descriptors: examineDescriptors(config),
+  };
+  const findings = await Promise.all(Object.entries(subjects).map(([name, work]) => findingsOf(name, work)));
+  return { Node: config.nodeName, Findings: findings.flat() };
+}
+
+type Examination = Promise<readonly Result[]>;
+/** The running examinations by their subject, in the order of the output. */
+type Subjects = Record<string, Examination>;
+
+/** Examines how a server or a client agent takes part in its cluster. */
+function examineGossipCluster(
+  config: AgentConfig,
+  agent: GossipingAgent | null,
+  read: ReadText,
+  { ports, names, clock }: { ports: Examination | null; names: Examination | undefined; clock: Examination },
+): Subjects {
   const joins = resolveJoinAddresses(config);
   // On a host that was enrolled with a join token, ask the servers whether they still accept the host, and for the
   // current gossip keys. Skip that inside a running agent, which asks the servers itself and already has the keys.
@@ -77,14 +111,10 @@ export async function diagnose(
       isAgentRunning: agent !== null,
     }),
   ];
-  const ports = agent === null ? examinePorts(config, mayUseLowPorts) : null;
-  const subjects = {
-    ...(ports && { ports }),
+  return {
     ...(agent && { servers: examineServers(agent) }),
     ...(reply && { servers: reply.then(async (answer) => [await examineAdmission(config, answer)]) }),
-    ...(agent?.findUnknownNames && {
-      names: agent.findUnknownNames().then((found) => (found ?? []).map((text) => warning(text, ''))),
-    }),
+    ...(names && { names }),
     ...(agent && { versions: examineVersions(agent) }),
     dns: joins.then(examineDns),
     network: network(),
@@ -92,16 +122,9 @@ export async function diagnose(
     reachability: Promise.resolve(ports).then(reachability),
     ...(config.server &&
       config.ports.remote !== -1 && { remote: examineRemotePort(config, agent !== null, read) }),
-    clock: agent === null ? Promise.resolve([skipped('Needs a running agent.')]) : examineClock(agent),
+    clock,
     keys: examineKeys(config, agent),
-    certificates: examineCertificates(config, read),
-    heartbeat: examineHeartbeat(config, agent),
-    rights: examineRights(config),
-    disk: examineDisk(config),
-    descriptors: examineDescriptors(config),
   };
-  const findings = await Promise.all(Object.entries(subjects).map(([name, work]) => findingsOf(name, work)));
-  return { Node: config.nodeName, Findings: findings.flat() };
 }
 
 /**

@@ -49,7 +49,7 @@ export async function listenProblems(config: AgentConfig, ignored: readonly stri
 function listenersOf(config: AgentConfig) {
   const { ports, bind } = config;
   const listeners = [
-    ['serf_lan', bind.port, [bind.host], ['TCP', 'UDP']],
+    ['serf_lan', config.remote === null ? bind.port : -1, [bind.host], ['TCP', 'UDP']],
     ['server', config.server ? ports.server : -1, [bind.host], ['TCP']],
     ['remote', ports.remote, config.remoteHosts, ['TCP']],
     ['http', ports.http, config.clientHosts, ['TCP']],

@@ -16,13 +16,13 @@ export interface HostSetup {
 
 /** Derives the directories and the role from the configuration. The host must be enrolled. */
 export function setupOf(
-  config: Pick<AgentConfig, 'configPaths' | 'dataDir' | 'server' | 'enrollment'>,
+  config: Pick<AgentConfig, 'configPaths' | 'dataDir' | 'server' | 'enrollment' | 'remote'>,
 ): HostSetup {
   const { configPaths, server, enrollment } = config;
   const dataDir = config.dataDir ?? enrollment!.directory;
   const ownFile = configPaths.find((path) => path.endsWith(`/${enrollmentFileName}`));
   const configDir = ownFile === undefined ? (configPaths[0] ?? '.') : dirname(ownFile);
-  return { configDir, dataDir, role: server ? 'server' : 'client' };
+  return { configDir, dataDir, role: server ? 'server' : config.remote ? 'remote' : 'client' };
 }
 
 /** Advice for enrolling a host again with its current name and data. */

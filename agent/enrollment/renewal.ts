@@ -46,6 +46,8 @@ export interface RenewalPorts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly certificate: Omit<OwnCertificate, 'credentials'>;
+  /** Whether the servers renew this host's certificate after it has expired. Default: false. */
+  readonly isRenewableLate?: boolean;
   askServer(): Promise<string>;
   /** Sets the built-in check `_agent_certificate`. A null `problem` means that all is well. */
   report(problem: string | null, severity?: 'warning' | 'critical'): void;
@@ -121,7 +123,7 @@ async function renew({ clock, logger, certificate, askServer }: RenewalPorts): P
 }
 
 function reportFailure(
-  { clock, logger, certificate, report }: RenewalPorts,
+  { clock, logger, certificate, isRenewableLate, report }: RenewalPorts,
   reason: string,
   isFirst: boolean,
 ): void {
@@ -129,7 +131,7 @@ function reportFailure(
   const used = usedPart(validity, clock.wallMs());
   const end = new Date(validity.untilWallMs).toISOString();
   const advice =
-    used >= 1 && certificate.sign === null
+    used >= 1 && certificate.sign === null && !isRenewableLate
       ? ` If the clock is right, ${enrollAgain({ role: 'client' })}.`
       : '';
   const text = `The certificate of this host ${used >= 1 ? 'expired' : 'expires'} at ${end} and cannot be renewed: ${reason}.${advice}`;

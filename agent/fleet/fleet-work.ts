@@ -21,7 +21,7 @@ import { Backoff } from '../../proto/tasks.ts';
 import { makeUuid } from '../../proto/text/uuid.ts';
 import type { StoredValue } from '../local/registrations.ts';
 import { admit } from './admit.ts';
-import { type TargetCheck, TargetChecks } from './target-checks.ts';
+import { type SlowLink, type TargetCheck, TargetChecks } from './target-checks.ts';
 
 /**
  * How often the agent fetches its checks from the leader even if its server has announced no change, because that
@@ -114,10 +114,10 @@ export class FleetWork {
     return this.#admitted.checks;
   }
 
-  start(): void {
+  start(slowLink?: SlowLink): void {
     const { signal } = this.#stopping;
     this.#targets.set(this.#admitted.targets, this.#ports.outputLimits());
-    void this.#targets.report(signal);
+    void this.#targets.report(signal, slowLink);
     void this.#watch(signal);
     void this.#update(signal);
   }

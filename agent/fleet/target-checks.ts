@@ -39,6 +39,14 @@ export interface TargetCheck {
   readonly definition: CheckDefinition;
 }
 
+/** The link of a remote agent. While it is down, the agent probably cannot reach its targets either, through no fault of theirs. */
+export interface SlowLink {
+  /** The time between two reports without a change. */
+  readonly reportMs: number;
+  /** Resolves with the last time at which the link was down, on the monotonic clock. Rejects if it is down now. */
+  lastOutageMs(): Promise<number>;
+}
+
 export interface TargetChecksPorts {
   readonly node: string;
   readonly nodeId: string;
@@ -65,6 +73,10 @@ export class TargetChecks {
   #unsent: Set<string> | null = new Set();
   /** For how many runs in a row each check has had `mayBeTargetFault`. The runner does not count such runs as failures. */
   readonly #unknownRuns = new WeakMap<CheckDefinition, number>();
+  /** The arguments of the last call of `set`. */
+  #assigned: Parameters<TargetChecks['set']> | null = null;
+  /** No result is older than this time on the monotonic clock. */
+  #resultsSinceMs: number;
   #isUrgent = false;
   #discardsOutput = false;
 
@@ -72,6 +84,7 @@ export class TargetChecks {
     const { node, clock, checkTypes } = ports;
     this.#ports = ports;
     this.#changes = new Notifier(clock);
+    this.#resultsSinceMs = clock.nowMs();
     const onChange = ({ definition, to }: { definition: CheckDefinition; to: string }) => {
       if (to === 'stale') this.#update(definition.id);
     };
@@ -93,6 +106,8 @@ export class TargetChecks {
   set(checks: readonly TargetCheck[], limits: OutputLimits): void {
     const before = this.#results;
     if (before.size + checks.length === 0) return;
+    if (before.size === 0) this.#resultsSinceMs = this.#ports.clock.nowMs();
+    this.#assigned = [checks, limits];
     this.runner.setOutputLimits(limits);
     this.#discardsOutput = limits.discard;
     this.#results = new Map();
@@ -124,12 +139,16 @@ export class TargetChecks {
   /**
    * Keeps sending the check results to the leader until `signal` aborts. An agent without such checks sends nothing.
    */
-  async report(signal: AbortSignal): Promise<void> {
+  async report(signal: AbortSignal, link?: SlowLink): Promise<void> {
     const { node, nodeId, runId, clock } = this.#ports;
     for (let sequence = 1; !signal.aborted; ) {
       if (this.#unsent !== null && !this.#isUrgent)
-        await this.#changes.wait(this.#results.size === 0 ? 3_600_000 : reportMs, signal);
+        await this.#changes.wait(this.#results.size === 0 ? 3_600_000 : (link?.reportMs ?? reportMs), signal);
       await sleep(clock, gatherMs, signal);
+      if (link !== undefined && !(await this.#discardAfterOutage(link))) {
+        await sleep(clock, retryMs, signal);
+        continue;
+      }
       const unsent = this.#unsent;
       this.#isUrgent = false;
       if (signal.aborted || (unsent !== null && this.#results.size === 0)) continue;
@@ -153,6 +172,24 @@ export class TargetChecks {
         await sleep(clock, retryMs, signal);
       }
     }
+  }
+
+  /**
+   * Starts all checks anew if the link has been down since their first results, which discards the results and the active runs. Returns
+   * false if there is a result to send and the link is down now.
+   */
+  async #discardAfterOutage(link: SlowLink): Promise<boolean> {
+    if (this.#results.size === 0 || this.#unsent?.size === 0) return true;
+    try {
+      if ((await link.lastOutageMs()) <= this.#resultsSinceMs) return true;
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+      return false;
+    }
+    const [checks, limits] = this.#assigned!;
+    this.set([], limits);
+    this.set(checks, limits);
+    return true;
   }
 
   async #send(report: ParamsOf<'targets.report'>): Promise<void> {

@@ -4,12 +4,10 @@
  */
 
 import { createHash } from 'node:crypto';
-import type { Clock } from '../../proto/host.ts';
-import type { Logger } from '../../proto/logger.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
 import type { ConflictingNode } from '../gossip/gossip-event.ts';
 import type { GossipThreadMessage } from '../gossip-runtime/thread-messages.ts';
-import type { AgentChecks } from '../local/agent-checks.ts';
+import { type NameConflictPorts, reportNameConflict, reportSecondAgent } from '../local/name-conflict.ts';
 
 type EventDraft = Extract<JournalDraft, { kind: 'event' }>;
 
@@ -45,16 +43,9 @@ export interface ObservedAddress {
   readonly atWallMs: number;
 }
 
-export interface GossipThreadMessagesPorts {
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly checks: AgentChecks;
-  readonly hasAccessControl: boolean;
+export interface GossipThreadMessagesPorts extends NameConflictPorts {
   /** Whether this host is enrolled. A name conflict in gossip then proves nothing. Default: false. */
   readonly isEnrolled?: boolean;
-  /** Advice for the operator when two agents have this node name. */
-  readonly nameAdvice: string;
-  record(draft: JournalDraft): void;
   /** Called when a running agent with another node id has this node's name. This agent must then stop. */
   onNameTaken(message: string): void;
 }
@@ -143,11 +134,7 @@ export class GossipThreadMessages {
 
   /** Reports that a second agent runs with this node's name. */
   reportSecondAgent(other: ConflictingNode): void {
-    this.#ports.logger.warn('another agent uses the name of this node', { ...other });
-    this.#reportConflict(
-      other,
-      `an agent at ${other.address} also uses the node name ${other.name}, so its host is not monitored: ${this.#ports.nameAdvice}`,
-    );
+    reportSecondAgent(this.#ports, other);
   }
 
   #mayLogDropped(reason: 'error' | 'overload'): boolean {
@@ -164,21 +151,8 @@ export class GossipThreadMessages {
     const text = `gossip says that an agent at ${other.address} also uses the node name ${other.name}. Any host with the gossip key can say that, so this agent keeps running. If that address is not a copy of this host, find the host that sends it, revoke that host, and run \`rollcall keyring rotate\``;
     logger.warn(text);
     // Gossip must not replace the report of a real copy.
-    if (!this.#ports.checks.hasSecondAgent()) this.#reportConflict(other, text, { source: 'gossip' });
-  }
-
-  #reportConflict(
-    { name, address, id }: ConflictingNode,
-    output: string,
-    labels?: Record<string, string>,
-  ): void {
-    const { checks, clock, hasAccessControl } = this.#ports;
-    this.#record('security.name_conflict', `${address} uses the name ${name}`, { Address: address, Id: id });
-    // The check outlasts the conflict, and restored servers would take the time at which they learn of the check for that of the conflict.
-    const dated = `${output}\nSeen at ${new Date(clock.wallMs()).toISOString()}. The check passes 10 minutes after the last attempt.`;
-    // With ACLs, the check for the name conflict is only a warning. Any member can claim this node's name without a
-    // token, and must not be able to make a healthy node critical.
-    checks.report('nameConflict', dated, hasAccessControl ? 'warning' : 'critical', labels);
+    if (!this.#ports.checks.hasSecondAgent())
+      reportNameConflict(this.#ports, other, text, { source: 'gossip' });
   }
 
   /** Returns the addresses from which other members see this agent's packets, most recently reported last. */

@@ -11,7 +11,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger } from '../../proto/logger.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 
-type Listeners = Pick<AgentConfig, 'bind' | 'ports'>;
+type Listeners = Pick<AgentConfig, 'bind' | 'ports'> & Partial<Pick<AgentConfig, 'remote'>>;
 
 /** Longer than a test of the ports takes. */
 const startWaitMs = 30_000;
@@ -41,9 +41,9 @@ export async function testWithPortLock<T>(config: Listeners, test: () => Promise
 }
 
 /** Returns the function that releases the lock, or null if the lock is still taken after `waitMs`. */
-async function acquire({ bind, ports }: Listeners, waitMs: number): Promise<(() => void) | null> {
-  // Several agents can have the gossip port 0, which means any free port.
-  const port = bind.port || ports.http;
+async function acquire({ bind, ports, remote }: Listeners, waitMs: number): Promise<(() => void) | null> {
+  // Several agents can have the gossip port 0, which means any free port. A remote agent has no gossip port.
+  const port = (remote ? 0 : bind.port) || ports.http;
   if (process.platform !== 'linux' || port <= 0) return () => {};
   for (let waitedMs = 0; ; waitedMs += retryMs) {
     const server = createServer((socket) => socket.destroy());

@@ -18,15 +18,17 @@ interface CallbackPorts {
   token(): string | undefined;
   /** Null until gossip has started. */
   runHistory(): Pick<RunHistory, 'report'> | null;
-  /** Returns the gossip membership, or null until gossip has started. */
-  gossip(): Pick<GossipMembership, 'ring' | 'changeKeyring' | 'stats'> | null;
+  /** Returns the gossip membership, or null until gossip has started, and always on a remote agent. */
+  gossip(): Pick<GossipMembership, 'ring' | 'changeKeyring'> | null;
+  /** Resolves when a pause that has just ended is in the run history. */
+  notePauses?(): Promise<unknown>;
 }
 
 export function makeAgentRpcHandlers(
   node: string,
   local: Pick<LocalServices, 'checks' | 'values' | 'runCheck' | 'setMaintenance' | 'services' | 'saved'>,
   nodeId: Pick<NodeIdCheck, 'answer'>,
-  { token, runHistory, gossip }: CallbackPorts,
+  { token, runHistory, gossip, notePauses }: CallbackPorts,
 ): Handlers {
   return {
     calls: {
@@ -46,8 +48,7 @@ export function makeAgentRpcHandlers(
         checkRequest(node, params.node, peer);
         const history = runHistory();
         if (history === null) throw new ExpectedError('BUSY', 'this agent is still starting');
-        // The gossip thread answers this call after its earlier messages, so a pause that has just ended is in the report.
-        await gossip()?.stats();
+        await notePauses?.();
         return history.report();
       },
       'agent.run': async (params, peer) => {

@@ -18,6 +18,8 @@ import type { NodeIdClaim, NodeIdHolder, Rpc } from '../../proto/rpc.ts';
 
 /** Timeout for asking all servers together, so that unreachable servers do not delay the agent's start for long. */
 const askTimeoutMs = 2_000;
+/** The timeout of a remote agent. The servers wait several seconds for a connection of this host that is lost but still open. */
+const remoteAskTimeoutMs = 10_000;
 /** Time between two attempts of a starting server to have the other servers confirm its node id. */
 const confirmIntervalMs = 500;
 const ownClaimsMax = 100;
@@ -42,6 +44,8 @@ export interface NodeIdCheckPorts {
   readonly nodeId: string;
   /** Whether this agent is a server. Default: false. */
   readonly isServer?: boolean;
+  /** Whether this is a remote agent. Default: false. */
+  readonly isRemote?: boolean;
   /** Name and advertised host of this agent. */
   readonly node: string;
   readonly address: string;
@@ -70,6 +74,8 @@ export class NodeIdCheck {
    * not enough for that, because a copied virtual machine has the same instance id.
    */
   readonly #ownClaims: number[] = [];
+  /** The claim of this agent that waits for its answer. */
+  #pending: NodeIdClaim | null = null;
   #confirmed = false;
   /** Instance id (a random id per process) of the agent that was last reported to `onCopy` for having this node id. */
   #lastCopy = '';
@@ -122,13 +128,18 @@ export class NodeIdCheck {
     const own = this.#claim();
     const isOwnClaim = claim.instance === own.instance && this.#ownClaims.includes(claim.runningMs);
     if (claim.nodeId !== own.nodeId || isOwnClaim || this.#holder !== null) return { holder: null };
-    const { isServer } = this.#ports;
+    const { isServer, isRemote } = this.#ports;
     const holder = { node: own.node, address: own.address };
     // A client agent never gives up its node id for a claim that the server could not verify. A server must still
     // compare running times in case it started together with its copy, because servers send their claims without a
     // token.
     if (!isVerified && !isServer) return { holder };
-    if (this.#confirmed || isOlder(own, claim, sameStartMs[isServer ? 'server' : 'client'])) {
+    // The claim of a remote agent can be in transit for seconds. If two claims cross, both agents therefore compare the same two claims,
+    // so that they cannot both give up.
+    const keepsId = isRemote
+      ? isOlder(this.#pending ?? own, claim, Number.MIN_VALUE)
+      : isOlder(own, claim, sameStartMs[isServer ? 'server' : 'client']);
+    if (this.#confirmed || keepsId) {
       // A claim to this node id that was made before this process started may be a delayed message from the
       // previous agent process on this host. Do not report that claim as a second host with the same id.
       const isFromBeforeStart = claim.atWallMs < own.atWallMs - own.runningMs;
@@ -153,12 +164,14 @@ export class NodeIdCheck {
     const claim = this.#claim();
     this.#ownClaims.push(claim.runningMs);
     if (this.#ownClaims.length > ownClaimsMax) this.#ownClaims.shift();
+    const timeoutMs = this.#ports.isRemote ? remoteAskTimeoutMs : askTimeoutMs;
+    this.#pending = claim;
     try {
       const params = { claim, isVerified: false };
-      const { holder } = await server.call('node.claim', params, { timeoutMs: askTimeoutMs });
+      const { holder } = await server.call('node.claim', params, { timeoutMs });
       // Ignore a late answer and ask again. The request contains this agent's running time, so a request that was
       // delayed, for example while waiting for a connection, can make this agent seem younger than its copy.
-      if (holder !== null && this.#claim().runningMs - claim.runningMs > askTimeoutMs) {
+      if (holder !== null && this.#claim().runningMs - claim.runningMs > timeoutMs) {
         this.askSoon();
         return false;
       }
@@ -166,6 +179,8 @@ export class NodeIdCheck {
     } catch (error) {
       if (!isExpected(error)) throw error;
       return false;
+    } finally {
+      if (this.#pending === claim) this.#pending = null;
     }
     if (this.#holder !== null) throw inUse(this.#holder);
     return true;

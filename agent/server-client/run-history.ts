@@ -103,7 +103,7 @@ export class RunHistory {
   /** True once the clock of the servers has dated `#bootGap`. The clock of the host then no longer matters. */
   #isDatedByServers = false;
 
-  /** Begins a run. Create the history when gossip has started, because other members can reach the agent from then on. */
+  /** Begins a run. Create the history when the cluster can notice the agent. */
   constructor(options: RunHistoryOptions) {
     const { clock, file, node, nodeId } = options;
     this.#options = options;
@@ -123,9 +123,18 @@ export class RunHistory {
     void every({ clock, signal, intervalMs: saveIntervalMs, firstMs: 0 }, () => this.#send(rpc));
   }
 
-  /** Records a pause that has just ended. Only the gossip thread can measure a pause: a blocked main thread is not an absence. */
-  notePause(pauseMs: number): void {
+  /** Returns the time of the servers in Unix milliseconds, or null while it is not known. */
+  serversWallMs(): number | null {
+    return this.#serversClock && this.#options.clock.nowMs() + this.#serversClock.offsetMs;
+  }
+
+  /**
+   * Records a pause that has just ended. On an agent that gossips, only the gossip thread can measure a pause: a blocked main thread is
+   * not an absence. `suspendedMs` is the part of the pause that the monotonic clock has left out.
+   */
+  notePause(pauseMs: number, suspendedMs = 0): void {
     if (pauseMs < pauseMsMin) return;
+    if (suspendedMs > 0) this.#noteSuspend(suspendedMs);
     const untilMs = this.#options.clock.nowMs();
     this.#add({
       fromMs: untilMs - pauseMs,
@@ -149,6 +158,16 @@ export class RunHistory {
     this.#stopping.abort();
     this.#ending ??= this.#save(end);
     await this.#ending;
+  }
+
+  /** Everything before a suspend is longer ago than the monotonic clock says. */
+  #noteSuspend(suspendedMs: number): void {
+    for (const gap of this.#gaps) {
+      gap.fromMs -= suspendedMs;
+      gap.untilMs -= suspendedMs;
+    }
+    this.#recordedSinceMs -= suspendedMs;
+    this.#serversClock &&= { ...this.#serversClock, offsetMs: this.#serversClock.offsetMs + suspendedMs };
   }
 
   /** Takes over the gaps of the previous run, and adds the gap between that run and this run. */

@@ -21,6 +21,7 @@ import type {
 } from '../../proto/rpc.ts';
 import { Backoff } from '../../proto/tasks.ts';
 import { formatAddress } from '../../proto/text/address.ts';
+import { isRepeatable, noServersError } from './retries.ts';
 import { ServerChange, type ServerConnection } from './server-change.ts';
 import type { LinkStatus, ServerLink } from './server-link.ts';
 import { StandbyConnections } from './standby-connections.ts';
@@ -360,10 +361,8 @@ export class ServerPool implements ServerLink {
     else this.#setCurrent(server, connection);
   }
 
-  /** Creates the NO_SERVERS error. Its message begins with Consul's wording, which API clients recognise. */
   #noServers(): ExpectedError {
-    const reason = this.#ports.noServersReason?.() || this.#lastFailure;
-    return new ExpectedError('NO_SERVERS', ['No known Consul servers', reason].filter(Boolean).join(': '));
+    return noServersError(this.#ports.noServersReason?.() || this.#lastFailure);
   }
 
   async #connectTo(server: KnownServer): Promise<ServerConnection | undefined> {
@@ -452,33 +451,4 @@ function hasAddress(servers: readonly KnownServer[], { address: { host, port } }
 
 function isReadAnswer(answer: unknown): answer is ReadAnswer<unknown> {
   return typeof answer === 'object' && answer !== null && 'knownLeader' in answer;
-}
-
-/** Whether a call without a response may be sent to another server without taking effect twice. */
-function isRepeatable<M extends CallMethod>(method: M, params: RpcCalls[M]['params']): boolean {
-  if (method === 'catalog.write')
-    return (params as RpcCalls['catalog.write']['params']).idempotencyKey !== null;
-  return [
-    'agent.output',
-    'agent.values',
-    'catalog.query',
-    'catalog.versions',
-    'kv.query',
-    'kv.read',
-    'kv.versions',
-    'session.destroy',
-    'session.query',
-    'session.renew',
-    'session.versions',
-    'status',
-    'status.full',
-    'leader.time',
-    'journal.deliver',
-    'liveness.confirmLeave',
-    'liveness.observe',
-    'liveness.reportGaps',
-    'journal.digest',
-    'journal.compare',
-    'snapshot.restore',
-  ].includes(method);
 }

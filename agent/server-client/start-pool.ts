@@ -90,7 +90,8 @@ export function startPool(ports: StartPoolPorts): ServerPool {
   return pool;
 }
 
-async function adoptCluster(folder: DataFolder, clusterId: string): Promise<void> {
+/** Saves the cluster id of a server that has accepted this agent. */
+export async function adoptCluster(folder: DataFolder, clusterId: string): Promise<void> {
   // Adopting a different cluster id is safe, because the handshake only accepts another cluster if it was recovered
   // from the old cluster.
   if (clusterId !== '' && folder.meta.clusterId !== clusterId) await folder.update({ clusterId });

@@ -1,11 +1,12 @@
 /**
  * What an agent needs from its cluster, whatever way it takes part in it. `gossip-cluster.ts` implements this for the members of the
- * gossip pool.
+ * gossip pool, and `remote-cluster.ts` for remote agents.
  */
 import type { Rpc } from '../../proto/rpc.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { RunningAgent } from '../doctor/cluster.ts';
 import type { Diagnosis } from '../doctor/finding.ts';
+import type { SlowLink } from '../fleet/target-checks.ts';
 import type { HttpGossip } from '../http/context.ts';
 import type { EmbeddedServer } from '../server-client/embedded-server.ts';
 import type { NodeIdCheck } from '../server-client/node-id-check.ts';
@@ -23,6 +24,10 @@ export interface Cluster {
   /** What API clients can do by gossip. Null if this agent does not gossip. */
   readonly gossip: HttpGossip | null;
   readonly nodeId: Pick<NodeIdCheck, 'isInUse'>;
+  /** Set if the network of this host may fail while the agent checks targets; see `TargetChecks`. */
+  readonly slowLink?: SlowLink;
+  /** Returns the time of the servers in Unix milliseconds. Set if the agent must work with any time on its own clock. */
+  readonly serversWallMs?: () => number;
   /** Returns the shortest time between two comparisons of this agent's services and checks with the catalog, in milliseconds. */
   compareIntervalMs(): number;
   /** Starts to look for other agents with this node id. `onCopy` is called when one has run. */

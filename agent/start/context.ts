@@ -12,6 +12,7 @@ import type { DataFolder } from '../../proto/store/data-dir.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { CurrentConfig } from '../config/reload/current-config.ts';
 import type { startDns } from '../dns/server.ts';
+import type { EnrollmentDialer } from '../enrollment/connect-remote.ts';
 import type { OwnCertificate } from '../enrollment/renewal.ts';
 import type { startGossip } from '../gossip-runtime/gossip-client.ts';
 import type { HttpsOptions } from '../http/https.ts';
@@ -43,6 +44,13 @@ export interface AgentHost {
   readonly network: StreamNetwork;
   /** The connections between remote agents and servers. Only a remote agent and a server with `ports.remote` need it. */
   readonly remoteNetwork?: RemoteNetwork;
+  /** Opens the connection on which a remote agent asks to be enrolled again. Without it, the agent does not ask. */
+  readonly enrollmentDialer?: EnrollmentDialer;
+  /**
+   * Returns a number of milliseconds that grows by the time for which the host is suspended. The monotonic clock leaves that time out.
+   * Default: a constant.
+   */
+  readonly suspendedMs?: () => number;
   readonly startGossip: typeof startGossip;
   readonly startHttp: typeof startHttp;
   /** Certificates of the HTTP API; null without an HTTPS listener. */

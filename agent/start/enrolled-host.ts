@@ -3,7 +3,6 @@
  * rejoin the cluster when the host is cut off.
  */
 import type { Admission, RejoinRequest } from '../../proto/enrollment/exchange.ts';
-import type { Rpc } from '../../proto/rpc.ts';
 import { readJson } from '../../proto/store/atomic-file.ts';
 import { startTask } from '../../proto/tasks.ts';
 import { formatAddress } from '../../proto/text/address.ts';
@@ -16,6 +15,7 @@ import { keepRenewed, type RenewalPorts } from '../enrollment/renewal.ts';
 import { addressesToAsk, readServerList, writeServerList } from '../enrollment/server-list.ts';
 import { knownServers } from '../server-client/known-servers.ts';
 import type { ServerLink } from '../server-client/server-link.ts';
+import type { Cluster } from './cluster.ts';
 import type { AgentContext } from './context.ts';
 import { type GossipParts, knowsServer } from './gossip-parts.ts';
 import type { LocalParts } from './local.ts';
@@ -25,15 +25,20 @@ const sameInvitationMs = 60_000;
 
 /** Starts to renew the certificate. Does nothing on a host that is not enrolled. */
 export function startRenewal(
-  { certificate, config: { nodeName: node }, host: { clock }, logger, running }: AgentContext,
+  { certificate, config: { nodeName: node, remote }, host: { clock }, logger, running }: AgentContext,
   { local }: LocalParts,
-  rpc: Rpc,
+  { rpc, serversWallMs = () => clock.wallMs() }: Cluster,
 ): void {
   if (certificate === undefined) return;
   const renewal: RenewalPorts = {
-    clock,
+    clock: {
+      nowMs: () => clock.nowMs(),
+      after: (delayMs, run) => clock.after(delayMs, run),
+      wallMs: serversWallMs,
+    },
     logger,
     certificate,
+    isRenewableLate: remote !== null,
     askServer: async () => (await rpc.call('enrollment.renew', { node }, { timeoutMs: 3_000 })).certificate,
     report: (problem, severity) => local.services.agentChecks.report('certificate', problem, severity),
   };
@@ -136,7 +141,10 @@ export async function askServers(
 }
 
 /** Returns undefined if the file is missing or damaged. The host then cannot be enrolled again without a join token. */
-async function readTokenHashes({ config, host }: AgentContext): Promise<RejoinRequest['secretHashes']> {
+export async function readTokenHashes({
+  config,
+  host,
+}: AgentContext): Promise<RejoinRequest['secretHashes']> {
   const path = filesIn(config.enrollment!.directory).tokenHashes;
   return (await readJson(host.disk, path).catch(() => undefined)) as RejoinRequest['secretHashes'];
 }

@@ -101,6 +101,8 @@ export async function startGossipParts(
     token,
     runHistory: () => runHistory,
     gossip: () => rpcKeys.gossip,
+    // The gossip thread answers this call after its earlier messages, which include its pauses.
+    notePauses: async () => rpcKeys.gossip?.stats(),
   });
   const retryJoin = new RetryJoin({ clock, logger, config });
   let askingServers: readonly string[] = [];

@@ -8,6 +8,7 @@ import { AgentTokens } from '../acl/agent-tokens.ts';
 import { withToken } from '../acl/with-token.ts';
 import { guardedCheckTypes } from '../fleet/address-rules.ts';
 import { FleetWork } from '../fleet/fleet-work.ts';
+import type { SlowLink } from '../fleet/target-checks.ts';
 import { aliasChecksFromCatalog } from '../local/alias-checks.ts';
 import { reportClockJumps } from '../local/clock-jumps.ts';
 import { LocalRuntime } from '../local/local-runtime.ts';
@@ -89,9 +90,13 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
   return { local, agentTokens, fleet, apiPorts };
 }
 
-export function startChecks({ current, host }: AgentContext, { local, fleet }: LocalParts): void {
+export function startChecks(
+  { current, host }: AgentContext,
+  { local, fleet }: LocalParts,
+  slowLink?: SlowLink,
+): void {
   local.start(current.config, fleet.fleetChecks);
-  fleet.start();
+  fleet.start(slowLink);
   host.onDiskProblem?.((problem) => local.services.agentChecks.report('disk', problem));
 }
 

@@ -3,7 +3,7 @@
 import { missingAfterDefaultMs } from '../../proto/schema/constants.ts';
 import type { HostLimit } from '../../proto/schema/host-limits.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
-import { commandLevels } from '../../proto/version.ts';
+import { commandLevels, programVersion } from '../../proto/version.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 
 export function agentIdentity(
@@ -11,6 +11,7 @@ export function agentIdentity(
     nodeName,
     advertise: { host, port },
     enrollment,
+    remote,
     datacenter,
     nodeMeta,
     missingAfterMs,
@@ -24,7 +25,10 @@ export function agentIdentity(
   const settings = {
     level: commandLevels.supported,
     ...(missingAfterMs !== missingAfterDefaultMs && { missingAfterMs }),
-    ...(enrollment !== null && port > 0 && { gossipPort: port }),
+    ...(enrollment !== null && remote === null && port > 0 && { gossipPort: port }),
+    ...(remote !== null && {
+      remote: { failedAfterMs: remote.failedAfterMs, sleeps: remote.sleeps, version: programVersion },
+    }),
     ...(pendingStatus !== 'critical' && { pendingStatus }),
     ...((!appliedChecks.enabled || appliedChecks.allow.length > 0) && { appliedChecks }),
     ...(limits.length > 0 && { limits }),
@@ -32,9 +36,11 @@ export function agentIdentity(
   return {
     node: nodeName,
     nodeId,
-    address: host,
+    // Nobody can reach a remote host.
+    address: remote === null ? host : '',
     datacenter,
-    taggedAddresses: { lan: host, [`lan_${family}`]: host, wan: host, [`wan_${family}`]: host },
+    taggedAddresses:
+      remote === null ? { lan: host, [`lan_${family}`]: host, wan: host, [`wan_${family}`]: host } : {},
     meta: { 'consul-network-segment': '', ...nodeMeta },
     settings,
   };

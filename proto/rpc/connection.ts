@@ -19,6 +19,7 @@
 import { decode, encode } from '../codec.ts';
 import { ExpectedError } from '../errors.ts';
 import type { Clock, Endpoint } from '../host.ts';
+import { pingMsMax } from '../remote/ping.ts';
 import type {
   CallMethod,
   CallOptions,
@@ -132,11 +133,13 @@ export class RpcConnection implements Rpc {
       this.#fail(new HandshakeError('slow_reader', 'CONNECTION_LOST', 'the other side reads too slowly'));
     });
     this.#dispatcher = new Dispatcher(host, this.#writeBuffer, () => this.#peer);
+    // A remote agent sends its own, rarer pings (`remote.ping`). Its connection is only closed here when these stay away.
     this.#keepalive = new Keepalive(
       host.clock,
-      () => this.#send('ping', 0),
+      stream.isRemote ? () => {} : () => this.#send('ping', 0),
       () =>
         this.#fail(new HandshakeError('timeout', 'CONNECTION_LOST', 'the other side does not answer pings')),
+      stream.isRemote ? pingMsMax : undefined,
     );
     stream.receive({
       onData: (chunk) => this.#receive(chunk),

@@ -10,13 +10,15 @@ export const missedPingsMax = 3;
 
 export class Keepalive {
   readonly #clock: Clock;
+  readonly #intervalMs: number;
   readonly #ping: () => void;
   readonly #onSilent: () => void;
   #heard = true;
   #missed = 0;
   #timer: Timer;
 
-  constructor(clock: Clock, ping: () => void, onSilent: () => void) {
+  constructor(clock: Clock, ping: () => void, onSilent: () => void, intervalMs = keepaliveMs) {
+    this.#intervalMs = intervalMs;
     this.#clock = clock;
     this.#ping = ping;
     this.#onSilent = onSilent;
@@ -32,7 +34,7 @@ export class Keepalive {
   }
 
   #again(): Timer {
-    return this.#clock.after(keepaliveMs, () => this.#look());
+    return this.#clock.after(this.#intervalMs, () => this.#look());
   }
 
   #look(): void {

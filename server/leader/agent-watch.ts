@@ -16,7 +16,7 @@ import { builtInChecks, builtInRow } from '../../proto/schema/built-in-checks.ts
 import type { NodeRow, OwnCheck } from '../../proto/schema/catalog.ts';
 import { forEachSliced } from '../../proto/slices/lists.ts';
 import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
-import { compareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
+import { compareIntervalMs, remoteCompareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
 import { every, onAbort } from '../../proto/tasks.ts';
 import type { CheckHint, GossipMember } from '../gossip-view.ts';
 import type { LeaderContext } from './context.ts';
@@ -125,7 +125,9 @@ export class AgentWatch {
       const member = members.get(name);
       const row = this.#aliveRow(name);
       if (row === undefined || signal.aborted) return;
-      const remainingMs = (this.#remainingMs.get(row.name) ?? timeoutMs) - passedMs;
+      // A remote host that is silent must fail before it counts as out of sync.
+      const limitMs = row.remote ? 2 * (remoteCompareIntervalMs + row.remote.failedAfterMs) : timeoutMs;
+      const remainingMs = (this.#remainingMs.get(row.name) ?? limitMs) - passedMs;
       this.#remainingMs.set(row.name, remainingMs);
       watched.add(row.name);
       if (remainingMs < 0) void this.#countOverdue(row);

@@ -34,7 +34,7 @@ const methodsByRule: Readonly<Record<RemoteRule, readonly RpcMethod[]>> = {
     'targets.report',
     'cron.ping',
     'outage.list',
-    'remote.ping' as RpcMethod,
+    'remote.ping',
     // Its maintenance and silences.
     'maintenance.list',
     'maintenance.timeLeft',

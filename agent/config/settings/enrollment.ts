@@ -69,7 +69,8 @@ export function checkEnrollment(tree: SourceObject, problems: Problems): void {
   const tls = resolveTls(tree, '/');
   const acl = valueAt(tree, ['acl', 'enabled']);
   const needs = {
-    encrypt: valueAt(tree, ['encrypt']) !== undefined,
+    // A remote agent never gets the gossip key.
+    encrypt: (valueAt(tree, ['encrypt']) ?? valueAt(tree, ['remote', 'urls'])) !== undefined,
     'acl.enabled': acl !== undefined && toPlain(acl) === true,
     'tls.internal_rpc with cert_file, verify_incoming and verify_server_hostname':
       tls !== null && tls.certFile !== '' && tls.verifyIncoming && tls.verifyServerHostname,

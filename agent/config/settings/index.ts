@@ -13,6 +13,7 @@ import { nodeSettings } from './node.ts';
 import { notifySettings } from './notify.ts';
 import { processSettings } from './process.ts';
 import { raftSettings } from './raft.ts';
+import { remoteSettings } from './remote.ts';
 import { retentionSettings } from './retention.ts';
 import { statusPageSettings } from './status-page.ts';
 import { tlsSettings } from './tls.ts';
@@ -26,6 +27,7 @@ export const settings = {
   ...dnsSettings,
   ...tlsSettings,
   ...enrollmentSettings,
+  ...remoteSettings,
   ...processSettings,
   ...checkSettings,
   ...httpSettings,

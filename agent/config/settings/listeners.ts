@@ -5,6 +5,7 @@ import type { Endpoint } from '../../../proto/host.ts';
 import { remoteUrlProblem } from '../../../proto/remote/url.ts';
 import { isUnspecified } from '../../../proto/text/address.ts';
 import { block, combined, setting, value } from '../setting.ts';
+import { remoteBlock } from './remote.ts';
 import { integer, text } from './value-types.ts';
 
 const address = text((value) => (isIP(value) === 0 ? `must be an IP address, not "${value}"` : ''));
@@ -166,7 +167,7 @@ export const listenerSettings = {
   /** Null if remote agents are not told about this server. */
   remoteAdvertiseUrl: combined({
     key: 'remote.advertise_url',
-    from: block('remote', 'Settings for remote agents, which only connect out and do not gossip.', {
+    from: remoteBlock({
       url: value({
         key: 'remote.advertise_url',
         description:

@@ -24,6 +24,7 @@ export * from './operator.ts';
 export * from './outages.ts';
 export * from './problems.ts';
 export * from './read.ts';
+export * from './remote.ts';
 export * from './self-monitoring.ts';
 export * from './sessions.ts';
 export * from './silences.ts';

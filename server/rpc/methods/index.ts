@@ -23,6 +23,7 @@ import { notifyMethods } from './notify.ts';
 import { operatorMethods } from './operator.ts';
 import { outageMethods } from './outages.ts';
 import { problemMethods } from './problems.ts';
+import { remoteMethods } from './remote.ts';
 import { selfMonitoringMethods } from './self-monitoring.ts';
 import { sessionMethods } from './sessions.ts';
 import { silenceMethods } from './silences.ts';
@@ -49,6 +50,7 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...operatorMethods,
   ...outageMethods,
   ...problemMethods,
+  ...remoteMethods,
   ...selfMonitoringMethods,
   ...sessionMethods,
   ...silenceMethods,

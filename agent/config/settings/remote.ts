@@ -1,0 +1,65 @@
+/** The keys of a remote agent, which only connects out and does not gossip. */
+import querystring from 'node:querystring';
+import { z } from 'zod';
+import { parseProxy, proxyProblem, remoteUrlProblem } from '../../../proto/remote/url.ts';
+import { remoteFailedAfterMs } from '../../../proto/schema/constants.ts';
+import { parseDuration } from '../../../proto/text/duration.ts';
+import { block, combined, type Value, value } from '../setting.ts';
+import { duration, text, toMs } from './value-types.ts';
+
+const failedAfterMsMax = 3_600_000;
+
+/** Declares keys of the block `remote`, which servers use too. */
+export function remoteBlock<Values extends Record<string, Value>>(values: Values): Values {
+  return block('remote', 'Settings for remote agents, which only connect out and do not gossip.', values);
+}
+
+export const remoteSettings = {
+  /** Null unless this is a remote agent. */
+  remote: combined({
+    key: 'remote',
+    from: remoteBlock({
+      urls: value({
+        key: 'remote.urls',
+        description:
+          'The URLs at which this agent reaches the servers. An agent with this key is a remote agent. `rollcall enroll` takes the URLs from the join token.',
+        schema: z
+          .array(text((url) => remoteUrlProblem(url) ?? ''))
+          .min(1)
+          .max(16),
+      }),
+      proxy: value({
+        key: 'remote.proxy',
+        description:
+          'An HTTP proxy through which a remote agent connects with CONNECT, such as `http://USER:PASSWORD@proxy.example.com:3128`. The agent does not read `HTTPS_PROXY`.',
+        schema: text((proxy) => proxyProblem(proxy) ?? ''),
+        secret: (proxy) => (proxy === undefined ? [] : secretsOfProxy(proxy)),
+      }),
+      failedAfterMs: value({
+        key: 'remote.failed_after',
+        description: 'How long this remote host may be silent before it has failed, from `15s` to `1h`.',
+        schema: duration(remoteFailedAfterMs.min, '15s').refine((given) => {
+          const parsed = parseDuration(given);
+          return !parsed.ok || parsed.ms <= failedAfterMsMax;
+        }, 'must be at most 1h; for a host that is often off, set remote.sleeps and missing_after'),
+        default: '60s',
+        convert: toMs,
+      }),
+      sleeps: value({
+        key: 'remote.sleeps',
+        description:
+          'For laptops: the silence of this remote host counts as a shutdown, and `missing_after` decides when it becomes a problem.',
+        schema: z.boolean(),
+        default: false,
+      }),
+    }),
+    convert: ({ urls, proxy = null, ...rest }) => (urls === undefined ? null : { urls, proxy, ...rest }),
+    reload: 'restart',
+  }),
+};
+
+/** The password as it is written, and as the proxy gets it. */
+function secretsOfProxy(proxy: string): string[] {
+  const { password } = parseProxy(proxy);
+  return password === '' ? [] : [proxy, password, querystring.unescape(password)];
+}

@@ -1,0 +1,88 @@
+/** Pings the server on one connection, and says whether the agent should look for another connection. */
+import { isExpected } from '../../proto/errors.ts';
+import type { Clock, Timer } from '../../proto/host.ts';
+import type { ResultOf } from '../../proto/rpc.ts';
+
+/** `silent`: no data has arrived for two ping intervals. `noLeader`: two answers in a row had no leader. */
+export type Health = 'good' | 'silent' | 'noLeader';
+
+export interface PingerPorts {
+  readonly clock: Clock;
+  readonly intervalMs: number;
+  /** When data last arrived on the connection, on the monotonic clock. */
+  receivedMs(): number;
+  ping(): Promise<ResultOf<'remote.ping'>>;
+  onChange(health: Health): void;
+}
+
+/** Most elections are over after this time, so they do not make all agents open a second connection. */
+const electionMs = 2_500;
+
+export class Pinger {
+  readonly #ports: PingerPorts;
+  #health: Health = 'good';
+  #answersWithoutLeader = 0;
+  #pingTimer: Timer | undefined;
+  #silenceTimer: Timer | undefined;
+  #stopped = false;
+
+  /** `hasLeader` is the answer to the first ping, which has just arrived. */
+  constructor(ports: PingerPorts, hasLeader: boolean) {
+    this.#ports = ports;
+    this.#pingIn(ports.intervalMs);
+    this.#onAnswer(hasLeader);
+  }
+
+  get health(): Health {
+    return this.#health;
+  }
+
+  /** Counts the connection as silent until the next answer. Call it when the connection is probably lost, as after a suspend. */
+  doubt(): void {
+    this.#set('silent');
+    this.#pingIn(0);
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#pingTimer?.cancel();
+    this.#silenceTimer?.cancel();
+  }
+
+  /** Other data does not delay a ping: it shows neither that the server hears this agent, nor that the server has a leader. */
+  #pingIn(delayMs: number): void {
+    const { clock, intervalMs, ping } = this.#ports;
+    this.#pingTimer?.cancel();
+    this.#pingTimer = clock.after(delayMs, () => {
+      this.#pingIn(intervalMs);
+      ping().then(
+        ({ hasLeader }) => this.#onAnswer(hasLeader),
+        (error: unknown) => {
+          if (!isExpected(error)) throw error;
+        },
+      );
+    });
+  }
+
+  #onAnswer(hasLeader: boolean): void {
+    if (this.#stopped) return;
+    this.#answersWithoutLeader = hasLeader ? 0 : this.#answersWithoutLeader + 1;
+    if (this.#answersWithoutLeader === 1) this.#pingIn(electionMs);
+    this.#set(this.#answersWithoutLeader > 1 ? 'noLeader' : 'good');
+    this.#watchSilence();
+  }
+
+  #watchSilence(): void {
+    const { clock, intervalMs, receivedMs } = this.#ports;
+    const leftMs = receivedMs() + 2 * intervalMs - clock.nowMs();
+    this.#silenceTimer?.cancel();
+    if (leftMs < 1) this.#set('silent');
+    else this.#silenceTimer = clock.after(leftMs, () => this.#watchSilence());
+  }
+
+  #set(health: Health): void {
+    if (health === this.#health) return;
+    this.#health = health;
+    this.#ports.onChange(health);
+  }
+}

@@ -1,0 +1,54 @@
+/**
+ * Tries to connect until it is stopped. A round of attempts begins after each random delay, also while an earlier attempt still hangs.
+ * Within a round, a failed attempt is followed at once by one at the next URL.
+ */
+import { type ExpectedError, isExpected } from '../../proto/errors.ts';
+import type { Clock, Random } from '../../proto/host.ts';
+import { sleep } from '../../proto/notifier.ts';
+import { RemoteDialError } from '../../proto/remote/network.ts';
+import type { ServerUrls } from './server-urls.ts';
+
+export interface SearchPorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly urls: Pick<ServerUrls, 'all' | 'next'>;
+  /** The longest delay between the starts of two rounds. */
+  readonly delayMsMax: number;
+  /** Makes one attempt. An attempt that succeeds aborts the signal of the search. */
+  attempt(url: string): Promise<void>;
+  onFailure(url: string, error: ExpectedError): void;
+}
+
+/** Extra attempts in one round after a reverse proxy has chosen a server that is down. */
+const retriesAtOnceMax = 3;
+const roundsMax = 8;
+
+export async function search(ports: SearchPorts, firstMs: number, signal: AbortSignal): Promise<void> {
+  const { clock, random, delayMsMax } = ports;
+  let rounds = 0;
+  await sleep(clock, firstMs, signal);
+  while (!signal.aborted) {
+    if (rounds < roundsMax) {
+      rounds += 1;
+      void runRound(ports, signal).finally(() => {
+        rounds -= 1;
+      });
+    }
+    await sleep(clock, delayMsMax * (0.1 + 0.9 * random.unit()), signal);
+  }
+}
+
+async function runRound({ urls, attempt, onFailure }: SearchPorts, signal: AbortSignal): Promise<void> {
+  let retries = 0;
+  for (let count = 0; count < urls.all().length + retries && !signal.aborted; count++) {
+    const url = urls.next();
+    try {
+      await attempt(url);
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+      if (!signal.aborted) onFailure(url, error);
+      if (error instanceof RemoteDialError && error.isRetryableAtOnce && retries < retriesAtOnceMax)
+        retries += 1;
+    }
+  }
+}

@@ -1,0 +1,37 @@
+/** What the links to the servers do with a call that has no connection, or has lost it. */
+import { ExpectedError } from '../../proto/errors.ts';
+import type { CallMethod, RpcCalls } from '../../proto/rpc.ts';
+
+/** Creates the NO_SERVERS error. Its message begins with Consul's wording, which API clients recognise. `reason` may be ''. */
+export function noServersError(reason: string): ExpectedError {
+  return new ExpectedError('NO_SERVERS', ['No known Consul servers', reason].filter(Boolean).join(': '));
+}
+
+/** Whether a call without a response may be sent to another server without taking effect twice. */
+export function isRepeatable<M extends CallMethod>(method: M, params: RpcCalls[M]['params']): boolean {
+  if (method === 'catalog.write')
+    return (params as RpcCalls['catalog.write']['params']).idempotencyKey !== null;
+  return [
+    'agent.output',
+    'agent.values',
+    'catalog.query',
+    'catalog.versions',
+    'kv.query',
+    'kv.read',
+    'kv.versions',
+    'session.destroy',
+    'session.query',
+    'session.renew',
+    'session.versions',
+    'status',
+    'status.full',
+    'leader.time',
+    'journal.deliver',
+    'liveness.confirmLeave',
+    'liveness.observe',
+    'liveness.reportGaps',
+    'journal.digest',
+    'journal.compare',
+    'snapshot.restore',
+  ].includes(method);
+}

@@ -1,0 +1,41 @@
+/** Lets a remote host return by itself to servers that were restored from a backup that is older than its enrollment. */
+import { ExpectedError } from '../../proto/errors.ts';
+import { enrollAgain, moveToNewCluster, setupOf } from '../enrollment/advice.ts';
+import { askToReadmit } from '../enrollment/connect-remote.ts';
+import type { AgentContext } from './context.ts';
+import { readTokenHashes } from './enrolled-host.ts';
+
+/** The shortest time between two requests, after one that the servers have answered. */
+const intervalMs = 60_000;
+
+/**
+ * Returns the function to call when the server at `url` has refused the handshake with `refusal`. That function resolves if the host is
+ * enrolled now. Otherwise it rejects with the refusal, to which it adds what the operator can do.
+ */
+export function readmission(
+  context: AgentContext,
+): (url: string, refusal: ExpectedError, signal: AbortSignal) => Promise<void> {
+  const { config, certificate, folder, host } = context;
+  const { clock, enrollmentDialer } = host;
+  let nextMs = Number.NEGATIVE_INFINITY;
+  let advice = '';
+  return async (url, refusal, signal) => {
+    if (certificate !== undefined && enrollmentDialer !== undefined && clock.nowMs() >= nextMs) {
+      const own = {
+        ...certificate.credentials(),
+        clusterId: folder.meta.clusterId ?? '',
+        secretHashes: await readTokenHashes(context),
+      };
+      const { outcome } = await askToReadmit(enrollmentDialer, url, own, signal);
+      if (outcome === 'enrolled') return;
+      if (outcome === 'unavailable') throw refusal;
+      nextMs = clock.nowMs() + intervalMs;
+      const setup = setupOf(config);
+      advice = `; to monitor this host again, ${outcome === 'otherCluster' ? moveToNewCluster(setup) : enrollAgain(setup)}`;
+    }
+    throw new ExpectedError(
+      refusal.code,
+      refusal.message.includes('rollcall enroll') ? refusal.message : refusal.message + advice,
+    );
+  };
+}

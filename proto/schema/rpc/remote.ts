@@ -1,0 +1,14 @@
+/** The method with which a remote agent keeps its connection alive. */
+import { z } from 'zod';
+import { call } from './wire.ts';
+
+export const remoteRpc = {
+  /**
+   * Shows both sides that the connection works. `urls` is the `hashOfUrls` of the URLs that the agent has from the servers. The answer has
+   * the current URLs only if they differ, because pings are most of the traffic of an idle agent.
+   */
+  'remote.ping': call(z.object({ urls: z.int() })).returns<{
+    hasLeader: boolean;
+    urls?: readonly string[];
+  }>(),
+};
