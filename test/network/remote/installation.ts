@@ -73,13 +73,15 @@ export class Installation {
         const event: LoggedEvent | null = line.startsWith('data: ') ? JSON.parse(line.slice(6)) : null;
         if (!event?.Node) return;
         this.events.push(event);
+        // The joins of a crowd would bury everything else.
+        if (event.Kind === 'node.joined' && event.Node.startsWith('host-')) return;
         this.report.log(`${event.Kind} ${event.Node} ${event.Check} ${event.To} ${event.Output.slice(0, 200)}`);
       }),
     );
   }
 
   async joinToken(): Promise<string> {
-    return (await this.api<{ Token: string }>('/v1/join-tokens', { Role: 'remote' })).Token;
+    return (await this.api<{ Token: string }>('/v1/join-tokens', { role: 'remote' })).Token;
   }
 
   async addNat(host: string): Promise<Nat> {
@@ -142,9 +144,9 @@ export class Installation {
     });
   }
 
-  /** Asks the first server as the operator, with POST if there is a body. */
+  /** Asks the first server as the operator, with PUT if there is a body. */
   async api<T>(path: string, body?: object): Promise<T> {
-    const write = body && { method: 'POST', body: JSON.stringify(body) };
+    const write = body && { method: 'PUT', body: JSON.stringify(body) };
     const options = { headers: this.#headers(), signal: AbortSignal.timeout(15_000), ...write };
     const response = await fetch(`http://${this.network.address('s1')}:8500${path}`, options);
     if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`);

@@ -185,6 +185,41 @@ async function squid(it: Installation): Promise<void> {
   assert.deepEqual(outputs.filter((text) => text.includes(proxyPassword)), []);
 }
 
+/** With the default `failed_after`. */
+async function crowd(it: Installation): Promise<void> {
+  const count = 2_000;
+  const script = (name: string) => [process.execPath, ...process.execArgv, `${import.meta.dirname}/${name}.ts`];
+  const untilConnected = (wanted: number, timeoutMs: number) =>
+    until(`${wanted} are connected`, async () => it.log('crowd').endsWith(`connected ${wanted}\n`) || undefined, timeoutMs);
+  await it.startServers(3, proxiedUrl);
+  await startReverseProxy(it, 'nginx');
+  const link = await addHost(it, 'till', '60s');
+  await it.addNat('crowd');
+  it.start('crowd', 'crowd', ...script('crowd'), await it.joinToken(), `${count}`);
+  await untilConnected(count, 300_000);
+  const term = async () => (await it.api<{ Stats: { raft: { term: unknown } } }>('/v1/agent/self')).Stats.raft.term;
+  const [termBefore, connections, from] = [await term(), link.connections(), it.events.length];
+
+  it.report.log('--- a flood through the reverse proxy, and another from its address');
+  it.start('flood', 'exit', ...script('flood'), `${publicName}:443`, 'websockets');
+  it.start('silent', 'edge', ...script('flood'), `${it.network.address('s1')}:8443`, 'silent');
+  await pause(20_000);
+  assert.deepEqual(link.connections(), connections, 'a connected agent stays connected');
+  await untilConnected(count, 0);
+
+  it.report.log('--- the reverse proxy restarts during the flood');
+  await it.stop('edge', 'SIGTERM');
+  const startMs = Date.now();
+  await startReverseProxy(it, 'nginx');
+  await pause(3_000);
+  await untilConnected(count, 42_000);
+  it.report.log(`all are back after ${Date.now() - startMs} ms`);
+  await it.expectConnected('till');
+  assert.equal(await term(), termBefore);
+  assert.deepEqual(it.events.slice(from).filter(({ Kind }) => Kind === 'node.failed'), []);
+  assert.deepEqual([...new Set(it.log('flood').trim().split('\n'))], ['HTTP/1.1 403']);
+}
+
 export const scenarios: Readonly<Record<string, (it: Installation) => Promise<void>>> = {
   nat,
   'slow-link': slowLink,
@@ -194,4 +229,5 @@ export const scenarios: Readonly<Record<string, (it: Installation) => Promise<vo
   caddy: behind('Caddy'),
   'broken-reverse-proxy': brokenReverseProxy,
   squid,
+  crowd,
 };
