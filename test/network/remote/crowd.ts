@@ -22,26 +22,47 @@ let [enrolled, connected] = [0, 0];
 setInterval(() => console.log(`connected ${connected}`), 1_000);
 
 async function enroll(node: string): Promise<void> {
-  const key = String(generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'pem' }));
+  const key = String(
+    generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'pem' }),
+  );
   const secret = randomUUID();
-  const secretHashes = { agent: hashSecret(secret), dns: hashSecret(randomUUID()), admin: hashSecret(randomUUID()) };
-  const request = { host: { node, role: 'remote' as const, secretHashes }, secret: token.secret, clusterId: '' };
+  const secretHashes = {
+    agent: hashSecret(secret),
+    dns: hashSecret(randomUUID()),
+    admin: hashSecret(randomUUID()),
+  };
+  const request = {
+    host: { node, role: 'remote' as const, secretHashes },
+    secret: token.secret,
+    clusterId: '',
+  };
   const answer = await requestEnrollment(cluster, { key, cert: await selfSign(key) }, request, 120_000);
   if (answer.outcome !== 'grantedRemote') throw new Error(JSON.stringify(answer));
   void stayConnected(node, secret, { ca: cluster.ca, cert: answer.certificate, key });
 }
 
-async function stayConnected(node: string, secret: string, credentials: { ca: string; cert: string; key: string }) {
+async function stayConnected(
+  node: string,
+  secret: string,
+  credentials: { ca: string; cert: string; key: string },
+) {
   const names = { node, nodeId: randomUUID() };
   const settings = { remote: { failedAfterMs: 60_000, sleeps: false } };
-  const identity = { ...names, address: '192.168.1.2', datacenter: 'dc1', taggedAddresses: {}, meta: {}, settings };
+  const identity = {
+    ...names,
+    address: '192.168.1.2',
+    datacenter: 'dc1',
+    taggedAddresses: {},
+    meta: {},
+    settings,
+  };
   const host = makeRpcHost({
     clock: hostClock(),
     random: hostRandom(),
     network: tcp,
     identity: () => ({ ...names, kind: 'agent', clusterId: '' }),
     ownToken: () => secret,
-    handlers: { calls: { 'agent.token': async () => ({ token: secret }) } },
+    handlers: { calls: { 'agent.token': async () => ({ secret }) } },
     onBug: (error) => console.error(error),
   });
   const rows = { identity, journalId: node, revision: 0 };

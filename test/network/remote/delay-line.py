@@ -28,6 +28,8 @@ while True:
     wait = max(0, packets[0][0] - time.monotonic()) if packets else None
     for source in select.select([0, one, other], [], [], wait)[0]:
         data = os.read(source, 65536)
+        if not data:
+            sys.exit()
         if source == 0:
             milliseconds, loss = map(float, data.split())
             delay = milliseconds / 1000

@@ -19,7 +19,8 @@ const reconnectMs = kind === 'silent' ? 1_000 : 10_000;
 
 function open(): void {
   const to = { host, port: Number(port) };
-  const socket = kind === 'silent' ? connect(to) : tls.connect({ ...to, secureContext, rejectUnauthorized: false });
+  const socket =
+    kind === 'silent' ? connect(to) : tls.connect({ ...to, secureContext, rejectUnauthorized: false });
   if (kind !== 'silent') socket.write(request);
   socket.on('error', () => {}).on('close', () => setTimeout(open, reconnectMs));
   socket.once('data', (answer) => console.log(answer.toString('latin1', 0, 12)));

@@ -50,20 +50,35 @@ export class Installation {
 
   /** Lets the public name lead to a host. With null, its lookup fails. */
   resolveTo(host: string | null): void {
-    writeFileSync('/run/hosts', `127.0.0.1 localhost\n${host ? `${this.network.address(host)} ${publicName}\n` : ''}`);
+    writeFileSync(
+      '/run/hosts',
+      `127.0.0.1 localhost\n${host ? `${this.network.address(host)} ${publicName}\n` : ''}`,
+    );
   }
 
   /** Sets up the servers with `init` and `enroll`. Their remote port is 8443. */
   async startServers(count: 1 | 3, url: string): Promise<void> {
-    const flags = (host: string) => [...this.#identity(host), '--bind', this.network.address(host), '--client', '0.0.0.0'];
+    const flags = (host: string) => [
+      ...this.#identity(host),
+      '--bind',
+      this.network.address(host),
+      '--client',
+      '0.0.0.0',
+    ];
     const [token = ''] = /rollcall1-server-\S+/.exec(await this.command('s1', 'init', ...flags('s1')))!;
     for (const host of ['s1', 's2', 's3'].slice(0, count)) {
       if (host !== 's1') await this.command(host, 'enroll', token, '--wait', '60s', ...flags(host));
-      this.configure(host, { ports: { remote: 8443 }, remote: { advertise_url: url }, notify: this.receivers.config });
+      this.configure(host, {
+        ports: { remote: 8443 },
+        remote: { advertise_url: url },
+        notify: this.receivers.config,
+      });
       this.startAgent(host);
     }
     const voters = async () => {
-      const { Servers } = await this.api<{ Servers: { Voter: boolean }[] }>('/v1/operator/raft/configuration');
+      const { Servers } = await this.api<{ Servers: { Voter: boolean }[] }>(
+        '/v1/operator/raft/configuration',
+      );
       return Servers.filter(({ Voter }) => Voter).length === count || undefined;
     };
     await until('all servers vote', voters, 120_000);
@@ -75,13 +90,15 @@ export class Installation {
         this.events.push(event);
         // The joins of a crowd would bury everything else.
         if (event.Kind === 'node.joined' && event.Node.startsWith('host-')) return;
-        this.report.log(`${event.Kind} ${event.Node} ${event.Check} ${event.To} ${event.Output.slice(0, 200)}`);
+        this.report.log(
+          `${event.Kind} ${event.Node} ${event.Check} ${event.To} ${event.Output.slice(0, 200)}`,
+        );
       }),
     );
   }
 
   async joinToken(): Promise<string> {
-    return (await this.api<{ Token: string }>('/v1/join-tokens', { role: 'remote' })).Token;
+    return (await this.api<{ Token: string }>('/v1/join-tokens', { role: 'remote', ttl: '1h' })).Token;
   }
 
   async addNat(host: string): Promise<Nat> {
@@ -107,14 +124,26 @@ export class Installation {
   }
 
   startAgent(host: string): void {
-    this.start(host, host, process.execPath, ...nodeFlagsOfService(), program, 'agent', '--config', `/run/${host}/etc`);
+    this.start(
+      host,
+      host,
+      process.execPath,
+      ...nodeFlagsOfService(),
+      program,
+      'agent',
+      '--config',
+      `/run/${host}/etc`,
+    );
   }
 
   /** Starts a program on a host. Its output is in the log `name`. */
   start(name: string, host: string, ...command: string[]): void {
     const log = openSync(`${this.#logs}/${name}.log`, 'a');
     const options = { stdio: ['ignore', log, log] as ['ignore', number, number], env: this.#env(host) };
-    this.#processes.set(name, spawn('ip', ['netns', 'exec', this.#namespaces.get(host)!, ...command], options));
+    this.#processes.set(
+      name,
+      spawn('ip', ['netns', 'exec', this.#namespaces.get(host)!, ...command], options),
+    );
   }
 
   signal(name: string, signal: NodeJS.Signals): void {
@@ -156,12 +185,23 @@ export class Installation {
   /** Gives the check `probe` a result, through the API on the remote host. */
   async setProbe(host: string, action: 'pass' | 'warn'): Promise<void> {
     const header = `X-Consul-Token: ${readFileSync(`/run/${host}/etc/admin.token`, 'utf8').trim()}`;
-    await this.run(host, 'curl', '-fsS', '-XPUT', '-H', header, `http://127.0.0.1:8500/v1/agent/check/${action}/probe`);
+    await this.run(
+      host,
+      'curl',
+      '-fsS',
+      '-XPUT',
+      '-H',
+      header,
+      `http://127.0.0.1:8500/v1/agent/check/${action}/probe`,
+    );
   }
 
   /** Rejects unless a change on the host reaches the servers. */
   async expectConnected(host: string): Promise<void> {
-    for (const [action, status] of [['warn', 'warning'], ['pass', 'passing']] as const) {
+    for (const [action, status] of [
+      ['warn', 'warning'],
+      ['pass', 'passing'],
+    ] as const) {
       await this.setProbe(host, action);
       await this.#untilProbeIs(host, status, 60_000);
     }
@@ -179,7 +219,11 @@ export class Installation {
   }
 
   /** Waits for an event that is logged from now on. */
-  nextEvent(what: string, matches: (event: LoggedEvent) => boolean, timeoutMs = 60_000): Promise<LoggedEvent> {
+  nextEvent(
+    what: string,
+    matches: (event: LoggedEvent) => boolean,
+    timeoutMs = 60_000,
+  ): Promise<LoggedEvent> {
     const from = this.events.length;
     return until(what, async () => this.events.slice(from).find(matches), timeoutMs);
   }

@@ -49,7 +49,10 @@ export class Nat {
       nft 'add table ip nat; add chain ip nat out { type nat hook postrouting priority 100; }; add rule ip nat out oif ${wan} masquerade'
       nft 'add table ip faults; add chain ip faults forward { type filter hook forward priority 0; }'`,
     );
-    runIn(name, 'ip link set lo up; ip address add 192.168.1.2/24 dev eth0; ip link set eth0 up; ip route add default via 192.168.1.1');
+    runIn(
+      name,
+      'ip link set lo up; ip address add 192.168.1.2/24 dev eth0; ip link set eth0 up; ip route add default via 192.168.1.1',
+    );
     return nat;
   }
 
@@ -66,7 +69,10 @@ export class Nat {
   changePublicAddress(): void {
     const [wan, old] = [`wan${this.#number}`, this.#address];
     this.#lastByte += 1;
-    runIn(this.#router, `ip address del ${old}/24 dev ${wan}; ip address add ${this.#address}/24 dev ${wan}; ip route replace default dev ${wan}`);
+    runIn(
+      this.#router,
+      `ip address del ${old}/24 dev ${wan}; ip address add ${this.#address}/24 dev ${wan}; ip route replace default dev ${wan}`,
+    );
   }
 
   /** The host's connections to other hosts, each with its own port and the other end as `ADDRESS:PORT`. */

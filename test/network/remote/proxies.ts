@@ -9,7 +9,9 @@ const folder = '/run/proxies';
 
 function documented(heading: string): string[] {
   const blocks = blocksOf(sectionOf(read('docs/how-to/remote-agents-behind-a-proxy.md'), heading));
-  return blocks.map(({ text }) => text.replaceAll('10.0.0.', '10.99.0.').replaceAll('/etc/ssl/', `${folder}/`));
+  return blocks.map(({ text }) =>
+    text.replaceAll('10.0.0.', '10.99.0.').replaceAll('/etc/ssl/', `${folder}/`),
+  );
 }
 
 function save(name: string, text: string): string {
@@ -24,7 +26,18 @@ function certificate(name: string, commonName: string): string {
   if (existsSync(path)) return path;
   save(`${name}.pem`, '');
   const subject = ['-subj', `/CN=${commonName}`, '-addext', `subjectAltName=DNS:${commonName}`];
-  const args = ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', ...subject, '-out', path, '-keyout', `${path}.key`];
+  const args = [
+    'req',
+    '-x509',
+    '-newkey',
+    'rsa:2048',
+    '-nodes',
+    ...subject,
+    '-out',
+    path,
+    '-keyout',
+    `${path}.key`,
+  ];
   execFileSync('openssl', args, { stdio: 'ignore' });
   execFileSync('chmod', ['644', `${path}.key`]);
   return path;
@@ -35,7 +48,9 @@ export type ReverseProxy = 'nginx' | 'HAProxy' | 'Traefik' | 'Caddy';
 /** Each writes the configuration, and returns the command. `edit` changes the text of the guide. */
 const commands: Record<ReverseProxy, (blocks: string[]) => string[]> = {
   nginx([site = '', limits = '']) {
-    const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((kind) => `${kind}_temp_path ${folder}/${kind};`);
+    const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
+      (kind) => `${kind}_temp_path ${folder}/${kind};`,
+    );
     const main = readFileSync('/etc/nginx/nginx.conf', 'utf8')
       .replace(/include .*sites-enabled.*/, '')
       .replace(/\/run\/|\/var\/log\/nginx\//g, `${folder}/`)
@@ -45,7 +60,10 @@ const commands: Record<ReverseProxy, (blocks: string[]) => string[]> = {
     return ['nginx', '-e', 'stderr', '-c', save('nginx.conf', main), '-g', 'daemon off;'];
   },
   HAProxy([sections]) {
-    const main = readFileSync('/etc/haproxy/haproxy.cfg', 'utf8').replace(/^\s*(chroot|stats|user|group|daemon)\b.*/gm, '');
+    const main = readFileSync('/etc/haproxy/haproxy.cfg', 'utf8').replace(
+      /^\s*(chroot|stats|user|group|daemon)\b.*/gm,
+      '',
+    );
     return ['haproxy', '-W', '-f', save('haproxy.cfg', main + sections)];
   },
   Traefik([main = '', routes = '']) {
@@ -56,7 +74,11 @@ const commands: Record<ReverseProxy, (blocks: string[]) => string[]> = {
 };
 
 /** Starts the reverse proxy on `edge`, and lets the public name lead there. `edit` changes the configuration of the guide. */
-export async function startReverseProxy(it: Installation, name: ReverseProxy, edit = (text: string) => text): Promise<void> {
+export async function startReverseProxy(
+  it: Installation,
+  name: ReverseProxy,
+  edit = (text: string) => text,
+): Promise<void> {
   certificate('rollcall', publicName);
   it.resolveTo('edge');
   it.start('edge', 'edge', ...commands[name](documented(name).map(edit)));
@@ -88,7 +110,9 @@ export async function startSquid(it: Installation, { inspects }: SquidOptions = 
     'http_access allow known',
     'pid_filename none\naccess_log none\ncache_log /dev/null\nnetdb_filename none\npinger_enable off',
     'visible_hostname exit\ndns_nameservers 127.0.0.1\ndns_timeout 2 seconds\ncoredump_dir none',
-    inspects ? `http_port 3128 ssl-bump generate-host-certificates=off tls-cert=${own} tls-key=${own}.key\nssl_bump bump all` : 'http_port 3128',
+    inspects
+      ? `http_port 3128 ssl-bump generate-host-certificates=off tls-cert=${own} tls-key=${own}.key\nssl_bump bump all`
+      : 'http_port 3128',
     inspects?.trustsServer ? `tls_outgoing_options cafile=${certificate('rollcall', publicName)}` : '',
     inspects?.allowsUpgrade ? documented("If a proxy leads out of the host's network")[0] : '',
   ];

@@ -4,7 +4,13 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { until } from '../../bench/support/program.ts';
 import { type Installation, publicName } from './installation.ts';
 import { type Nat, runIn } from './nat.ts';
-import { proxyPassword, type ReverseProxy, reloadReverseProxy, startReverseProxy, startSquid } from './proxies.ts';
+import {
+  proxyPassword,
+  type ReverseProxy,
+  reloadReverseProxy,
+  startReverseProxy,
+  startSquid,
+} from './proxies.ts';
 
 const [directUrl, proxiedUrl] = [`https://${publicName}:8443`, `https://${publicName}`];
 
@@ -23,10 +29,19 @@ async function losePower(it: Installation, host: string, nat: Nat): Promise<void
   await it.stop(host);
   // The kernel of a host without power does not repeat its FIN later.
   nat.drop('tcp flags & syn == 0');
-  const failed = await it.nextEvent('node.failed', ({ Kind, Node }) => Kind === 'node.failed' && Node === host);
-  const [afterMs, contactMs] = [Date.now() - lostMs, Date.parse(String(failed.Evidence?.LastContact)) - lostMs];
+  const failed = await it.nextEvent(
+    'node.failed',
+    ({ Kind, Node }) => Kind === 'node.failed' && Node === host,
+  );
+  const [afterMs, contactMs] = [
+    Date.now() - lostMs,
+    Date.parse(String(failed.Evidence?.LastContact)) - lostMs,
+  ];
   assert(afterMs > 12_000 && afterMs < 21_000, `the host failed after ${afterMs} ms`);
-  assert(contactMs > -4_000 && contactMs < 1_500, `the last contact is ${contactMs} ms after the loss of power`);
+  assert(
+    contactMs > -4_000 && contactMs < 1_500,
+    `the last contact is ${contactMs} ms after the loss of power`,
+  );
   nat.dropNothing();
   await nat.setLink();
   it.startAgent(host);
@@ -37,7 +52,11 @@ async function nat(it: Installation): Promise<void> {
   it.resolveTo('s1');
   await it.startServers(1, directUrl);
   const link = await addHost(it, 'till');
-  assert.doesNotMatch(runIn('till', 'ss -Hltun').replace(/^.* 127\.0\.0\.1:.*$/gm, ''), /\S/, 'it opens no port');
+  assert.doesNotMatch(
+    runIn('till', 'ss -Hltun').replace(/^.* 127\.0\.0\.1:.*$/gm, ''),
+    /\S/,
+    'it opens no port',
+  );
 
   let changedMs = 0;
   await it.expectNothing('till', 'the link is down for 7 s, and returns with a new address', async () => {
@@ -49,13 +68,22 @@ async function nat(it: Installation): Promise<void> {
   const [change] = it.events.filter(({ Check, To }) => Check === 'probe' && To === 'warning');
   assert(Math.abs(Date.parse(change!.ObservedAt) - changedMs) < 2_000, 'the change has its true time');
 
-  await it.expectNothing('till', 'the NAT forgets the connection', async () => {
-    const [old] = link.connections();
-    for (const side of ['sport', 'dport']) link.drop(`tcp ${side} ${old!.port}`);
-    await until('a new connection', async () => link.connections().find(({ port }) => port !== old!.port), 8_000);
-    await pause(10_000);
-    link.dropNothing();
-  }, 12_000);
+  await it.expectNothing(
+    'till',
+    'the NAT forgets the connection',
+    async () => {
+      const [old] = link.connections();
+      for (const side of ['sport', 'dport']) link.drop(`tcp ${side} ${old!.port}`);
+      await until(
+        'a new connection',
+        async () => link.connections().find(({ port }) => port !== old!.port),
+        8_000,
+      );
+      await pause(10_000);
+      link.dropNothing();
+    },
+    12_000,
+  );
 
   await it.expectNothing('till', 'DNS fails, and the connection breaks', () => {
     it.resolveTo(null);
@@ -75,7 +103,11 @@ async function nat(it: Installation): Promise<void> {
   await it.stop('till', 'SIGTERM');
   it.resolveTo(null);
   it.startAgent('till');
-  await until('the log names DNS', async () => /the DNS lookup failed/.exec(it.log('till')) ?? undefined, 60_000);
+  await until(
+    'the log names DNS',
+    async () => /the DNS lookup failed/.exec(it.log('till')) ?? undefined,
+    60_000,
+  );
   it.resolveTo('s2');
   await it.expectConnected('till');
 }
@@ -90,10 +122,15 @@ async function slowLink(it: Installation): Promise<void> {
   await it.enroll('ship');
   await it.startRemote('ship', '60s');
   const [before, startMs] = [idle.bytes(), Date.now()];
-  await it.expectNothing('ship', '800 ms and 5 % loss, with a new address after a minute', async () => {
-    await pause(60_000);
-    slow.changePublicAddress();
-  }, 120_000);
+  await it.expectNothing(
+    'ship',
+    '800 ms and 5 % loss, with a new address after a minute',
+    async () => {
+      await pause(60_000);
+      slow.changePublicAddress();
+    },
+    120_000,
+  );
   const megabytes = (((idle.bytes() - before) / (Date.now() - startMs)) * 86_400_000) / 1e6;
   it.report.log(`an idle agent sends and receives ${megabytes.toFixed(1)} MB a day`);
   assert(megabytes <= 5);
@@ -106,16 +143,23 @@ function behind(proxy: ReverseProxy) {
     const link = await addHost(it, 'till');
     await it.expectNothing('till', `${proxy} reloads`, () => reloadReverseProxy(it, proxy));
     // The test reads from the first server, so it moves the agent to another one.
-    const server = await until('the agent uses s2 or s3', async () => {
-      const { Rows } = await it.api<{ Rows: { Remote: { Server: string } }[] }>('/v1/lists/nodes?remote');
-      if (/^s[23]$/.test(Rows[0]!.Remote.Server)) return Rows[0]!.Remote.Server;
-      link.changePublicAddress();
-      await it.expectConnected('till');
-      return undefined;
-    }, 90_000);
+    const server = await until(
+      'the agent uses s2 or s3',
+      async () => {
+        const { Rows } = await it.api<{ Rows: { Remote: { Server: string } }[] }>('/v1/lists/nodes?remote');
+        if (/^s[23]$/.test(Rows[0]!.Remote.Server)) return Rows[0]!.Remote.Server;
+        link.changePublicAddress();
+        await it.expectConnected('till');
+        return undefined;
+      },
+      90_000,
+    );
     await it.expectNothing('till', `its server ${server} hangs`, () => it.signal(server, 'SIGSTOP'), 30_000);
     it.signal(server, 'SIGCONT');
-    await it.nextEvent('the server is back', ({ Kind, Node }) => Kind === 'node.recovered' && Node === server);
+    await it.nextEvent(
+      'the server is back',
+      ({ Kind, Node }) => Kind === 'node.recovered' && Node === server,
+    );
     await pause(5_000);
     await losePower(it, 'till', link);
   };
@@ -125,9 +169,22 @@ async function brokenReverseProxy(it: Installation): Promise<void> {
   await it.startServers(1, proxiedUrl);
   await it.addNat('a');
   const faults: [edit: (text: string) => string, expected: RegExp][] = [
-    [(text) => text.replace(/.*Upgrade.*/, ''), /upgrade failed: the remote port .* dropped the header Upgrade.*proxy_set_header/s],
-    [(text) => text.replace('location / {', 'location = /health { return 200; } location / { return 302 https://sso.example.com/login;'), /upgrade failed: nginx.* 302 .*redirect to https:\/\/sso/s],
-    [(text) => text.replace('location / {', 'location / { default_type text/html; return 200 "Log in";'), /upgrade failed: nginx.* 200 .*login page/s],
+    [
+      (text) => text.replace(/.*Upgrade.*/, ''),
+      /upgrade failed: the remote port .* dropped the header Upgrade.*proxy_set_header/s,
+    ],
+    [
+      (text) =>
+        text.replace(
+          'location / {',
+          'location = /health { return 200; } location / { return 302 https://sso.example.com/login;',
+        ),
+      /upgrade failed: nginx.* 302 .*redirect to https:\/\/sso/s,
+    ],
+    [
+      (text) => text.replace('location / {', 'location / { default_type text/html; return 200 "Log in";'),
+      /upgrade failed: nginx.* 200 .*login page/s,
+    ],
   ];
   for (const [edit, expected] of faults) {
     await startReverseProxy(it, 'nginx', edit);
@@ -146,7 +203,10 @@ async function brokenReverseProxy(it: Installation): Promise<void> {
   await until('a notification', async () => notifications[from], 120_000);
   await pause(40_000);
   const told = notifications.slice(from).filter(({ Receiver }) => Receiver === 'pager');
-  assert.deepEqual(told.map(({ Alerts }) => Alerts.map(({ Check }) => Check)), [['_server_remote']]);
+  assert.deepEqual(
+    told.map(({ Alerts }) => Alerts.map(({ Check }) => Check)),
+    [['_server_remote']],
+  );
   assert.match(it.log('a'), /the TCP connection failed: .*connection refused/);
   await startReverseProxy(it, 'nginx');
   for (const host of ['a', 'b', 'c']) await it.expectConnected(host);
@@ -160,13 +220,23 @@ async function squid(it: Installation): Promise<void> {
   const outputs: string[] = [];
   const enroll = async (password: string, wait = '3s') => {
     const proxy = `http://till:${password}@${it.network.address('exit')}:3128`;
-    outputs.push(await it.enroll('till', '--proxy', proxy, '--wait', wait).catch((error: Error) => `failed: ${error.message}`));
+    outputs.push(
+      await it
+        .enroll('till', '--proxy', proxy, '--wait', wait)
+        .catch((error: Error) => `failed: ${error.message}`),
+    );
     it.report.log(outputs.at(-1)!);
     return outputs.at(-1)!;
   };
   await startSquid(it, { inspects: { trustsServer: false, allowsUpgrade: false } });
-  assert.match(await enroll(`${proxyPassword}-not`), /CONNECT request failed: the proxy .* 407 .*user and password/s);
-  assert.match(await enroll(proxyPassword), /the proxy .* 503 .*X-Squid-Error.*certificate that the proxy trusts/s);
+  assert.match(
+    await enroll(`${proxyPassword}-not`),
+    /CONNECT request failed: the proxy .* 407 .*user and password/s,
+  );
+  assert.match(
+    await enroll(proxyPassword),
+    /the proxy .* 503 .*X-Squid-Error.*certificate that the proxy trusts/s,
+  );
   await it.stop('squid');
   await startSquid(it, { inspects: { trustsServer: true, allowsUpgrade: false } });
   assert.match(await enroll(proxyPassword), /dropped the header.*http_upgrade_request_protocols/s);
@@ -174,30 +244,50 @@ async function squid(it: Installation): Promise<void> {
   await startSquid(it, { inspects: { trustsServer: true, allowsUpgrade: true } });
   assert.doesNotMatch(await enroll(proxyPassword, '30s'), /^failed/);
   await it.startRemote('till');
-  await it.expectNothing('till', 'Squid restarts, no longer inspects TLS, and cannot resolve the name', async () => {
-    it.resolveTo(null);
-    await it.stop('squid');
-    await startSquid(it);
-  });
+  await it.expectNothing(
+    'till',
+    'Squid restarts, no longer inspects TLS, and cannot resolve the name',
+    async () => {
+      it.resolveTo(null);
+      await it.stop('squid');
+      await startSquid(it);
+    },
+  );
   it.resolveTo('edge');
   await losePower(it, 'till', link);
-  outputs.push(it.log('till'), it.log('s1'), await it.command('till', 'doctor', '--config', '/run/till/etc').catch(String));
-  assert.deepEqual(outputs.filter((text) => text.includes(proxyPassword)), []);
+  outputs.push(
+    it.log('till'),
+    it.log('s1'),
+    await it.command('till', 'doctor', '--config', '/run/till/etc').catch(String),
+  );
+  assert.deepEqual(
+    outputs.filter((text) => text.includes(proxyPassword)),
+    [],
+  );
 }
 
 /** With the default `failed_after`. */
 async function crowd(it: Installation): Promise<void> {
   const count = 2_000;
-  const script = (name: string) => [process.execPath, ...process.execArgv, `${import.meta.dirname}/${name}.ts`];
+  const script = (name: string) => [
+    process.execPath,
+    ...process.execArgv,
+    `${import.meta.dirname}/${name}.ts`,
+  ];
   const untilConnected = (wanted: number, timeoutMs: number) =>
-    until(`${wanted} are connected`, async () => it.log('crowd').endsWith(`connected ${wanted}\n`) || undefined, timeoutMs);
+    until(
+      `${wanted} are connected`,
+      async () => it.log('crowd').endsWith(`connected ${wanted}\n`) || undefined,
+      timeoutMs,
+    );
   await it.startServers(3, proxiedUrl);
   await startReverseProxy(it, 'nginx');
   const link = await addHost(it, 'till', '60s');
   await it.addNat('crowd');
   it.start('crowd', 'crowd', ...script('crowd'), await it.joinToken(), `${count}`);
   await untilConnected(count, 300_000);
-  const term = async () => (await it.api<{ Stats: { raft: { term: unknown } } }>('/v1/agent/self')).Stats.raft.term;
+  const term = async () =>
+    (await it.api<{ Stats: { raft: { term: unknown } } }>('/v1/agent/self')).Stats.raft.term;
   const [termBefore, connections, from] = [await term(), link.connections(), it.events.length];
 
   it.report.log('--- a flood through the reverse proxy, and another from its address');
@@ -216,7 +306,10 @@ async function crowd(it: Installation): Promise<void> {
   it.report.log(`all are back after ${Date.now() - startMs} ms`);
   await it.expectConnected('till');
   assert.equal(await term(), termBefore);
-  assert.deepEqual(it.events.slice(from).filter(({ Kind }) => Kind === 'node.failed'), []);
+  assert.deepEqual(
+    it.events.slice(from).filter(({ Kind }) => Kind === 'node.failed'),
+    [],
+  );
   assert.deepEqual([...new Set(it.log('flood').trim().split('\n'))], ['HTTP/1.1 403']);
 }
 
