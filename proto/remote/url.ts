@@ -12,7 +12,7 @@ export function remoteUrlProblem(text: string): string | null {
 
 /** Says why `text` is not the address of an HTTP proxy, or returns null if it is one. */
 export function proxyProblem(text: string): string | null {
-  return isHttpUrl(withScheme(text)) && new URL(withScheme(text)).pathname === '/'
+  return isHttpUrl(withScheme(text)) && /^\w+:\/\/[^/?#]+\/?$/.test(withScheme(text))
     ? null
     : 'must be an HTTP proxy, such as http://USER:PASSWORD@proxy.example.com:3128; write special characters of the password as %2F and so on';
 }

@@ -69,7 +69,7 @@ async function stayConnected(
   for (let isRegistered = false; ; ) {
     let rpc: RpcConnection | undefined;
     try {
-      const stream = await dialer.dial(token.servers[0]!, credentials, AbortSignal.timeout(20_000));
+      const stream = await dialer.dial(token.servers[0]!, credentials);
       rpc = new RpcConnection(stream, 'caller', await handshake(stream, 'caller', host), host);
       if (isRegistered) await rpc.call('journal.digest', { ...rows, digest: '' });
       else await rpc.call('journal.compare', { ...rows, services: [], checks: [] });

@@ -1,6 +1,5 @@
-/** A stranger who keeps 1,000 connections open to an address. Arguments: `HOST:PORT`, and `websockets` or `silent`. */
+/** A stranger who opens up to 1,000 connections a second, and prints each new status. Arguments: `HOST:PORT`, and `websockets` or `silent`. */
 import { connect } from 'node:net';
-import tls from 'node:tls';
 
 const [address = '', kind] = process.argv.slice(2);
 const [host = '', port] = address.split(':');
@@ -13,17 +12,19 @@ const request = [
   `Sec-WebSocket-Key: ${Buffer.alloc(16).toString('base64')}`,
   `Sec-WebSocket-Protocol: rpc.${'0'.repeat(32)}\r\n\r\n`,
 ].join('\r\n');
-const secureContext = tls.createSecureContext({ ca: [] });
-/** TLS would otherwise take more of the machine than the servers get. */
-const reconnectMs = kind === 'silent' ? 1_000 : 10_000;
+const reconnectMs = 1_000;
+const answers = new Set<string>();
 
 function open(): void {
-  const to = { host, port: Number(port) };
-  const socket =
-    kind === 'silent' ? connect(to) : tls.connect({ ...to, secureContext, rejectUnauthorized: false });
+  const socket = connect({ host, port: Number(port) });
   if (kind !== 'silent') socket.write(request);
   socket.on('error', () => {}).on('close', () => setTimeout(open, reconnectMs));
-  socket.once('data', (answer) => console.log(answer.toString('latin1', 0, 12)));
+  socket.once('data', (answer) => {
+    const status = answer.toString('latin1', 0, 12);
+    if (!answers.has(status)) console.log(status);
+    answers.add(status);
+    socket.destroy();
+  });
 }
 
 for (let index = 0; index < 1_000; index++) setTimeout(open, (index / 1_000) * reconnectMs);

@@ -89,7 +89,7 @@ export class Installation {
         if (!event?.Node) return;
         this.events.push(event);
         // The joins of a crowd would bury everything else.
-        if (event.Kind === 'node.joined' && event.Node.startsWith('host-')) return;
+        if (/joined|enrolled/.test(event.Kind) && event.Node.startsWith('host-')) return;
         this.report.log(
           `${event.Kind} ${event.Node} ${event.Check} ${event.To} ${event.Output.slice(0, 200)}`,
         );

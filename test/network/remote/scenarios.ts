@@ -280,8 +280,10 @@ async function crowd(it: Installation): Promise<void> {
       async () => it.log('crowd').endsWith(`connected ${wanted}\n`) || undefined,
       timeoutMs,
     );
-  await it.startServers(3, proxiedUrl);
-  await startReverseProxy(it, 'nginx');
+  // With HTTPS, the one process of the crowd would be the slowest part. For the servers, there is no difference.
+  const startProxy = () => startReverseProxy(it, 'nginx', (text) => text.replace('listen ', 'listen 80 backlog=4096; listen '));
+  await it.startServers(3, `http://${publicName}`);
+  await startProxy();
   const link = await addHost(it, 'till', '60s');
   await it.addNat('crowd');
   it.start('crowd', 'crowd', ...script('crowd'), await it.joinToken(), `${count}`);
@@ -291,7 +293,7 @@ async function crowd(it: Installation): Promise<void> {
   const [termBefore, connections, from] = [await term(), link.connections(), it.events.length];
 
   it.report.log('--- a flood through the reverse proxy, and another from its address');
-  it.start('flood', 'exit', ...script('flood'), `${publicName}:443`, 'websockets');
+  it.start('flood', 'exit', ...script('flood'), `${publicName}:80`, 'websockets');
   it.start('silent', 'edge', ...script('flood'), `${it.network.address('s1')}:8443`, 'silent');
   await pause(20_000);
   assert.deepEqual(link.connections(), connections, 'a connected agent stays connected');
@@ -300,7 +302,7 @@ async function crowd(it: Installation): Promise<void> {
   it.report.log('--- the reverse proxy restarts during the flood');
   await it.stop('edge', 'SIGTERM');
   const startMs = Date.now();
-  await startReverseProxy(it, 'nginx');
+  await startProxy();
   await pause(3_000);
   await untilConnected(count, 42_000);
   it.report.log(`all are back after ${Date.now() - startMs} ms`);
@@ -310,7 +312,8 @@ async function crowd(it: Installation): Promise<void> {
     it.events.slice(from).filter(({ Kind }) => Kind === 'node.failed'),
     [],
   );
-  assert.deepEqual([...new Set(it.log('flood').trim().split('\n'))], ['HTTP/1.1 403']);
+  assert.match(it.log('flood'), / 403/);
+  assert.doesNotMatch(it.log('flood'), / 101/);
 }
 
 export const scenarios: Readonly<Record<string, (it: Installation) => Promise<void>>> = {

@@ -6,6 +6,7 @@ import {
   handshake,
   handshakeTimeoutMs,
 } from '../../../../proto/rpc/handshake/handshake.ts';
+import { HandshakeError } from '../../../../proto/rpc/handshake/handshake-error.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
 import {
   type HostOptions,
@@ -229,4 +230,31 @@ test('a disconnect during the handshake has the reason "incomplete"', async () =
   near.end();
   await clock.settleFor(1);
   expect(await listening).toMatchObject({ reason: 'incomplete', code: 'CONNECTION_LOST' });
+});
+
+test('on the remote port no gossip key is needed, and a refused caller does not get the hello', async () => {
+  async function connect(node: string) {
+    const [near, far] = memoryPair();
+    const sent: Uint8Array[] = [];
+    const write = far.write.bind(far);
+    Object.assign(near, { isRemote: true });
+    Object.assign(far, {
+      isRemote: true,
+      certificate: () => ({ enrolledAs: node }),
+      write: (bytes: Uint8Array) => sent.push(bytes) && write(bytes),
+    });
+    const checkCertificate = (name: string) => {
+      if (name !== 'till') throw new HandshakeError('tls', 'PROTOCOL', 'wrong certificate');
+    };
+    const server = { ...host({ identity: { ...s, node: 'server-name' } }), keys: () => [key], checkCertificate };
+    void outcome(handshake(far, 'listener', server));
+    const caller = outcome(handshake(near, 'caller', host({ identity: { ...a, node } })));
+    await clock.settleFor(1);
+    return { caller: await caller, hasName: Buffer.concat(sent).includes('server-name') };
+  }
+  expect(await connect('till')).toMatchObject({ caller: { result: { protocol: 2 } }, hasName: true });
+  expect(await connect('other')).toMatchObject({
+    caller: { message: 'rejected by the other side: wrong certificate' },
+    hasName: false,
+  });
 });
