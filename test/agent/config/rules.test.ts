@@ -103,9 +103,15 @@ test('settings of rollcall are errors where they have no effect', () => {
 test('the remote port needs an enrolled server and a port of its own, and its other keys need the port', () => {
   const server = { data_dir: 'x', server: true, bootstrap: true };
   const problemsOf = (keys: object) => apply({ ...server, ...keys }).problems.join('\n');
-  expect(problemsOf({ ports: { remote: 8443 } })).toMatch(/error: ports.remote: needs a cluster .*rollcall init/);
-  expect(problemsOf({ ports: { remote: 8300 } })).toContain('ports.remote: 8300 is the port of ports.server too');
-  expect(problemsOf({ remote: { advertise_url: 'https://a.example' } })).toContain('remote.advertise_url: has no effect without a port');
+  expect(problemsOf({ ports: { remote: 8443 } })).toMatch(
+    /error: ports.remote: needs a cluster .*rollcall init/,
+  );
+  expect(problemsOf({ ports: { remote: 8300 } })).toContain(
+    'ports.remote: 8300 is the port of ports.server too',
+  );
+  expect(problemsOf({ remote: { advertise_url: 'https://a.example' } })).toContain(
+    'remote.advertise_url: has no effect without a port',
+  );
   expect(apply({ data_dir: 'x', ports: { remote: 8443 } }).problems).toEqual([
     'f: error: ports.remote: has no effect on a client agent: set it on the servers',
   ]);

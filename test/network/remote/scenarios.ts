@@ -281,7 +281,8 @@ async function crowd(it: Installation): Promise<void> {
       timeoutMs,
     );
   // With HTTPS, the one process of the crowd would be the slowest part. For the servers, there is no difference.
-  const startProxy = () => startReverseProxy(it, 'nginx', (text) => text.replace('listen ', 'listen 80 backlog=4096; listen '));
+  const startProxy = () =>
+    startReverseProxy(it, 'nginx', (text) => text.replace('listen ', 'listen 80 backlog=4096; listen '));
   await it.startServers(3, `http://${publicName}`);
   await startProxy();
   const link = await addHost(it, 'till', '60s');

@@ -246,7 +246,11 @@ test('on the remote port no gossip key is needed, and a refused caller does not 
     const checkCertificate = (name: string) => {
       if (name !== 'till') throw new HandshakeError('tls', 'PROTOCOL', 'wrong certificate');
     };
-    const server = { ...host({ identity: { ...s, node: 'server-name' } }), keys: () => [key], checkCertificate };
+    const server = {
+      ...host({ identity: { ...s, node: 'server-name' } }),
+      keys: () => [key],
+      checkCertificate,
+    };
     void outcome(handshake(far, 'listener', server));
     const caller = outcome(handshake(near, 'caller', host({ identity: { ...a, node } })));
     await clock.settleFor(1);
