@@ -6,6 +6,7 @@ import { runHistory, timelineOf } from './histories/run-history.ts';
 import { repeatLiarRun, runLiarSeed } from './liar/run-liar.ts';
 import { type LocksRunResult, repeatLocksRun, runLocksSeed } from './locks/run-locks.ts';
 import { repeatNotifyRun, runNotifySeed } from './notify/run-notify.ts';
+import { repeatRemoteRun, runRemoteSeed } from './remote/run-remote.ts';
 import { repeatServerRun, runServerSeed } from './servers/run-servers.ts';
 import { repeatSystemRun, runSystemSeed, type SystemRunOptions } from './system/run-system.ts';
 import { runTargetsSeed } from './system/run-targets.ts';
@@ -16,6 +17,8 @@ export interface SeedOptions {
   readonly history: boolean;
   readonly locks?: boolean;
   readonly liar?: boolean;
+  /** Simulates remote agents. With `liar`: the liar is a remote agent. */
+  readonly remote?: boolean;
   readonly nodes: number;
   readonly minutes: number;
   /** Servers only; see `ServerRunOptions`. */
@@ -46,6 +49,7 @@ export async function runSeed(seed: string, options: SeedOptions): Promise<SeedR
   if (options.notify) return withCounts(seed, await runNotifySeed(run), repeatNotifyRun(run));
   if (options.locks) return withCounts(seed, await runLocksSeed(run), repeatLocksRun(run));
   if (options.liar) return withCounts(seed, await runLiarSeed(run), repeatLiarRun(run));
+  if (options.remote) return withCounts(seed, await runRemoteSeed(run), repeatRemoteRun(run));
   if (options.targets) return await runTargets(seed, options);
   if (options.system !== undefined) return await runSystem(seed, options);
   return options.gossip ? runGossip(seed, options) : await runServers(seed, options);

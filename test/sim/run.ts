@@ -17,7 +17,8 @@ npm run sim -- [OPTIONS]            servers with simplified agents, clients and 
 npm run sim -- --gossip [OPTIONS]   the gossip of many members
 npm run sim -- --system [OPTIONS]   whole agents and servers
 npm run sim -- --targets [OPTIONS]  the same, checking targets without an agent
-npm run sim -- --liar [OPTIONS]     an enrolled cluster in which one client host lies
+npm run sim -- --remote [OPTIONS]   remote agents and sites behind NAT
+npm run sim -- --liar [OPTIONS]     an enrolled cluster in which one client host lies; with --remote, a remote host
 npm run sim -- --locks [OPTIONS]    keys, transactions, sessions and locks
 npm run sim -- --notify [OPTIONS]   notifications of three servers
 npm run sim -- --history [OPTIONS]  who is notified of what, compared with a model
@@ -50,7 +51,7 @@ async function main(): Promise<void> {
     console.log(usage);
     return;
   }
-  const { gossip, targets, notify, history, locks, liar, 'early-batch': earlyBatch } = values;
+  const { gossip, targets, notify, history, locks, liar, remote, 'early-batch': earlyBatch } = values;
   const system = values.system || targets;
   const count = integer('seeds', values.seeds, 1);
   const options: SeedOptions = {
@@ -58,6 +59,7 @@ async function main(): Promise<void> {
     notify,
     history,
     ...(liar && { liar }),
+    ...(remote && { remote }),
     ...(locks && { locks }),
     ...(targets && { targets }),
     nodes: integer('nodes', values.nodes ?? (gossip ? '50' : '5'), 1),
@@ -78,7 +80,7 @@ async function main(): Promise<void> {
     }),
   };
   const servers = notify || history ? 'notifications' : locks ? 'keys and locks' : 'servers';
-  const simulated = system || liar ? 'whole agents and servers' : gossip ? 'gossip' : servers;
+  const simulated = system || liar || remote ? 'whole agents and servers' : gossip ? 'gossip' : servers;
   console.log(`Simulating ${simulated} for ${options.minutes} virtual minutes, with random faults.`);
   if (count === 1) {
     const result = await runSeed(values.seed, options);
@@ -115,6 +117,7 @@ function parseOptions() {
         history: flag,
         locks: flag,
         liar: flag,
+        remote: flag,
         seed: { type: 'string', default: String(Date.now() % 1_000_000) },
         seeds: { type: 'string', default: '1' },
         workers: { type: 'string', default: String(availableParallelism()) },

@@ -82,7 +82,7 @@ function fits(
   return isReasonRight && excessMs >= -timerMs && excessMs <= earlyMs + startMs;
 }
 
-function trueReason({ cause, hasBooted }: Absence): AbsenceReason | undefined {
+export function trueReason({ cause, hasBooted }: Absence): AbsenceReason | undefined {
   if (cause === 'pause') return 'paused';
   if (cause === 'stop') return hasBooted ? 'host_rebooted' : 'agent_restarted';
   if (!hasBooted) return 'agent_killed';

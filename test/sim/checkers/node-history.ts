@@ -128,6 +128,14 @@ export class NodeHistory {
     return difference || this.#compareResults(own, firstGoneMs - joinedMs < detectedMs.left);
   }
 
+  /** As `compare`, for the results of the checks alone. */
+  compareResults(events: readonly HealthEvent[]): string {
+    return this.#compareResults(
+      events.filter(({ Node }) => Node === this.name),
+      false,
+    );
+  }
+
   #brokenChain(events: readonly HealthEvent[]): string {
     let state = '';
     for (const { Kind, From, To, Offset } of events) {

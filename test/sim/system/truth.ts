@@ -15,6 +15,8 @@ export class Truth {
   readonly #system: WholeSystem;
   /** By the name of the condition. */
   readonly #conditions = new Map<string, Periods>();
+  /** The simulations with checkers of their own do not start this one. */
+  #isStarted = false;
   #sampled = { state: '', rules: [] as readonly FirewallRule[] };
 
   constructor(system: WholeSystem) {
@@ -22,6 +24,7 @@ export class Truth {
   }
 
   start(): void {
+    this.#isStarted = true;
     this.sample();
     this.#system.clock.after(sampleMs, () => this.start());
   }
@@ -31,6 +34,7 @@ export class Truth {
    * repaired, because the event log can have the return a few milliseconds later.
    */
   sample(): void {
+    if (!this.#isStarted) return;
     const { hosts, network, receivers } = this.#system;
     const { rules } = network.firewall;
     let state = `${receivers.changes} ${this.#system.tcp.blocked.size}`;

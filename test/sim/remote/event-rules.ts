@@ -1,0 +1,102 @@
+/** Compares the events of remote hosts and sites with the truth. Each rule returns its violations. README.md lists what they allow. */
+import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { trueReason } from '../checkers/absence-reasons.ts';
+import { explains, isNodeState, timeOf, timesOf } from '../checkers/node-history.ts';
+import type { Period, Periods } from '../checkers/periods.ts';
+import type { Message } from './observer.ts';
+import type { HostTruth, RemoteTruth } from './truth.ts';
+
+/** What the rules compare. */
+export interface Run {
+  readonly truth: RemoteTruth;
+  readonly events: readonly HealthEvent[];
+  readonly messages: readonly Message[];
+  readonly failedAfterMs: number;
+  readonly nowMs: number;
+}
+
+/** The "few seconds" that a verdict may take after `failed_after`. */
+export const verdictMs = 5_000;
+/** Time for the round trips of a new connection, and for the report of its server to the leader. */
+const connectMs = 4_000;
+
+export function falseFailures(run: Run): string[] {
+  return run.events
+    .filter(({ Kind }) => Kind === 'node.failed')
+    .flatMap((event) => {
+      const heard = run.truth.hostsOf(event.Node).find((host) => !isExplained(run, host, event));
+      return heard ? `event ${event.Offset} says that ${event.Node} failed, but ${heard.name} ran and could connect` : [];
+    });
+}
+
+function isExplained({ failedAfterMs }: Run, { host, living, undisturbed }: HostTruth, event: HealthEvent): boolean {
+  // The agent itself has reported that it was gone.
+  if (event.Cause === 'late') return host.history.absences.some((absence) => explains(absence, event));
+  const atMs = timeOf(event);
+  const fromMs = atMs - failedAfterMs / 2;
+  const couldReconnect = undisturbed.list.some(
+    (period) => overlapMs(period, fromMs, atMs) >= failedAfterMs / 6 + connectMs,
+  );
+  return !couldReconnect && !living.covers(atMs - failedAfterMs * 0.8, atMs);
+}
+
+export function lateFailures(run: Run): string[] {
+  return run.truth.hosts.flatMap(({ name, silent }) =>
+    silent.list.flatMap((period) => {
+      const dueMs = verdictDueMs(run, period);
+      if (dueMs > Math.min(period.untilMs, run.nowMs)) return [];
+      const state = statesOf(run, name).findLast((event) => timeOf(event) <= dueMs);
+      return state?.To === 'alive' ? `${name} was silent from ${period.fromMs / 1_000} s on, and still alive at ${dueMs / 1_000} s` : [];
+    }),
+  );
+}
+
+/** `failed_after` with one leader, or three times as long with a quorum, whatever its elections. */
+export function verdictDueMs({ truth, failedAfterMs }: Run, { fromMs }: Period): number {
+  return Math.min(
+    endOfStretch(truth.calm, fromMs, failedAfterMs + verdictMs),
+    endOfStretch(truth.quorum, fromMs, 3 * failedAfterMs + verdictMs),
+  );
+}
+
+/** When the condition has first been true for `lengthMs` without a break, counted from `fromMs` on. */
+function endOfStretch({ list }: Periods, fromMs: number, lengthMs: number): number {
+  const period = list.find((each) => overlapMs(each, fromMs, Number.POSITIVE_INFINITY) >= lengthMs);
+  return period === undefined ? Number.POSITIVE_INFINITY : Math.max(fromMs, period.fromMs) + lengthMs;
+}
+
+export function wrongReasons(run: Run): string[] {
+  return run.truth.hosts.flatMap(({ name, host }) => {
+    const states = statesOf(run, name);
+    return states.flatMap((event, index) => {
+      const exit = states.slice(0, index).findLast(({ From }) => From === 'alive');
+      if (event.To !== 'alive' || exit === undefined) return [];
+      const fromMs = Math.min(...timesOf(exit)) - 3 * run.failedAfterMs;
+      const absences = host.history.absences.filter((each) => each.fromMs <= timeOf(event) && each.untilMs >= fromMs);
+      const during = absences.filter(({ untilMs }) => untilMs >= Math.min(...timesOf(exit)));
+      const { Absence } = (event.Evidence ?? {}) as AbsenceEvidence;
+      const isTrue =
+        Absence === 'unreachable'
+          ? during.every(({ cause }) => cause === 'pause')
+          : absences.some((absence) => trueReason(absence) === Absence);
+      // With several causes, or with a change of leader, the reason may be unknown.
+      const silences = run.truth.hostsOf(name)[0]!.silent.list.filter((each) => overlapMs(each, fromMs, timeOf(event)) > 0);
+      const isSimple =
+        silences.length === 1 &&
+        absences.every((absence) => Math.abs(absence.fromMs - silences[0]!.fromMs) < 500 && absence.untilMs >= silences[0]!.untilMs - 500) &&
+        run.truth.calm.covers(silences[0]!.fromMs, timeOf(event));
+      return isTrue || (Absence === undefined && !isSimple)
+        ? []
+        : `event ${event.Offset} says ${JSON.stringify(event.Evidence)} about ${name}, but its absences were ${JSON.stringify(absences)}`;
+    });
+  });
+}
+
+function statesOf({ events }: Run, node: string): HealthEvent[] {
+  return events.filter(({ Node, Kind }) => Node === node && isNodeState(Kind));
+}
+
+export function overlapMs({ fromMs, untilMs }: Period, rangeFromMs: number, rangeUntilMs: number): number {
+  return Math.min(untilMs, rangeUntilMs) - Math.max(fromMs, rangeFromMs);
+}
