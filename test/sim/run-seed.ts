@@ -48,7 +48,8 @@ export async function runSeed(seed: string, options: SeedOptions): Promise<SeedR
   const run = { seed, minutes: options.minutes };
   if (options.notify) return withCounts(seed, await runNotifySeed(run), repeatNotifyRun(run));
   if (options.locks) return withCounts(seed, await runLocksSeed(run), repeatLocksRun(run));
-  if (options.liar) return withCounts(seed, await runLiarSeed(run), repeatLiarRun(run));
+  const lies = { ...run, isRemote: options.remote === true };
+  if (options.liar) return withCounts(seed, await runLiarSeed(lies), repeatLiarRun(lies));
   if (options.remote) return withCounts(seed, await runRemoteSeed(run), repeatRemoteRun(run));
   if (options.targets) return await runTargets(seed, options);
   if (options.system !== undefined) return await runSystem(seed, options);

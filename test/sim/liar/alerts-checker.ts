@@ -7,7 +7,7 @@ import type { Subject, Truth } from './truth.ts';
 /** The deadline for a change of a program, and for the return of a host. */
 export const programMs = 30_000;
 /** The deadline for the failure of a host: the bound in docs/reference/liveness.md, and the delay of a route. */
-const hostMs = 125_000;
+export const hostMs = 125_000;
 /** The interval of the checks. */
 const intervalMs = 5_000;
 /** The warnings with which rollcall reports a lie. */
@@ -33,6 +33,9 @@ export class AlertsChecker {
   readonly #tracked: ReadonlyMap<string, Tracked>;
   readonly #keys = new Set<string>();
   #serverFailedMs = Number.NEGATIVE_INFINITY;
+
+  /** Gets the alerts about nodes that another checker knows, and returns false for all others. */
+  checkElsewhere = (_receiver: string, _alert: Alert, _isOpen: boolean, _text: string) => false;
 
   constructor(system: WholeSystem, truth: Truth, count: (what: string) => void) {
     this.#system = system;
@@ -94,6 +97,7 @@ export class AlertsChecker {
       return;
     }
     for (const alert of alerts) {
+      if (this.checkElsewhere(receiver, alert, !kind.endsWith('resolved'), text)) continue;
       const tracked = this.#tracked.get(keyOf(alert));
       if (tracked !== undefined) this.#compare(tracked, receiver, !kind.endsWith('resolved'), text);
       else if (!kind.endsWith('resolved') && !this.#isAllowed(alert))

@@ -1,5 +1,6 @@
 /** The hosts, services and routes of the simulation with a lying host, and who must be told about what. */
 import type { Notification } from '../../../server/notify/notification.ts';
+import { RemoteCluster, type RemoteHostOptions } from '../remote/cluster.ts';
 import { apply, targetOf } from '../system/applying.ts';
 import { WholeSystem } from '../system/cluster.ts';
 import { startEnrolled } from '../system/enrollment.ts';
@@ -19,6 +20,16 @@ export interface Service {
 export const liarName = 'a0';
 /** The services that the liar may register, if its join token has a list. */
 export const liarServices = ['cache', 'own'];
+/** The site of the liar, if it is a remote host. */
+export const liarSite = 'lisbon';
+/** The honest remote hosts, if the liar is a remote host. */
+export const remoteHosts: Readonly<Record<string, RemoteHostOptions>> = {
+  neighbor: { site: liarSite },
+  unlisted: { site: liarSite },
+  p1: { site: 'porto' },
+};
+/** What a remote liar does not know and must never read: the host `unlisted`, and the outputs of the checks of other nodes. */
+export const secrets = /unlisted|\.a\d:80|printer:9100/;
 /** A device that only the servers check. */
 export const targetName = 'printer';
 export const services: readonly Service[] = [
@@ -56,17 +67,27 @@ export function programOf(service: string, node: string): string {
   return `${service}.${node}`;
 }
 
-/** Creates three servers, three honest client hosts and the host of the liar. */
-export async function createFleet(seed: number | string): Promise<WholeSystem> {
-  const system = await WholeSystem.create({ seed, servers: 3, agents: 3 });
-  system.addHost(liarName, false);
-  for (const { name, nodes } of services) for (const node of nodes) system.devices.add(programOf(name, node));
-  return system;
+export interface Fleet {
+  readonly system: WholeSystem;
+  /** Null if the liar is a client host. */
+  readonly remote: RemoteCluster | null;
 }
 
-/** With `isLimited`, the liar may register only `liarServices`. */
+/** Creates three servers, three honest client hosts and the host of the liar. With `isRemote`, the liar is one of four remote hosts. */
+export async function createFleet(seed: number | string, isRemote: boolean): Promise<Fleet> {
+  const hosts = { ...remoteHosts, [liarName]: { site: liarSite, services: liarServices } };
+  // The remote hosts can fail in addition.
+  const serverFile = { notify: { ...notify, outage: { min: 13 } }, performance: { raft_multiplier: 4 } };
+  const remote = isRemote ? await RemoteCluster.create({ seed, clients: 3, hosts, serverFile }) : null;
+  const system = remote?.system ?? (await WholeSystem.create({ seed, servers: 3, agents: 3 }));
+  if (!isRemote) system.addHost(liarName, false);
+  for (const { name, nodes } of services) for (const node of nodes) system.devices.add(programOf(name, node));
+  return { system, remote };
+}
+
+/** With `isLimited`, the liar may register only `liarServices`. A remote liar is always limited. */
 export async function startFleet(
-  system: WholeSystem,
+  { system, remote }: Fleet,
   isLimited: boolean,
   receive: (notification: Notification) => void,
 ): Promise<void> {
@@ -86,7 +107,8 @@ export async function startFleet(
   // Most seeds save the CPU time for encryption and for frequent Raft heartbeats. The liar has the key anyway.
   const isEncrypted = system.random.chance(0.1);
   const performance = { raft_multiplier: system.random.chance(0.1) ? 1 : 4 };
-  await startEnrolled(system, {
+  if (remote !== null) await remote.start(clientFile);
+  else await startEnrolled(system, {
     isEncrypted,
     fileOf: (host) => (host.isServer ? { notify, performance } : clientFile(host)),
     services: isLimited ? { [liarName]: liarServices } : {},

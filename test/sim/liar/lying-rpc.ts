@@ -39,6 +39,8 @@ const timeoutMs = 2_000;
 export interface LyingRpcPorts extends Pick<RpcHost, 'clock' | 'random' | 'network' | 'keys' | 'onBug'> {
   newValues(): Values;
   count(what: string): void;
+  /** Gets everything that the servers send to the liar. */
+  onReceived(method: string, value: unknown): void;
 }
 
 export class LyingRpc {
@@ -67,20 +69,21 @@ export class LyingRpc {
         return null;
       }
       if (wires[method].kind === 'calls')
-        await connection.call(method as CallMethod, params, { token, timeoutMs });
+        this.#ports.onReceived(method, await connection.call(method as CallMethod, params, { token, timeoutMs }));
       else {
         const abort = new AbortController();
         this.#ports.clock.after(timeoutMs, () => abort.abort());
-        for await (const _ of connection.stream(method as StreamMethod, params, {
+        for await (const item of connection.stream(method as StreamMethod, params, {
           token,
           signal: abort.signal,
-        }));
+        })) this.#ports.onReceived(method, item);
       }
       if (reportingMethods.includes(method)) this.#ports.count('accepted reports');
       if (method === 'silence.put') this.#ports.count('accepted silences');
       return { method, params };
     } catch (error) {
       if (!isExpected(error)) this.#ports.onBug(error, method);
+      this.#ports.onReceived(method, String(error));
       return null;
     }
   }
@@ -106,7 +109,10 @@ export class LyingRpc {
   #handlers(): Handlers {
     const calls = Object.entries(agentAnswers).map(([method, { schema }]) => [
       method,
-      async () => this.#answer(method, schema),
+      async (params: unknown) => {
+        this.#ports.onReceived(method, params);
+        return this.#answer(method, schema);
+      },
     ]);
     return { calls: Object.fromEntries(calls) };
   }

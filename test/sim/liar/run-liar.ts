@@ -5,14 +5,17 @@ import type { SeededRandom } from '../machine/random.ts';
 import type { WholeSystem } from '../system/cluster.ts';
 import type { SystemHost } from '../system/host.ts';
 import { AlertsChecker, programMs } from './alerts-checker.ts';
-import { createFleet, liarName, programOf, services, startFleet, targetName } from './fleet.ts';
+import { createFleet, type Fleet, liarName, liarSite, programOf, services, startFleet, targetName } from './fleet.ts';
 import { Liar } from './liar.ts';
+import { Sites } from './sites.ts';
 import { Truth } from './truth.ts';
 
 export interface LiarRunOptions {
   readonly seed: number | string;
   /** Virtual minutes with new failures. The run continues until the receivers know all of them, or a deadline has passed. */
   readonly minutes: number;
+  /** The liar is a remote host. Default: a client host. */
+  readonly isRemote?: boolean;
 }
 
 export interface LiarRunResult {
@@ -22,27 +25,34 @@ export interface LiarRunResult {
 }
 
 /** A run in which one of these counts is 0 proves nothing. */
-const requiredCounts = ['accepted reports', 'accepted gossip', 'told failures'];
+const requiredCounts = {
+  client: ['accepted reports', 'accepted gossip', 'told failures'],
+  remote: ['accepted reports', 'told failures', 'told failures of remote hosts'],
+};
+const remoteVictims = ['neighbor', 'neighbor', 'p1', 'porto', liarSite];
 /** No run writes this many events. Servers that believe that they have lost history continue far above it. */
 const offsetMax = 1_000_000;
 
-export async function runLiarSeed({ seed, minutes }: LiarRunOptions): Promise<LiarRunResult> {
-  const system = await createFleet(seed);
+export async function runLiarSeed({ seed, minutes, isRemote = false }: LiarRunOptions): Promise<LiarRunResult> {
+  const fleet = await createFleet(seed, isRemote);
+  const { system } = fleet;
   const onRejection = (error: unknown) => system.noteBug('unhandled rejection', error);
   process.on('unhandledRejection', onRejection);
   try {
-    return await new LiarRun(system).run(minutes * 60_000);
+    return await new LiarRun(fleet).run(minutes * 60_000);
   } finally {
     process.off('unhandledRejection', onRejection);
   }
 }
 
-export function repeatLiarRun({ seed, minutes }: LiarRunOptions): string {
-  return `npm run sim -- --liar --seed ${seed} --minutes ${minutes}`;
+export function repeatLiarRun({ seed, minutes, isRemote }: LiarRunOptions): string {
+  return `npm run sim -- --liar${isRemote ? ' --remote' : ''} --seed ${seed} --minutes ${minutes}`;
 }
 
 class LiarRun {
+  readonly #fleet: Fleet;
   readonly #system: WholeSystem;
+  readonly #sites: Sites | null;
   readonly #random: SeededRandom;
   readonly #isLimited: boolean;
   readonly #truth: Truth;
@@ -53,12 +63,16 @@ class LiarRun {
   };
   #endMs = 0;
 
-  constructor(system: WholeSystem) {
+  constructor(fleet: Fleet) {
+    const { system, remote } = fleet;
+    this.#fleet = fleet;
+    this.#sites = remote && new Sites(remote, this.#count);
     this.#system = system;
     this.#random = system.random.fork('faults');
-    this.#isLimited = this.#random.chance(0.75);
+    this.#isLimited = this.#random.chance(0.75) || remote !== null;
     this.#truth = new Truth(system, this.#isLimited);
     this.#checker = new AlertsChecker(system, this.#truth, this.#count);
+    this.#checker.checkElsewhere = (...alert) => this.#sites?.receive(...alert) ?? false;
   }
 
   async run(durationMs: number): Promise<LiarRunResult> {
@@ -67,23 +81,27 @@ class LiarRun {
     const { clock, violations, timeline } = system;
     const honest = system.hosts.filter(({ name }) => name !== liarName);
     this.#watchProcesses(honest);
-    await startFleet(system, this.#isLimited, (notification) => this.#checker.receive(notification));
+    await startFleet(this.#fleet, this.#isLimited, (notification) => this.#checker.receive(notification));
     this.#endMs = clock.nowMs() + durationMs;
-    const victim = random.chance(0.6) ? random.pick(honest) : null;
+    const victims = [...honest.map(({ name }) => name), ...(this.#sites ? remoteVictims : [])];
+    const victim = random.chance(0.6) ? random.pick(victims) : null;
     system.note(
-      `the liar may register ${this.#isLimited ? 'some' : 'all'} services; its victim is ${victim?.name ?? 'any host'}`,
+      `the liar may register ${this.#isLimited ? 'some' : 'all'} services; its victim is ${victim ?? 'any host'}`,
     );
     this.#checker.sample();
-    this.#countAcceptedGossip(honest);
-    new Liar(system, victim, this.#count).start();
+    if (this.#sites === null) this.#countAcceptedGossip(honest);
+    new Liar(this.#fleet, victim, this.#count).start();
+    this.#sites?.start(() => this.#hasTime());
     void this.#askLiar();
     clock.after(random.between(0, durationMs / 2), () => void this.#failPrograms(targetName, [targetName]));
     for (const host of honest) if (!host.isServer) void this.#failRepeatedly(host);
     if (random.chance(0.5))
-      void this.#failServer(victim?.isServer ? victim : random.pick([system.leader!, ...system.servers]));
+      void this.#failServer(system.servers.find(({ name }) => name === victim) ?? random.pick([system.leader!, ...system.servers]));
     if (random.chance(0.5)) void this.#revoke(random.between(10_000, durationMs / 2));
     const nodes = [targetName, ...honest.map(({ name }) => name)];
-    while (violations.none && (this.#hasTime() || !nodes.every((name) => this.#checker.isTold(name)))) {
+    const isAllTold = () => nodes.every((name) => this.#checker.isTold(name)) && !this.#sites?.untold;
+    while (violations.none && (this.#hasTime() || !isAllTold())) {
+      void this.#sites?.checkSiteOfLiar().catch(ignoreExpected);
       await clock.settleFor(1_000);
       this.#checker.sample();
     }
@@ -93,7 +111,7 @@ class LiarRun {
       'no lost history',
       () => `the event log has jumped to offset ${offset}`,
     );
-    for (const what of violations.none ? requiredCounts : [])
+    for (const what of violations.none ? requiredCounts[this.#sites ? 'remote' : 'client'] : [])
       violations.check(what in this.#counts, 'the run tests something', () => `no ${what}`);
     return { violations: violations.list, timeline, counts: this.#counts };
   }
@@ -106,7 +124,7 @@ class LiarRun {
     const system = this.#system;
     system.onEnd = (host, error) =>
       system.violations.check(
-        !honest.includes(host),
+        host.name === liarName,
         'no other process ends',
         () => `${host.name}: ${error}`,
       );

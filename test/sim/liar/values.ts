@@ -5,7 +5,7 @@
 import type { Member } from '../../../agent/gossip/membership.ts';
 import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
 import type { SeededRandom } from '../machine/random.ts';
-import { liarServices, services, targetName } from './fleet.ts';
+import { liarServices, liarSite, services, targetName } from './fleet.ts';
 
 export type Identity = Pick<Member, 'name' | 'address' | 'tags'>;
 
@@ -44,6 +44,7 @@ const textRules: readonly Rule<string>[] = [
   [/match\.(service|check|tag)$/, oneOf('', '', '', '*')],
   [/match\.labels\.(?!key$)/, oneOf('', '*')],
   [/target$/, oneOf(targetName)],
+  [/site$/i, oneOf('porto', 'porto', liarSite, '')],
   [/results\.check$/, oneOf('port')],
   [/kinds$/, oneOf('node.failed', 'problem.opened')],
   [/serviceId$/, (values) => values.random.pick(['', values.service(), values.service()])],
@@ -57,7 +58,7 @@ const textRules: readonly Rule<string>[] = [
   [/logId$/, ({ known }) => String(known.raft().log_id)],
   [/clusterId$/, ({ known }) => String(known.raft().cluster_id)],
   [/(journalId|run|instance)$/, oneOf('one', 'one', 'two')],
-  [/key$/, oneOf('team', 'team', 'depends_on', 'zone', 'datacenter', 'node', 'service')],
+  [/key$/, oneOf('team', 'team', 'depends_on', 'zone', 'datacenter', 'node', 'service', 'site')],
   [/(tags|team|zone)$/i, oneOf(...services.map(({ team }) => team))],
   [/(interval|timeout|ttl|after|period)$/i, oneOf('0s', '1s', '10s', '1000h')],
   [/minPassing$/, oneOf('0%', '50%', '100%')],

@@ -93,7 +93,8 @@ export class RemoteCluster {
     }
   }
 
-  async start(): Promise<void> {
+  /** `clientFile` returns further keys of the configuration file of a client agent. */
+  async start(clientFile = (_host: SystemHost): object => ({})): Promise<void> {
     const { hosts = {}, serverFile } = this.#options;
     const fileOf = (server: SystemHost) => ({
       ports: { remote: 8443 },
@@ -103,7 +104,7 @@ export class RemoteCluster {
     });
     await startEnrolled(this.system, {
       isEncrypted: false,
-      fileOf: (host) => (host.isServer ? fileOf(host) : {}),
+      fileOf: (host) => (host.isServer ? fileOf(host) : clientFile(host)),
     });
     this.observer.subscribe();
     for (const host of await this.enroll(hosts)) host.start();
@@ -183,13 +184,11 @@ export class RemoteCluster {
   async install(host: SystemHost, { site = '', file }: RemoteHostOptions): Promise<void> {
     const { system } = this;
     const { name } = host;
-    const urls = [...new Set(system.servers.map((server) => this.#urlOf(server)))];
-    const config = await enrolledConfig(name, { ...file, remote: { urls, ...file?.remote } });
+    await this.configure(host, file);
     const forbidden = (what: string) => () => {
       system.violations.add('a remote agent only dials its URLs', `${name} ${what}`);
       return Promise.reject(new Error(`${name} ${what}`));
     };
-    host.configure = () => config;
     host.keys = [];
     host.hostPorts = (process) => ({
       remoteNetwork: { ...this.networkOf(host, process), listen: forbidden('opens a remote port') },
@@ -210,6 +209,13 @@ export class RemoteCluster {
     this.#sites.set(host, site);
     this.#followLog(host);
     this.remotes.push(host);
+  }
+
+  /** Replaces the further keys of the configuration file of a remote host. */
+  async configure(host: SystemHost, file: RemoteHostOptions['file']): Promise<void> {
+    const urls = [...new Set(this.system.servers.map((server) => this.#urlOf(server)))];
+    const config = await enrolledConfig(host.name, { ...file, remote: { urls, ...file?.remote } });
+    host.configure = () => config;
   }
 
   /** The network of a process on this host, with the certificate of the host. */

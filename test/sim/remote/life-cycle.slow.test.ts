@@ -1,0 +1,76 @@
+/** Remote hosts in an upgrade and in a restore, and a client agent that becomes a remote agent. */
+import { expect, onTestFinished, test } from 'vitest';
+import { commandLevels } from '../../../proto/version.ts';
+import { restoreSnapshot, saveSnapshot } from '../../server/snapshots.ts';
+import { callLeader } from '../system/applying.ts';
+import { tokenOf } from '../system/enrollment.ts';
+import { siteOf } from './cluster.ts';
+import { minuteMs, started } from './scenario.ts';
+
+test('28: remote hosts can enroll only after the upgrade is finalized, and client agents then list them', async () => {
+  const { supported } = commandLevels;
+  const setLevel = (level: number) => void Object.assign(commandLevels, { supported: level });
+  onTestFinished(() => setLevel(supported));
+  setLevel(1);
+  const { cluster, system, run } = await started({ servers: 1, clients: 1 });
+  cluster.host('s1').end('kill');
+  setLevel(supported);
+  cluster.host('s1').start();
+  await run(15_000);
+  await expect(cluster.enroll({ r1: {} })).rejects.toThrow(/finalize-upgrade/);
+  await callLeader(system, 'upgrade.finalize', {});
+  for (const host of await cluster.enroll({ r1: { site: 'lisbon' } })) host.start();
+  await run(15_000);
+  const params = { query: { of: 'nodes' }, mode: 'stale', maxStaleMs: null } as const;
+  const answer = cluster.host('a1').api!.rpc.call('catalog.query', params, { token: tokenOf('a1', 'admin') });
+  await run(1_000);
+  expect((await answer).rows.nodes).toContainEqual(expect.objectContaining({ name: 'r1', state: 'alive' }));
+});
+
+test('remote agents return by themselves after a snapshot is restored, and a dead one fails', async () => {
+  const { cluster, system, observer, run } = await started({ hosts: { r1: {}, r2: {}, ...siteOf('lisbon', 2) } });
+  const { rpc } = system.leader!.api!;
+  const saved = saveSnapshot(rpc);
+  await run(2_000);
+  cluster.host('r1').programs[0]!.isUp = false;
+  cluster.host('r2').end('power');
+  await run(2 * minuteMs);
+  const restored = restoreSnapshot(rpc, 'restore', await saved);
+  await run(2_000);
+  await restored;
+  observer.mark();
+  await run(90_000);
+  expect(await cluster.catalog()).toMatchObject({
+    r1: 'alive',
+    'r1/shop': 'critical',
+    r2: 'failed',
+    lisbon: 'alive',
+    'lisbon-1': 'alive',
+  });
+  expect(observer.logged(/^node\.failed/)).toEqual(['node.failed r2']);
+});
+
+test('a client agent that becomes a remote agent keeps its node and its history', async () => {
+  const { cluster, system, observer, run } = await started({ clients: 1 });
+  const host = cluster.host('a1');
+  const { nodeId } = host.api!.facts;
+  host.programs = [{ name: 'shop', port: 80, isUp: true }];
+  void host.reload();
+  await run(10_000);
+  host.stop();
+  await run(5_000);
+  await cluster.enroll({ a1: { site: 'lisbon' } });
+  host.start();
+  await run(2 * minuteMs);
+  expect(host.api!.facts.nodeId).toBe(nodeId);
+  expect(observer.logged(/^node\.\w+ a1/)).toEqual(['node.left a1', 'node.joined a1']);
+  expect(await cluster.catalog()).toMatchObject({ a1: 'alive', 'a1/shop': 'passing', lisbon: 'alive' });
+  const query = { kind: 'node', name: 'a1', sinceWallMs: 0, dayStartsWallMs: [] } as const;
+  const { spans } = await callLeader(system, 'availability.read', query);
+  expect(observer.secondsAt(new Date(spans[0]!.fromWallMs).toISOString())).toBeLessThan(0);
+  expect(observer.told()).toEqual([]);
+  host.end('power');
+  observer.mark();
+  await run(70_000);
+  expect(observer.event('node.failed a1').seconds).toBeGreaterThan(49);
+});

@@ -1,0 +1,95 @@
+/** What a stolen remote host and a stranger can do. The numbers are those of the scenarios in README.md; `../liar` tries random lies. */
+import { expect, test } from 'vitest';
+import { connectRpc, makeRpcHost, type RpcConnection } from '../../../proto/rpc/client.ts';
+import { VirtualProcess } from '../machine/process.ts';
+import { apply, callLeader, targetOf } from '../system/applying.ts';
+import { gossipKey, tokenOf, tokenPurposes } from '../system/enrollment.ts';
+import type { SystemHost } from '../system/host.ts';
+import { type RemoteCluster, sharedName } from './cluster.ts';
+import { started } from './scenario.ts';
+
+/** Resolves with the result, or with the error. */
+async function outcome<T>(cluster: RemoteCluster, promise: Promise<T>): Promise<T | Error> {
+  const settled = promise.catch((error: Error) => error);
+  await cluster.run(3_000);
+  return settled;
+}
+
+/** Connects as a program of its own, with the certificate of `host`. */
+function connectAs(cluster: RemoteCluster, host: SystemHost, port: 'remote' | 'rpc'): Promise<RpcConnection> {
+  const { system } = cluster;
+  const clock = new VirtualProcess(system.clock);
+  const identity = {
+    kind: host.isServer ? 'server' : 'agent',
+    node: host.name,
+    nodeId: host.api!.facts.nodeId,
+    clusterId: '',
+  } as const;
+  const lan = system.tcp.ofProcess(host.host, clock);
+  const dial = () => cluster.networkOf(host, clock).dial(`https://${sharedName}`);
+  const own = makeRpcHost({
+    clock,
+    random: system.random.fork('stranger'),
+    network: port === 'remote' ? { ...lan, dial } : lan,
+    keys: () => (host.keys.length > 0 ? [gossipKey] : []),
+    identity: () => identity,
+    onBug: (error) => system.noteBug('the stranger', error),
+  });
+  return connectRpc({ host: system.leader!.host.site, port: 8300 }, own);
+}
+
+test('26: a stolen host reads no other node, and registers only the services of its join token', async () => {
+  const services = ['till', 'db'].map((name) => ({ name, address: '192.0.2.1', port: 80 }));
+  const hosts = { r1: { site: 'lisbon', services: ['till'] }, r2: { site: 'lisbon' } };
+  const { cluster, system, run } = await started({ servers: 1, clients: 1, hosts });
+  for (const host of cluster.remotes) {
+    host.stop();
+    await run(3_000);
+    const file = { services, node_meta: { role: 'probe' } };
+    await cluster.configure(host, file);
+    host.start();
+  }
+  const from = { select: { meta: { role: 'probe' } } };
+  await apply(system, { targets: [targetOf(system, 'printer', { from }), targetOf(system, 'router')] });
+  await run(20_000);
+  const all = { query: { of: 'all' }, mode: 'stale', maxStaleMs: null } as const;
+  const { rows } = await callLeader(system, 'catalog.query', all);
+  expect(rows.services.filter(({ node }) => node.startsWith('r')).map(({ node, name }) => `${node} ${name}`)).toEqual(['r1 till']);
+  // The host chooses its own metadata, so only its name or its site can select it for a target.
+  expect(['printer', 'router'].flatMap((name) => system.devices.checkers(name, cluster.remotes, 60_000))).toEqual([]);
+
+  const stolen = cluster.host('r1');
+  const connection = (await outcome(cluster, connectAs(cluster, stolen, 'remote'))) as RpcConnection;
+  for (const purpose of tokenPurposes) {
+    const answer = await outcome(cluster, connection.call('catalog.query', all, { token: tokenOf('r1', purpose) }));
+    const read = answer instanceof Error ? [] : [...answer.rows.nodes.map(({ name }) => name), ...answer.rows.checks.map(({ node }) => node)];
+    expect([...new Set(read)], purpose).toEqual(purpose === 'dns' ? expect.toBeOneOf([[], ['r1']]) : ['r1']);
+  }
+});
+
+test('26: force-leave ends the connection of a stolen host, and it cannot return', async () => {
+  const { cluster, system, observer, run } = await started({ hosts: { r1: {} } });
+  system.onEnd = (host) => host.host.kill();
+  await callLeader(system, 'node.retire', { node: 'r1', evenIfAlive: true });
+  await run(5_000);
+  expect(cluster.proxy.connections).toEqual([]);
+  observer.mark();
+  cluster.host('r1').programs[0]!.isUp = false;
+  await run(90_000);
+  expect(observer.everything()).toEqual([]);
+  expect((await cluster.catalog()).r1).not.toBe('alive');
+});
+
+test('27: each port refuses the certificates of the other, without a word about the cluster', async () => {
+  const { cluster, observer, run } = await started({ servers: 1, clients: 1, hosts: { r1: {} } });
+  const attempts = [
+    ...Array.from({ length: 100 }, () => connectAs(cluster, cluster.host('a1'), 'remote')),
+    connectAs(cluster, cluster.host('s1'), 'remote'),
+  ];
+  const refusals = await outcome(cluster, Promise.all(attempts.map((attempt) => attempt.catch(String))));
+  expect(new Set(refusals as unknown[])).toEqual(new Set([expect.stringMatching(/only the certificates of remote agents/)]));
+  expect(String(refusals)).not.toMatch(/\bs1\b|dc1|\d\.\d\.\d+-/);
+  expect(String(await outcome(cluster, connectAs(cluster, cluster.host('r1'), 'rpc')))).toMatch(/accepts no remote agents/);
+  await run(70_000);
+  expect(observer.everything()).toEqual([]);
+});
