@@ -6,6 +6,7 @@ import { runHistory } from './histories/run-history.ts';
 import { repeatLiarRun, runLiarSeed } from './liar/run-liar.ts';
 import { repeatLocksRun, runLocksSeed } from './locks/run-locks.ts';
 import { repeatNotifyRun, runNotifySeed } from './notify/run-notify.ts';
+import { repeatRemoteRun, runRemoteSeed } from './remote/run-remote.ts';
 import { repeatServerRun, runServerSeed, type ServerRunOptions } from './servers/run-servers.ts';
 import { hostFaultKinds } from './system/faults.ts';
 import { repeatSystemRun, runSystemSeed, type SystemRunOptions } from './system/run-system.ts';
@@ -80,6 +81,27 @@ export const simulations: readonly Simulation[] = [
       const options = { seed, minutes: 1 };
       expectNone((await runLiarSeed(options)).violations, repeatLiarRun(options));
       return [];
+    },
+  },
+  {
+    name: 'a lying remote host',
+    isLong: true,
+    lastSeed: 2,
+    async run(seed) {
+      const options = { seed, minutes: 1, isRemote: true };
+      expectNone((await runLiarSeed(options)).violations, repeatLiarRun(options));
+      return [];
+    },
+  },
+  {
+    name: 'remote agents and sites',
+    lastSeed: 3,
+    cases: ['failed hosts', 'failed sites'],
+    async run(seed) {
+      const options = { seed, minutes: 1 };
+      const { violations, counts } = await runRemoteSeed(options);
+      expectNone(violations, repeatRemoteRun(options));
+      return Object.keys(counts).filter((what) => counts[what]! > 0);
     },
   },
   {
