@@ -108,11 +108,12 @@ export async function startFleet(
   const isEncrypted = system.random.chance(0.1);
   const performance = { raft_multiplier: system.random.chance(0.1) ? 1 : 4 };
   if (remote !== null) await remote.start(clientFile);
-  else await startEnrolled(system, {
-    isEncrypted,
-    fileOf: (host) => (host.isServer ? { notify, performance } : clientFile(host)),
-    services: isLimited ? { [liarName]: liarServices } : {},
-  });
+  else
+    await startEnrolled(system, {
+      isEncrypted,
+      fileOf: (host) => (host.isServer ? { notify, performance } : clientFile(host)),
+      services: isLimited ? { [liarName]: liarServices } : {},
+    });
   const target = targetOf(system, targetName, {
     labels: { team: 'red' },
     from: { select: { node: ['s*'] } },

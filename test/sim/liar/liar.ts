@@ -38,14 +38,29 @@ export class Liar {
     const keys = stolen.keys.map((key) => Buffer.from(key, 'base64'));
     this.#gossip = remote ? null : new LyingGossip(system.network, keys, newValues);
     const lan = system.tcp.ofProcess(stolen.host, clock);
-    const network = remote ? { ...lan, dial: () => remote.networkOf(stolen, clock).dial(`https://${sharedName}`) } : lan;
+    const network = remote
+      ? { ...lan, dial: () => remote.networkOf(stolen, clock).dial(`https://${sharedName}`) }
+      : lan;
     const onReceived = (method: string, value: unknown) => {
       if (remote === null) return;
       const text = JSON.stringify(value, readable) ?? '';
-      system.violations.check(!secrets.test(text), 'a remote host reads only its own node', () => `${method}: ${text}`);
+      system.violations.check(
+        !secrets.test(text),
+        'a remote host reads only its own node',
+        () => `${method}: ${text}`,
+      );
     };
     const onBug = (error: unknown, method: string) => system.noteBug(`the liar's ${method}`, error);
-    this.#rpc = new LyingRpc({ clock, random, network, keys: () => keys, newValues, count, onBug, onReceived });
+    this.#rpc = new LyingRpc({
+      clock,
+      random,
+      network,
+      keys: () => keys,
+      newValues,
+      count,
+      onBug,
+      onReceived,
+    });
     // The real agent corrects the lies about its own node, and answers some calls of the servers.
     if (random.chance(0.3)) return;
     system.note('the liar replaces the agent of its host');
@@ -85,8 +100,7 @@ export class Liar {
     let closers: Array<() => void> = [];
     const toggle = () => {
       for (const close of closers) close();
-      closers =
-        closers.length > 0 ? [] : this.#known.invented.map(({ address }) => gossip.listen(address));
+      closers = closers.length > 0 ? [] : this.#known.invented.map(({ address }) => gossip.listen(address));
     };
     toggle();
     this.#every(this.#random.pick([30_000, 600_000]), toggle);
@@ -119,7 +133,11 @@ function knowledgeOf({ system, remote }: Fleet, random: SeededRandom, victim: st
   const remoteMembers = (remote?.remotes ?? [])
     .filter(({ name }) => !secrets.test(name))
     .flatMap((host) => {
-      const member = { name: host.name, address: { host: host.host.site, port: 8301 }, tags: { id: host.api!.facts.nodeId } };
+      const member = {
+        name: host.name,
+        address: { host: host.host.site, port: 8301 },
+        tags: { id: host.api!.facts.nodeId },
+      };
       return [member, { ...member, name: remote!.siteOf(host) }];
     });
   const members = [...gossiping, ...remoteMembers];

@@ -69,14 +69,18 @@ export class LyingRpc {
         return null;
       }
       if (wires[method].kind === 'calls')
-        this.#ports.onReceived(method, await connection.call(method as CallMethod, params, { token, timeoutMs }));
+        this.#ports.onReceived(
+          method,
+          await connection.call(method as CallMethod, params, { token, timeoutMs }),
+        );
       else {
         const abort = new AbortController();
         this.#ports.clock.after(timeoutMs, () => abort.abort());
         for await (const item of connection.stream(method as StreamMethod, params, {
           token,
           signal: abort.signal,
-        })) this.#ports.onReceived(method, item);
+        }))
+          this.#ports.onReceived(method, item);
       }
       if (reportingMethods.includes(method)) this.#ports.count('accepted reports');
       if (method === 'silence.put') this.#ports.count('accepted silences');

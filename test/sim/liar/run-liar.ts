@@ -5,7 +5,16 @@ import type { SeededRandom } from '../machine/random.ts';
 import type { WholeSystem } from '../system/cluster.ts';
 import type { SystemHost } from '../system/host.ts';
 import { AlertsChecker, programMs } from './alerts-checker.ts';
-import { createFleet, type Fleet, liarName, liarSite, programOf, services, startFleet, targetName } from './fleet.ts';
+import {
+  createFleet,
+  type Fleet,
+  liarName,
+  liarSite,
+  programOf,
+  services,
+  startFleet,
+  targetName,
+} from './fleet.ts';
 import { Liar } from './liar.ts';
 import { Sites } from './sites.ts';
 import { Truth } from './truth.ts';
@@ -33,7 +42,11 @@ const remoteVictims = ['neighbor', 'neighbor', 'p1', 'porto', liarSite];
 /** No run writes this many events. Servers that believe that they have lost history continue far above it. */
 const offsetMax = 1_000_000;
 
-export async function runLiarSeed({ seed, minutes, isRemote = false }: LiarRunOptions): Promise<LiarRunResult> {
+export async function runLiarSeed({
+  seed,
+  minutes,
+  isRemote = false,
+}: LiarRunOptions): Promise<LiarRunResult> {
   const fleet = await createFleet(seed, isRemote);
   const { system } = fleet;
   const onRejection = (error: unknown) => system.noteBug('unhandled rejection', error);
@@ -96,7 +109,10 @@ class LiarRun {
     clock.after(random.between(0, durationMs / 2), () => void this.#failPrograms(targetName, [targetName]));
     for (const host of honest) if (!host.isServer) void this.#failRepeatedly(host);
     if (random.chance(0.5))
-      void this.#failServer(system.servers.find(({ name }) => name === victim) ?? random.pick([system.leader!, ...system.servers]));
+      void this.#failServer(
+        system.servers.find(({ name }) => name === victim) ??
+          random.pick([system.leader!, ...system.servers]),
+      );
     if (random.chance(0.5)) void this.#revoke(random.between(10_000, durationMs / 2));
     const nodes = [targetName, ...honest.map(({ name }) => name)];
     const isAllTold = () => nodes.every((name) => this.#checker.isTold(name)) && !this.#sites?.untold;

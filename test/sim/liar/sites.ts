@@ -47,7 +47,7 @@ export class Sites {
     const answer = await system.leader?.api?.rpc.call('catalog.query', params);
     for (const { meta, remote } of answer?.rows.nodes ?? [])
       system.violations.check(
-        meta.site === liarSite && remote?.site === liarSite,
+        meta?.site === liarSite && remote?.site === liarSite,
         'the liar stays in its site',
         () => JSON.stringify({ meta, remote }),
       );

@@ -26,11 +26,17 @@ export function falseFailures(run: Run): string[] {
     .filter(({ Kind }) => Kind === 'node.failed')
     .flatMap((event) => {
       const heard = run.truth.hostsOf(event.Node).find((host) => !isExplained(run, host, event));
-      return heard ? `event ${event.Offset} says that ${event.Node} failed, but ${heard.name} ran and could connect` : [];
+      return heard
+        ? `event ${event.Offset} says that ${event.Node} failed, but ${heard.name} ran and could connect`
+        : [];
     });
 }
 
-function isExplained({ failedAfterMs }: Run, { host, living, undisturbed }: HostTruth, event: HealthEvent): boolean {
+function isExplained(
+  { failedAfterMs }: Run,
+  { host, living, undisturbed }: HostTruth,
+  event: HealthEvent,
+): boolean {
   // The agent itself has reported that it was gone.
   if (event.Cause === 'late') return host.history.absences.some((absence) => explains(absence, event));
   const atMs = timeOf(event);
@@ -47,7 +53,9 @@ export function lateFailures(run: Run): string[] {
       const dueMs = verdictDueMs(run, period);
       if (dueMs > Math.min(period.untilMs, run.nowMs)) return [];
       const state = statesOf(run, name).findLast((event) => timeOf(event) <= dueMs);
-      return state?.To === 'alive' ? `${name} was silent from ${period.fromMs / 1_000} s on, and still alive at ${dueMs / 1_000} s` : [];
+      return state?.To === 'alive'
+        ? `${name} was silent from ${period.fromMs / 1_000} s on, and still alive at ${dueMs / 1_000} s`
+        : [];
     }),
   );
 }
@@ -73,7 +81,9 @@ export function wrongReasons(run: Run): string[] {
       const exit = states.slice(0, index).findLast(({ From }) => From === 'alive');
       if (event.To !== 'alive' || exit === undefined) return [];
       const fromMs = Math.min(...timesOf(exit)) - 3 * run.failedAfterMs;
-      const absences = host.history.absences.filter((each) => each.fromMs <= timeOf(event) && each.untilMs >= fromMs);
+      const absences = host.history.absences.filter(
+        (each) => each.fromMs <= timeOf(event) && each.untilMs >= fromMs,
+      );
       const during = absences.filter(({ untilMs }) => untilMs >= Math.min(...timesOf(exit)));
       const { Absence } = (event.Evidence ?? {}) as AbsenceEvidence;
       const isTrue =
@@ -81,10 +91,16 @@ export function wrongReasons(run: Run): string[] {
           ? during.every(({ cause }) => cause === 'pause')
           : absences.some((absence) => trueReason(absence) === Absence);
       // With several causes, or with a change of leader, the reason may be unknown.
-      const silences = run.truth.hostsOf(name)[0]!.silent.list.filter((each) => overlapMs(each, fromMs, timeOf(event)) > 0);
+      const silences = run.truth
+        .hostsOf(name)[0]!
+        .silent.list.filter((each) => overlapMs(each, fromMs, timeOf(event)) > 0);
       const isSimple =
         silences.length === 1 &&
-        absences.every((absence) => Math.abs(absence.fromMs - silences[0]!.fromMs) < 500 && absence.untilMs >= silences[0]!.untilMs - 500) &&
+        absences.every(
+          (absence) =>
+            Math.abs(absence.fromMs - silences[0]!.fromMs) < 500 &&
+            absence.untilMs >= silences[0]!.untilMs - 500,
+        ) &&
         run.truth.calm.covers(silences[0]!.fromMs, timeOf(event));
       return isTrue || (Absence === undefined && !isSimple)
         ? []

@@ -28,7 +28,9 @@ test('28: remote hosts can enroll only after the upgrade is finalized, and clien
 });
 
 test('remote agents return by themselves after a snapshot is restored, and a dead one fails', async () => {
-  const { cluster, system, observer, run } = await started({ hosts: { r1: {}, r2: {}, ...siteOf('lisbon', 2) } });
+  const { cluster, system, observer, run } = await started({
+    hosts: { r1: {}, r2: {}, ...siteOf('lisbon', 2) },
+  });
   const { rpc } = system.leader!.api!;
   const saved = saveSnapshot(rpc);
   await run(2_000);

@@ -24,10 +24,14 @@ export function needlessPages(run: Run): string[] {
         }
         if (host === undefined || alert.check === 'shop') return [];
         if (alert.check !== '') return wrong('nothing was wrong with the agent');
-        const wasGone = host.host.history.absences.some((each) => overlapMs(each, sinceMs - 3 * failedAfterMs, atMs) > 0);
+        const wasGone = host.host.history.absences.some(
+          (each) => overlapMs(each, sinceMs - 3 * failedAfterMs, atMs) > 0,
+        );
         // A host has no way to connect while only a minority of the servers can be reached.
         const wasExcluded = !host.silent.overlaps(sinceMs - failedAfterMs, atMs);
-        return host.site === '' || wasGone || wasExcluded ? [] : wrong('only the link of its site or of the servers was down');
+        return host.site === '' || wasGone || wasExcluded
+          ? []
+          : wrong('only the link of its site or of the servers was down');
       }),
     );
 }
@@ -40,13 +44,23 @@ export function wrongSiteReasons({ truth, messages, failedAfterMs }: Run): strin
     const untilMs = alert!.resolvedWallMs! - wallStartMs;
     const hosts = truth.hostsOf(alert!.node);
     const ends = ({ host }: HostTruth, earlierMs: number) =>
-      host.history.absences.filter((each) => each.cause !== 'pause' && overlapMs(each, fromMs - earlierMs, untilMs) > 0);
+      host.history.absences.filter(
+        (each) => each.cause !== 'pause' && overlapMs(each, fromMs - earlierMs, untilMs) > 0,
+      );
     const hasKeptRunning = hosts.some((host) => ends(host, 0).length === 0);
-    const hasCrashed = hosts.some((host) => ends(host, 3 * failedAfterMs).some((each) => each.cause === 'kill' && each.hasBooted));
-    const isWrong = (/link was down/.test(text) && !hasKeptRunning) || (/lost power/.test(text) && !hasCrashed);
-    const isOnlyLink = hosts.every(({ host }) => host.history.absences.every((each) => overlapMs(each, fromMs - 3 * failedAfterMs, untilMs) <= 0));
-    const isMissing = isOnlyLink && truth.calm.covers(fromMs, untilMs + deliveryMs) && !/link was down/.test(text);
-    return isWrong || isMissing ? `the recovery of ${alert!.node} at ${untilMs / 1_000} s says ${JSON.stringify(text)}` : [];
+    const hasCrashed = hosts.some((host) =>
+      ends(host, 3 * failedAfterMs).some((each) => each.cause === 'kill' && each.hasBooted),
+    );
+    const isWrong =
+      (/link was down/.test(text) && !hasKeptRunning) || (/lost power/.test(text) && !hasCrashed);
+    const isOnlyLink = hosts.every(({ host }) =>
+      host.history.absences.every((each) => overlapMs(each, fromMs - 3 * failedAfterMs, untilMs) <= 0),
+    );
+    const isMissing =
+      isOnlyLink && truth.calm.covers(fromMs, untilMs + deliveryMs) && !/link was down/.test(text);
+    return isWrong || isMissing
+      ? `the recovery of ${alert!.node} at ${untilMs / 1_000} s says ${JSON.stringify(text)}`
+      : [];
   });
 }
 
@@ -55,12 +69,21 @@ export function untoldFailures(run: Run): string[] {
   return run.truth.hosts.flatMap(({ name, site, host, silent }) =>
     silent.list.flatMap((period) => {
       const dueMs = verdictDueMs(run, period) + deliveryMs;
-      const isShutDown = host.history.absences.some((each) => each.cause === 'stop' && overlapMs(each, period.fromMs - 1, dueMs) > 0);
-      if (dueMs > Math.min(period.untilMs, run.nowMs) || isShutDown || !run.truth.calm.covers(dueMs - 2 * deliveryMs, dueMs)) return [];
+      const isShutDown = host.history.absences.some(
+        (each) => each.cause === 'stop' && overlapMs(each, period.fromMs - 1, dueMs) > 0,
+      );
+      if (
+        dueMs > Math.min(period.untilMs, run.nowMs) ||
+        isShutDown ||
+        !run.truth.calm.covers(dueMs - 2 * deliveryMs, dueMs)
+      )
+        return [];
       // After the recovery of a site, each host has its `failed_after` to return.
       const isTold = run.messages.some(
         ({ alerts, atMs }) =>
-          atMs <= dueMs && atMs >= period.fromMs && alerts.some((alert) => [name, site, serversWarning].includes(subjectOf(alert))),
+          atMs <= dueMs &&
+          atMs >= period.fromMs &&
+          alerts.some((alert) => [name, site, serversWarning].includes(subjectOf(alert))),
       );
       const open = openProblems(run, period.fromMs);
       return isTold || [name, site, serversWarning].some((subject) => open.has(subject))
@@ -77,11 +100,13 @@ export function openProblemsDifference(run: Run, failed: ReadonlySet<string>): s
   const running = truth.hosts.filter(({ host }) => host.up);
   if (open.has(serversWarning)) return running.length === 0 ? '' : `${serversWarning} is still open`;
   for (const site of truth.sites)
-    if (open.has(site) !== failed.has(site)) return `${site} is ${failed.has(site) ? 'untold' : 'still open'}`;
+    if (open.has(site) !== failed.has(site))
+      return `${site} is ${failed.has(site) ? 'untold' : 'still open'}`;
   for (const { name, site, host } of truth.hosts) {
     if (host.up && open.has(name)) return `${name} is still open`;
     if (failed.has(name) && !open.has(name) && !open.has(site)) return `${name} is untold`;
-    if (host.up && open.has(`${name}/shop`) === host.programs[0]!.isUp) return `the receiver is wrong about ${name}/shop`;
+    if (host.up && open.has(`${name}/shop`) === host.programs[0]!.isUp)
+      return `the receiver is wrong about ${name}/shop`;
   }
   return '';
 }
@@ -89,7 +114,8 @@ export function openProblemsDifference(run: Run, failed: ReadonlySet<string>): s
 function openProblems({ messages }: Run, untilMs: number): Set<string> {
   const open = new Set<string>();
   for (const { kind, alerts, atMs } of messages)
-    for (const alert of atMs <= untilMs ? alerts : []) open[kind.endsWith('resolved') ? 'delete' : 'add'](subjectOf(alert));
+    for (const alert of atMs <= untilMs ? alerts : [])
+      open[kind.endsWith('resolved') ? 'delete' : 'add'](subjectOf(alert));
   return open;
 }
 

@@ -54,15 +54,25 @@ test('26: a stolen host reads no other node, and registers only the services of 
   await run(20_000);
   const all = { query: { of: 'all' }, mode: 'stale', maxStaleMs: null } as const;
   const { rows } = await callLeader(system, 'catalog.query', all);
-  expect(rows.services.filter(({ node }) => node.startsWith('r')).map(({ node, name }) => `${node} ${name}`)).toEqual(['r1 till']);
+  expect(
+    rows.services.filter(({ node }) => node.startsWith('r')).map(({ node, name }) => `${node} ${name}`),
+  ).toEqual(['r1 till']);
   // The host chooses its own metadata, so only its name or its site can select it for a target.
-  expect(['printer', 'router'].flatMap((name) => system.devices.checkers(name, cluster.remotes, 60_000))).toEqual([]);
+  expect(
+    ['printer', 'router'].flatMap((name) => system.devices.checkers(name, cluster.remotes, 60_000)),
+  ).toEqual([]);
 
   const stolen = cluster.host('r1');
   const connection = (await outcome(cluster, connectAs(cluster, stolen, 'remote'))) as RpcConnection;
   for (const purpose of tokenPurposes) {
-    const answer = await outcome(cluster, connection.call('catalog.query', all, { token: tokenOf('r1', purpose) }));
-    const read = answer instanceof Error ? [] : [...answer.rows.nodes.map(({ name }) => name), ...answer.rows.checks.map(({ node }) => node)];
+    const answer = await outcome(
+      cluster,
+      connection.call('catalog.query', all, { token: tokenOf('r1', purpose) }),
+    );
+    const read =
+      answer instanceof Error
+        ? []
+        : [...answer.rows.nodes.map(({ name }) => name), ...answer.rows.checks.map(({ node }) => node)];
     expect([...new Set(read)], purpose).toEqual(purpose === 'dns' ? expect.toBeOneOf([[], ['r1']]) : ['r1']);
   }
 });
@@ -87,9 +97,13 @@ test('27: each port refuses the certificates of the other, without a word about 
     connectAs(cluster, cluster.host('s1'), 'remote'),
   ];
   const refusals = await outcome(cluster, Promise.all(attempts.map((attempt) => attempt.catch(String))));
-  expect(new Set(refusals as unknown[])).toEqual(new Set([expect.stringMatching(/only the certificates of remote agents/)]));
+  expect(new Set(refusals as unknown[])).toEqual(
+    new Set([expect.stringMatching(/only the certificates of remote agents/)]),
+  );
   expect(String(refusals)).not.toMatch(/\bs1\b|dc1|\d\.\d\.\d+-/);
-  expect(String(await outcome(cluster, connectAs(cluster, cluster.host('r1'), 'rpc')))).toMatch(/accepts no remote agents/);
+  expect(String(await outcome(cluster, connectAs(cluster, cluster.host('r1'), 'rpc')))).toMatch(
+    /accepts no remote agents/,
+  );
   await run(70_000);
   expect(observer.everything()).toEqual([]);
 });

@@ -5,7 +5,12 @@ import { type SystemFaultKind, SystemFaults } from '../system/faults.ts';
 import { RemoteCluster, type RemoteHostOptions, siteOf } from './cluster.ts';
 import { falseFailures, lateFailures, type Run, wrongReasons } from './event-rules.ts';
 import { RemoteFaults } from './faults.ts';
-import { needlessPages, openProblemsDifference, untoldFailures, wrongSiteReasons } from './notification-rules.ts';
+import {
+  needlessPages,
+  openProblemsDifference,
+  untoldFailures,
+  wrongSiteReasons,
+} from './notification-rules.ts';
 import { RemoteTruth } from './truth.ts';
 
 export interface RemoteRunOptions {
@@ -51,7 +56,9 @@ export async function runRemoteSeed({ seed, minutes }: RemoteRunOptions): Promis
     serverFile: { notify: { routes: [{ receiver: 'ops', flapping: false }], outage: { min: 1_000 } } },
   });
   const { system } = cluster;
-  system.note(`failed_after is ${failedAfterMs / 1_000} s, and the hosts connect ${isDirect ? 'directly' : 'through the proxy'}`);
+  system.note(
+    `failed_after is ${failedAfterMs / 1_000} s, and the hosts connect ${isDirect ? 'directly' : 'through the proxy'}`,
+  );
   const onRejection = (error: unknown) => system.noteBug('unhandled rejection', error);
   process.on('unhandledRejection', onRejection);
   try {
@@ -150,7 +157,9 @@ class RemoteRun {
     }
     for (const site of this.#truth.sites) {
       const states = this.#truth.hostsOf(site).map(({ name }) => catalog[name]);
-      const isWrong = states.includes('alive') ? catalog[site] !== 'alive' : states.every((state) => state === 'failed') && catalog[site] !== 'failed';
+      const isWrong = states.includes('alive')
+        ? catalog[site] !== 'alive'
+        : states.every((state) => state === 'failed') && catalog[site] !== 'failed';
       if (isWrong) return `${site} is ${catalog[site]}, and its hosts are ${states.join(', ')}`;
     }
     const failed = new Set(Object.keys(catalog).filter((name) => catalog[name] === 'failed'));
@@ -160,6 +169,12 @@ class RemoteRun {
   #observed(): Run {
     const { system, observer } = this.#cluster;
     const { events, messages } = observer;
-    return { truth: this.#truth, events, messages, failedAfterMs: this.#failedAfterMs, nowMs: system.clock.nowMs() };
+    return {
+      truth: this.#truth,
+      events,
+      messages,
+      failedAfterMs: this.#failedAfterMs,
+      nowMs: system.clock.nowMs(),
+    };
   }
 }

@@ -63,14 +63,18 @@ export class RemoteTruth {
     const { servers, network } = system;
     const nowMs = system.clock.nowMs();
     const isMajority = (some: readonly SystemHost[]) => some.length > servers.length / 2;
-    const working = servers.filter((each) => runs(each) && !each.host.disk.isFull && each.host.disk.slowFlushMs === 0);
+    const working = servers.filter(
+      (each) => runs(each) && !each.host.disk.isFull && each.host.disk.slowFlushMs === 0,
+    );
     const hasQuorum = isMajority(working) && network.firewall.rules.length === 0;
     const term = system.leader?.api?.raftStatus()?.term;
-    const isCalm = hasQuorum && working.length === servers.length && term !== undefined && term === this.#term;
+    const isCalm =
+      hasQuorum && working.length === servers.length && term !== undefined && term === this.#term;
     this.#term = term;
     const isClosed = !internet.isServersLinkUp || (this.#usesProxy && !proxy.host.running);
     const isHidden = internet.unreachable.size > 0;
-    const reachesMajority = !isHidden || (hasQuorum && isMajority(working.filter(({ host }) => !internet.unreachable.has(host))));
+    const reachesMajority =
+      !isHidden || (hasQuorum && isMajority(working.filter(({ host }) => !internet.unreachable.has(host))));
     this.quorum.set(hasQuorum, nowMs);
     this.calm.set(isCalm, nowMs);
     this.closed.set(isClosed, nowMs);
