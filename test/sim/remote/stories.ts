@@ -14,6 +14,9 @@ export async function closeLaptop(closedMs: number): Promise<void> {
   const { cluster, system, observer, run } = await started({ servers: 1 });
   system.devices.add('vpn');
   const [laptop] = await cluster.enroll({ laptop: { file } });
+  const { hostPorts } = laptop!;
+  let suspendedMs = 0;
+  laptop!.hostPorts = (process) => ({ ...hostPorts(process), suspendedMs: () => suspendedMs });
   laptop!.start();
   await run(2 * minuteMs);
   observer.mark();
@@ -22,6 +25,7 @@ export async function closeLaptop(closedMs: number): Promise<void> {
   await run(closedMs);
   // On Linux, the monotonic clock stands still while the host is suspended.
   laptop!.host.advanceMonotonicClock(-closedMs);
+  suspendedMs = closedMs;
   cluster.link('laptop').isUp = true;
   cluster.link('laptop').changeAddress();
   system.devices.set('vpn', false);

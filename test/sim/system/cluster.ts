@@ -231,8 +231,10 @@ export async function configOf(
 ): Promise<AgentConfig> {
   const extra = fromPlain(file, { file: 'simulation', line: 0, column: 0 }) as SourceObject;
   const host = { hostname: 'host', folder: '/', addresses: [], defaultInterface: '', env: {} };
+  // A remote agent binds no address.
+  const bind = (file as { remote?: { urls?: unknown } }).remote?.urls ? {} : { bind: '10.1.0.0' };
   const { config, problems } = await loadConfig(
-    { paths: [], flags: { node: 'host', bind: '10.1.0.0', dataDir: '/data', ...flags }, extra },
+    { paths: [], flags: { node: 'host', ...bind, dataDir: '/data', ...flags }, extra },
     host,
   );
   if (config === null) throw new Error(JSON.stringify(problems));

@@ -2,6 +2,7 @@
  * Sets up a simulated cluster as `rollcall init` and `rollcall enroll` do: with a gossip key, access control, and a certificate and tokens for
  * each host. The servers run their real access checks. TLS is not simulated: `VirtualTcp` tells each side the certificate of the other side.
  */
+import { rootCertificates } from 'node:tls';
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import type { EnrollingHost } from '../../../proto/schema/rpc/enrollment.ts';
@@ -87,7 +88,8 @@ async function install(system: WholeSystem, host: SystemHost, options: Enrollmen
   host.keys = options.isEncrypted === false ? [] : [file.encrypt];
   host.serverPorts = (process) => ({
     loadAuthority: async () => ({
-      ca: '',
+      // Nothing verifies it, but a new join token has its fingerprint.
+      ca: rootCertificates[0]!,
       caKey: '',
       datacenter: config.datacenter,
       certificateTtlMs: dayMs,

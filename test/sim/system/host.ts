@@ -319,7 +319,8 @@ export class SystemHost {
     });
     const configured = this.configure(config);
     checks.push(...configured.checks);
-    return { ...configured, nodeName: this.name, bind: address, advertise: address, checks };
+    const addresses = configured.remote === null ? { bind: address, advertise: address } : {};
+    return { ...configured, nodeName: this.name, ...addresses, checks };
   }
 
   /** The check calls this once per run, so the result is recorded here. */
