@@ -36,8 +36,8 @@ export function agentIdentity(
   return {
     node: nodeName,
     nodeId,
-    // Nobody can reach a remote host.
-    address: remote === null ? host : '',
+    // Nobody can reach a remote host. The servers demand an IP address here, and then keep none for a remote host.
+    address: remote === null ? host : '0.0.0.0',
     datacenter,
     taggedAddresses:
       remote === null ? { lan: host, [`lan_${family}`]: host, wan: host, [`wan_${family}`]: host } : {},

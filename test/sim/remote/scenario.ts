@@ -9,7 +9,7 @@ export async function started(options: Partial<RemoteClusterOptions>) {
   const cluster = await RemoteCluster.create({ seed: 'remote agents', ...options });
   const { system, observer } = cluster;
   onTestFinished(() => expect(system.violations.list).toEqual([]));
-  onTestFailed(() => console.log(system.timeline.slice(-80).join('\n')));
+  onTestFailed(() => console.log(system.timeline.slice(-50).join('\n')));
   await cluster.start();
   expect(await cluster.catalog()).toMatchObject(
     Object.fromEntries(cluster.remotes.map(({ name }) => [name, 'alive'])),

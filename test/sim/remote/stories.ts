@@ -49,7 +49,7 @@ export async function reconnectAtOnce(count: number): Promise<void> {
   await run(minuteMs);
   const term = () => system.leader!.api!.raftStatus()!.term;
   const before = term();
-  expect(cluster.proxy.connections).toHaveLength(count);
+  expect(observer.logged(/^node\.joined r/)).toHaveLength(count);
   observer.mark();
   cluster.proxy.reload();
   await run(45_000);
