@@ -75,7 +75,7 @@ async function stayConnected(
       else await rpc.call('journal.compare', { ...rows, services: [], checks: [] });
       isRegistered = true;
       connected += 1;
-      const pings = setInterval(() => void rpc!.call('remote.ping', {}).catch(() => {}), 10_000);
+      const pings = setInterval(() => void rpc!.call('remote.ping', { urls: 0 }).catch(() => {}), 10_000);
       await rpc.closed;
       clearInterval(pings);
       connected -= 1;
