@@ -35,13 +35,8 @@ const reservedKeys = [
   ...['agent', 'dns', 'agent_recovery', 'agent_master'].map((name) => `acl.tokens.${name}`),
 ];
 
-/** The flags and the keys that only a host that gossips has. They are dropped when the host becomes a remote agent. */
+/** The flags that have no meaning for a remote agent. */
 export const gossipFlags = ['bind', 'advertise', 'serfPort', 'serverPort', 'dnsPort'] as const;
-const gossipKeys = [
-  ...['retry_join', 'encrypt', 'acl.tokens.dns', 'bind_addr', 'advertise_addr'],
-  ...['ports.serf_lan', 'ports.server', 'ports.dns'],
-];
-const remoteKeys = ['remote.urls', 'remote.proxy'];
 
 type Settings = Readonly<Record<string, unknown>>;
 
@@ -141,7 +136,12 @@ export async function planEnrollment(request: PlanRequest): Promise<EnrollmentPl
     allowedBefore: listIn(before?.applied_checks, 'allow') ?? [],
     textWith(cluster) {
       // `clusterSettings` adds the keys of the host's new role.
-      const dropped = urls === undefined ? (urlsBefore ? ['remote'] : []) : [...gossipKeys, ...remoteKeys];
+      const dropped =
+        urls === undefined
+          ? urlsBefore
+            ? ['remote']
+            : []
+          : [...keysRefusedOnRemote, 'remote.urls', 'remote.proxy'];
       const kept = { ...(cluster === null ? changed : without(changed, dropped)) };
       if (cluster?.join) delete kept.bootstrap_expect;
       if (cluster?.dropsJoin) delete kept.retry_join;

@@ -35,6 +35,8 @@ const refusedKeys = {
   'serves no DNS': ['ports.dns', 'addresses.dns', 'recursors', 'acl.tokens.dns'],
 };
 
+export const keysRefusedOnRemote = Object.values(refusedKeys).flat();
+
 /** Reports the keys that contradict a remote agent, and the keys of a remote agent on any other agent. */
 export function checkRemote(tree: SourceObject, problems: Problems): void {
   if (!isRemoteAgent(tree)) {

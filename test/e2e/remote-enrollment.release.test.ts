@@ -63,7 +63,6 @@ async function startServer(): Promise<void> {
 beforeAll(async () => {
   await once(proxy.listen(0, '127.0.0.1'), 'listening');
   await server.runInProcess('init', ...server.flags);
-  await startServer();
 });
 afterAll(async () => {
   proxy.close();
@@ -71,6 +70,7 @@ afterAll(async () => {
 });
 
 test('a join token for remote hosts needs a server with a URL', async () => {
+  await startServer();
   expect(await server.runInProcess('join-token', 'create', '--role', 'remote')).toContain('advertise_url');
   await server.agent!.stop();
   const settings = `ports: { remote: ${remotePort} }\naddresses: { remote: 127.0.0.1 }\nremote: { advertise_url: "${url}" }\n`;

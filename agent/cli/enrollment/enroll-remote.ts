@@ -31,7 +31,7 @@ export async function enrollRemote(
   const files = await HostFiles.open(configDir, plan.config.dataDir);
   const clusterId = await files.clusterId();
   await requireSameCluster(files, token);
-  const configured = (plan.config as { remote?: { proxy: string | null } | null }).remote?.proxy ?? null;
+  const configured = plan.config.remote?.proxy ?? null;
   const saved = await files.read(files.paths.proxy);
   const proxy = chooseProxy({ option, configured, env: io.env, saved }, token.servers);
   const cluster = await io
