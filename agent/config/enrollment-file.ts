@@ -13,6 +13,7 @@ import type { AgentConfig } from './agent-config.ts';
 import { loadConfig, readTree } from './load.ts';
 import { formatProblem, type Problem, Problems } from './problems.ts';
 import { toMs } from './settings/value-types.ts';
+import { keysRefusedOnRemote } from './remote-rules.ts';
 import { readConfigFiles } from './sources/files.ts';
 import { type AgentFlags, flagLayer, flagsIn } from './sources/flags.ts';
 import type { HostFacts } from './sources/host-addresses.ts';
@@ -121,7 +122,7 @@ export async function planEnrollment(request: PlanRequest): Promise<EnrollmentPl
   const ttl = request.certificateTtl ?? (ownTtl && String(toPlain(ownTtl)));
   const changed = request.profile ? withProfile(before ?? {}, request.profile, others) : { ...before };
   const extra = mergeLayers([profileLayer(changed, urls), ...(ttl === undefined ? [] : [ttlLayer(ttl)])]);
-  const loaded = await loadConfig({ paths, flags, extra, servers }, request.host);
+  const loaded = await loadConfig({ paths, flags, extra, servers, isEnrolling: true }, request.host);
   const { config, problems } = loaded;
   if (config === null) throw errorOf(problems);
   const dataDir = config.dataDir!;

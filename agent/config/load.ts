@@ -45,6 +45,8 @@ export interface LoadRequest {
   readonly servers?: readonly string[] | undefined;
   /** True to validate only a part of a configuration; the result then has no `config`. */
   readonly partial?: boolean;
+  /** True if a command is about to add the keys of enrollment, which other keys may then rely on. */
+  readonly isEnrolling?: boolean;
 }
 
 export interface LoadResult {
@@ -102,7 +104,7 @@ export async function loadConfig(
   const advertised = complete
     ? await deriveAdvertise(expanded, { network, folder, servers: request.servers }, problems)
     : { tree: expanded, choice: null };
-  const tree = applyRules(advertised.tree, { dev, complete }, problems);
+  const tree = applyRules(advertised.tree, { dev, complete, isEnrolling: request.isEnrolling }, problems);
 
   const sorted = problems.sorted(files.map((file) => file.path));
   const options = {

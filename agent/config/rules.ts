@@ -30,6 +30,8 @@ export interface RuleContext {
   readonly dev: boolean;
   /** False if only some files are validated; missing settings may then be in other files. */
   readonly complete: boolean;
+  /** See `LoadRequest.isEnrolling`. */
+  readonly isEnrolling?: boolean | undefined;
 }
 
 /**
@@ -58,7 +60,7 @@ export function applyRules(merged: SourceObject, context: RuleContext, problems:
     checkHttps(tree, problems);
     checkEnrollment(tree, problems);
     checkRemote(tree, problems);
-    checkRemotePort(tree, problems);
+    checkRemotePort(tree, context, problems);
     checkUnusedKeys(tree, problems);
   }
   checkNotify(tree, context, problems);
@@ -113,10 +115,10 @@ function checkDataDir(tree: SourceObject, context: RuleContext, problems: Proble
   }
 }
 
-function checkRemotePort(tree: SourceObject, problems: Problems): void {
+function checkRemotePort(tree: SourceObject, context: RuleContext, problems: Problems): void {
   const path = ['ports', 'remote'];
   if (read(tree, path) === -1 || read(tree, ['server']) !== true) return;
-  if (valueAt(tree, ['enrollment', 'directory']) === undefined) {
+  if (!context.isEnrolling && valueAt(tree, ['enrollment', 'directory']) === undefined) {
     const message =
       'needs a cluster that was set up with `rollcall init`, because only certificates and ACLs protect this port';
     problems.error(placeOfValue(tree, path), path, message);
