@@ -108,6 +108,10 @@ function mergeCatalogs(change: Change<AllowedServices>, saved: Catalog): Catalog
     const life = Math.max(row.life, present.node(row.name)?.life ?? 0);
     copyNode(change, catalog, saved, { ...row, life, journalId: '', revision: 0 });
   }
+  // The hosts of a site in the snapshot may have moved to another site since.
+  for (const row of saved.nodes().filter(isSite))
+    if (isSite(catalog.node(row.name)) && !kept.has(row.name) && catalog.lookups.nodeSite.count(row.name) === 0)
+      catalog.removeNode(row.name, change.index);
   return catalog;
 }
 

@@ -166,6 +166,8 @@ function filled(): FsmHarness {
     offset: 1,
   });
   harness.fsm.state.remoteSilentMs.set('till-1', 20_000);
+  harness.fsm.state.siteFailures.set('lisbon', { offset: 1, changedClusterMs: 1, returns: null });
+  Object.assign(harness.fsm.state, { remoteOutage: { isOpen: false, changedClusterMs: 1 } });
   // It would take 10,000 removed nodes.
   harness.fsm.state.tracks.node.forgottenRecordedMs = 1;
   harness.commit({ kind: 'restore.begin', v: 1, id: 'next' });
@@ -247,6 +249,7 @@ test('a restore brings back the rows of every table that is restored, and raises
   expect(omitted).toEqual([
     'index',
     'remoteSilence',
+    'remoteOutage',
     'electedTerm',
     'leaderless',
     'votersIndex',

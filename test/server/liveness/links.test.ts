@@ -1,0 +1,214 @@
+/** The rules for sites and for the link of the servers. `test/sim/remote/sites.slow.test.ts` has the same stories with real agents. */
+import { expect, test } from 'vitest';
+import { silenceCommand } from '../../sim/histories/commands.ts';
+import { webhook } from '../notify/receivers.ts';
+import { LinkedHosts } from './linked-hosts.ts';
+
+async function withSite(...hosts: Parameters<LinkedHosts['add']>[1][]) {
+  const cluster = new LinkedHosts();
+  return { cluster, hosts: await cluster.add('lisbon', ...hosts) };
+}
+
+test('a site fails before its hosts, and is the only problem for receivers and subscribers', async () => {
+  const { cluster, hosts } = await withSite({}, {}, {}, {}, {}, {});
+  cluster.fsm.log.length = 0;
+  for (const host of hosts) {
+    cluster.cutOff(host);
+    await cluster.run(4);
+  }
+  await cluster.run(38);
+  expect(cluster.told()).toEqual(['ops firing lisbon']);
+  const logged = (kind: string) => cluster.fsm.log.filter(({ Kind }) => Kind === kind).map(({ Node }) => Node);
+  expect(logged('node.failed')[0]).toBe('lisbon');
+  expect(logged('node.failed').slice(1).sort()).toEqual(hosts);
+  await cluster.run(120);
+  expect([cluster.told(), logged('alert.opened')]).toEqual([[], ['lisbon']]);
+  expect(cluster.uptime('lisbon').downMs).toBeGreaterThan(115_000);
+});
+
+test.each([
+  [['cutOff', 'cutOff'], 'The link was down: 1 host kept running. 1 host is not back yet.'],
+  [['powerOff', 'cutOff'], 'The link was down: 1 host kept running, and 1 host lost power or crashed.'],
+  [['powerOff', 'powerOff'], 'The site lost power: 2 hosts have booted without a shutdown.'],
+  [['powerOff'], '\n1 host lost power or crashed.'],
+] as const)('the recovery after %j says: %s', async (faults, text) => {
+  const { cluster, hosts } = await withSite(...faults.map(() => ({})));
+  for (const [n, fault] of faults.entries()) cluster[fault](hosts[n]!);
+  await cluster.run(70);
+  for (const host of hosts) {
+    await cluster.connect(host);
+    expect(cluster.states('lisbon')).toEqual(['alive']);
+    await cluster.run(25);
+  }
+  await cluster.run(60);
+  expect(cluster.lastText()).toContain(text);
+  expect(cluster.told()).toEqual(['ops firing lisbon', 'ops resolved lisbon']);
+});
+
+test('the recovery names the checks that failed and recovered meanwhile, and only a check that still fails is notified', async () => {
+  const { cluster, hosts } = await withSite({}, {});
+  for (const id of ['disk', 'till']) cluster.report('lisbon-2', id, 'passing');
+  cluster.cutOff(...hosts);
+  await cluster.run(200);
+  await cluster.connect('lisbon-1');
+  await cluster.run(9);
+  await cluster.connect('lisbon-2');
+  cluster.report('lisbon-2', 'disk', 'critical', 100);
+  cluster.report('lisbon-2', 'disk', 'passing', 50);
+  cluster.report('lisbon-2', 'till', 'critical', 40);
+  await cluster.run(10);
+  expect(cluster.lastText()).toMatch(/Checks that failed and recovered meanwhile: lisbon-2 \([^)]*\)\./);
+  await cluster.run(60);
+  expect(cluster.told()).toEqual(['ops firing lisbon', 'ops resolved lisbon', 'ops firing lisbon-2/till']);
+});
+
+test('a host that stays away is notified after its failed_after, also with a new leader every 40 s', async () => {
+  const { cluster, hosts } = await withSite({}, {}, {});
+  cluster.powerOff(...hosts);
+  await cluster.run(70);
+  cluster.elect();
+  await cluster.run(20);
+  await cluster.connect('lisbon-1', 'lisbon-2');
+  await cluster.run(20);
+  cluster.elect();
+  await cluster.run(38);
+  expect(cluster.told()).toEqual(['ops firing lisbon', 'ops resolved lisbon']);
+  await cluster.run(2);
+  cluster.elect();
+  await cluster.run(35);
+  expect(cluster.lastText()).toContain('2 other hosts of site lisbon answer');
+  expect(cluster.told()).toEqual(['ops firing lisbon-3']);
+});
+
+test('a link that returns only for a moment notifies no host', async () => {
+  const { cluster, hosts } = await withSite({}, {}, {});
+  cluster.cutOff(...hosts);
+  await cluster.run(70);
+  await cluster.connect('lisbon-1');
+  await cluster.run(5);
+  cluster.cutOff('lisbon-1');
+  await cluster.run(120);
+  expect(cluster.told().filter((line) => !line.endsWith(' lisbon'))).toEqual([]);
+  expect(cluster.states('lisbon')).toEqual(['failed']);
+});
+
+test('a host with a long failed_after neither delays its site nor stays alive behind it', async () => {
+  const { cluster, hosts } = await withSite({ failedAfterMs: 15_000 }, { failedAfterMs: 3_600_000 });
+  cluster.cutOff(...hosts);
+  await cluster.run(17);
+  expect([cluster.told(), cluster.states(...hosts)]).toEqual([['ops firing lisbon'], ['failed', 'alive']]);
+  await cluster.run(15);
+  expect([cluster.told(), cluster.states(...hosts)]).toEqual([[], ['failed', 'failed']]);
+});
+
+test('a site recovers with a host that answers before it has failed', async () => {
+  const { cluster, hosts } = await withSite({ failedAfterMs: 15_000 }, {});
+  cluster.cutOff(...hosts);
+  await cluster.run(22);
+  await cluster.connect('lisbon-2');
+  await cluster.run(70);
+  expect(cluster.told()).toEqual(['ops firing lisbon', 'ops resolved lisbon', 'ops firing lisbon-1']);
+});
+
+test('a host that has failed before its site stays a problem of its own', async () => {
+  const cluster = new LinkedHosts({ receivers: [webhook('ops')], routes: [{ receiver: 'ops', delay: '2m' }] });
+  await cluster.add('lisbon', {}, {});
+  cluster.powerOff('lisbon-1');
+  await cluster.run(65);
+  cluster.cutOff('lisbon-2');
+  await cluster.run(190);
+  expect(cluster.told()).toEqual(['ops firing lisbon-1', 'ops firing lisbon']);
+});
+
+test('hosts that sleep never make a site fail, but their answer shows that the link works', async () => {
+  const { cluster } = await withSite({}, { sleeps: true });
+  cluster.powerOff('lisbon-1');
+  await cluster.run(65);
+  cluster.cutOff('lisbon-2');
+  await cluster.run(65);
+  expect([cluster.told(), cluster.states('lisbon', 'lisbon-2')]).toEqual([['ops firing lisbon-1'], ['alive', 'left']]);
+});
+
+test('a site goes to the receivers of its hosts, except for those of a silenced host', async () => {
+  const routes = ['1', '2', '3'].map((n) => ({ receiver: `r${n}`, match: { node: `lisbon-${n}` } }));
+  const cluster = new LinkedHosts({ receivers: routes.map(({ receiver }) => webhook(receiver)), routes });
+  const hosts = await cluster.add('lisbon', {}, {});
+  cluster.write(silenceCommand('a', 'lisbon-2', 3_600_000));
+  cluster.cutOff(...hosts);
+  await cluster.run(70);
+  expect(cluster.told()).toEqual(['r1 firing lisbon']);
+});
+
+test('a site is silenced when all its hosts are', async () => {
+  const { cluster, hosts } = await withSite({}, {});
+  cluster.write(silenceCommand('a', 'lisbon-*', 3_600_000));
+  cluster.cutOff(...hosts);
+  await cluster.run(80);
+  expect([cluster.told(), cluster.states('lisbon')]).toEqual([[], ['failed']]);
+});
+
+test.each([
+  ['all hosts', 'vpn', 'vpn', []],
+  ['only one host', 'vpn', '', ['ops firing lisbon']],
+  ['a cycle through one of its hosts', 'lisbon-1', 'lisbon-1', ['ops firing lisbon']],
+])('the depends_on of a site comes from its hosts: %s', async (_, first, second, told) => {
+  const { cluster, hosts } = await withSite({ meta: { depends_on: first } }, { meta: { depends_on: second } });
+  cluster.set('vpn', 'critical');
+  await cluster.run(10);
+  cluster.told();
+  cluster.cutOff(...hosts);
+  await cluster.run(90);
+  expect(cluster.told()).toEqual(told);
+});
+
+test('a node can depend on a site', async () => {
+  const { cluster, hosts } = await withSite({});
+  const [other] = await cluster.add('porto', { meta: { depends_on: 'lisbon' } }, {});
+  cluster.cutOff(...hosts, other!);
+  await cluster.run(90);
+  expect(cluster.told()).toEqual(['ops firing lisbon']);
+});
+
+test('the loss of three sites at once is notified for none of them and counts as unknown, until another site is back', async () => {
+  const { cluster, hosts } = await withSite({ failedAfterMs: 15_000 }, {});
+  const porto = await cluster.add('porto', {}, {});
+  const alone = await cluster.add('r1');
+  cluster.cutOff(...hosts, ...porto, ...alone);
+  await cluster.run(100);
+  expect([cluster.state.remoteOutage?.isOpen, cluster.told()]).toEqual([true, []]);
+  expect(cluster.states('lisbon', 'porto', 'r1')).toEqual(['failed', 'failed', 'failed']);
+  await cluster.connect(...hosts);
+  await cluster.run(55);
+  expect([cluster.state.remoteOutage?.isOpen, cluster.told()]).toEqual([false, []]);
+  for (const name of ['lisbon', 'lisbon-1', 'porto', 'r1']) expect(cluster.uptime(name).downMs, name).toBe(0);
+  await cluster.run(30);
+  expect(cluster.told().sort()).toEqual(['ops firing porto', 'ops firing r1']);
+  expect(cluster.uptime('porto').downMs).toBeGreaterThan(0);
+});
+
+test('three sites are notified while a fourth answers', async () => {
+  const cluster = new LinkedHosts();
+  const hosts: string[] = [];
+  for (const site of ['a', 'b', 'c', 'd']) hosts.push(...(await cluster.add(site, { failedAfterMs: 15_000 })));
+  cluster.cutOff(...hosts.slice(0, 3));
+  await cluster.run(60);
+  expect(cluster.state.remoteOutage).toBeNull();
+  expect(cluster.told().flatMap((line) => line.split(' ').slice(2)).sort()).toEqual(['a', 'b', 'c']);
+});
+
+test('a site cannot be written, and goes away with its last host', async () => {
+  const { cluster, hosts } = await withSite({}, {});
+  const { fsm } = cluster;
+  expect(fsm.alive('lisbon').error?.code).toBe('NAME_TAKEN');
+  const deregister = { kind: 'catalog.deregister', v: 1, node: 'lisbon', serviceId: '', checkId: '' } as const;
+  expect(fsm.commit(deregister).error?.message).toContain('is a site');
+  cluster.cutOff(...hosts);
+  await cluster.run(70);
+  for (const [n, node] of hosts.entries()) {
+    cluster.write({ kind: 'node.retire', v: 1, node, isLeaving: false, evenIfAlive: false });
+    await cluster.run(1);
+    expect(cluster.states('lisbon')).toEqual([n === 0 ? 'failed' : undefined]);
+  }
+  await cluster.run(60);
+  expect(cluster.told()).toEqual(['ops firing lisbon', 'ops resolved lisbon']);
+});
