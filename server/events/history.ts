@@ -4,6 +4,7 @@ import { type Access, fullAccess } from '../../proto/acl/access.ts';
 import { canReadEvent } from '../../proto/acl/event-access.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { HistoryAnswer, HistoryQuery, HistorySpan } from '../../proto/rpc.ts';
+import { isSite } from '../../proto/schema/catalog.ts';
 import { runSliced } from '../../proto/slices/scheduler.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { type Now, readAvailability } from '../fsm/availability/read.ts';
@@ -104,7 +105,8 @@ export class History {
     const recorded = readAvailability(state, query, this.#ports.now());
     const { upMs, downMs } = recorded.figures;
     const uptime = { upMs, knownMs: upMs + downMs };
-    if (!state.catalog.node(name)?.external)
+    const row = state.catalog.node(name);
+    if (!row?.external || isSite(row))
       return {
         spans: own.spans,
         statusSinceWallMs: own.statusSinceWallMs,

@@ -22,7 +22,7 @@ export interface Recipient {
    * An acknowledgement in this time prevents the escalation. 0 for all other receivers.
    */
   readonly escalatesAfterMs: number;
-  /** The instance of a whole service, or the host of a site, that the route matches, unless the route matches the problem itself. */
+  /** For a whole service, the instance that the route matches, unless that is the instance whose labels the problem has. */
   readonly instance?: Subject;
 }
 

@@ -47,14 +47,16 @@ export function siteRecipientsOf(
     routes.map(({ match }) => Number(matches(match, subject, 'critical'))).join('');
   const seen = new Set([matchedBy(site)]);
   const recipients = recipientsOf(routes, site, 'critical');
-  for (const instance of [
+  for (const subject of [
     ...hosts,
     ...dependentSubjects(state, site, new Set(hosts.map(({ node }) => node))),
   ]) {
-    const matched = matchedBy(instance);
-    if (seen.has(matched) || plannedOf(state, namedOf(instance), nowWallMs) !== null) continue;
+    const matched = matchedBy(subject);
+    if (seen.has(matched) || plannedOf(state, namedOf(subject), nowWallMs) !== null) continue;
     seen.add(matched);
-    recipients.push(...recipientsOf(routes, instance, 'critical').map((each) => ({ ...each, instance })));
+    // The notification names the site. Each host still has its own first route, which a copy of the site stands for.
+    const instance = { ...site };
+    recipients.push(...recipientsOf(routes, subject, 'critical').map((each) => ({ ...each, instance })));
   }
   return recipients;
 }

@@ -110,7 +110,11 @@ function mergeCatalogs(change: Change<AllowedServices>, saved: Catalog): Catalog
   }
   // The hosts of a site in the snapshot may have moved to another site since.
   for (const row of saved.nodes().filter(isSite))
-    if (isSite(catalog.node(row.name)) && !kept.has(row.name) && catalog.lookups.nodeSite.count(row.name) === 0)
+    if (
+      isSite(catalog.node(row.name)) &&
+      !kept.has(row.name) &&
+      catalog.lookups.nodeSite.count(row.name) === 0
+    )
       catalog.removeNode(row.name, change.index);
   return catalog;
 }

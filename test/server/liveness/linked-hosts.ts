@@ -117,7 +117,13 @@ export class LinkedHosts extends CoreHarness {
     const revision = this.state.catalog.node(node)!.revision + 1;
     const observedAtWallMs = this.fsm.wallMs - agoSeconds * 1_000;
     const record = { kind: 'check.put', revision, observedAtWallMs, check: checkOf(id, { status }) } as const;
-    this.write({ kind: 'journal', v: 1, identity: this.#identityOf(node), journalId: node, records: [record] });
+    this.write({
+      kind: 'journal',
+      v: 1,
+      identity: this.#identityOf(node),
+      journalId: node,
+      records: [record],
+    });
     this.settle();
   }
 

@@ -18,7 +18,8 @@ test('a site fails before its hosts, and is the only problem for receivers and s
   }
   await cluster.run(38);
   expect(cluster.told()).toEqual(['ops firing lisbon']);
-  const logged = (kind: string) => cluster.fsm.log.filter(({ Kind }) => Kind === kind).map(({ Node }) => Node);
+  const logged = (kind: string) =>
+    cluster.fsm.log.filter(({ Kind }) => Kind === kind).map(({ Node }) => Node);
   expect(logged('node.failed')[0]).toBe('lisbon');
   expect(logged('node.failed').slice(1).sort()).toEqual(hosts);
   await cluster.run(120);
@@ -111,7 +112,10 @@ test('a site recovers with a host that answers before it has failed', async () =
 });
 
 test('a host that has failed before its site stays a problem of its own', async () => {
-  const cluster = new LinkedHosts({ receivers: [webhook('ops')], routes: [{ receiver: 'ops', delay: '2m' }] });
+  const cluster = new LinkedHosts({
+    receivers: [webhook('ops')],
+    routes: [{ receiver: 'ops', delay: '2m' }],
+  });
   await cluster.add('lisbon', {}, {});
   cluster.powerOff('lisbon-1');
   await cluster.run(65);
@@ -126,7 +130,10 @@ test('hosts that sleep never make a site fail, but their answer shows that the l
   await cluster.run(65);
   cluster.cutOff('lisbon-2');
   await cluster.run(65);
-  expect([cluster.told(), cluster.states('lisbon', 'lisbon-2')]).toEqual([['ops firing lisbon-1'], ['alive', 'left']]);
+  expect([cluster.told(), cluster.states('lisbon', 'lisbon-2')]).toEqual([
+    ['ops firing lisbon-1'],
+    ['alive', 'left'],
+  ]);
 });
 
 test('a site goes to the receivers of its hosts, except for those of a silenced host', async () => {
@@ -152,7 +159,10 @@ test.each([
   ['only one host', 'vpn', '', ['ops firing lisbon']],
   ['a cycle through one of its hosts', 'lisbon-1', 'lisbon-1', ['ops firing lisbon']],
 ])('the depends_on of a site comes from its hosts: %s', async (_, first, second, told) => {
-  const { cluster, hosts } = await withSite({ meta: { depends_on: first } }, { meta: { depends_on: second } });
+  const { cluster, hosts } = await withSite(
+    { meta: { depends_on: first } },
+    { meta: { depends_on: second } },
+  );
   cluster.set('vpn', 'critical');
   await cluster.run(10);
   cluster.told();
@@ -189,18 +199,30 @@ test('the loss of three sites at once is notified for none of them and counts as
 test('three sites are notified while a fourth answers', async () => {
   const cluster = new LinkedHosts();
   const hosts: string[] = [];
-  for (const site of ['a', 'b', 'c', 'd']) hosts.push(...(await cluster.add(site, { failedAfterMs: 15_000 })));
+  for (const site of ['a', 'b', 'c', 'd'])
+    hosts.push(...(await cluster.add(site, { failedAfterMs: 15_000 })));
   cluster.cutOff(...hosts.slice(0, 3));
   await cluster.run(60);
   expect(cluster.state.remoteOutage).toBeNull();
-  expect(cluster.told().flatMap((line) => line.split(' ').slice(2)).sort()).toEqual(['a', 'b', 'c']);
+  expect(
+    cluster
+      .told()
+      .flatMap((line) => line.split(' ').slice(2))
+      .sort(),
+  ).toEqual(['a', 'b', 'c']);
 });
 
 test('a site cannot be written, and goes away with its last host', async () => {
   const { cluster, hosts } = await withSite({}, {});
   const { fsm } = cluster;
   expect(fsm.alive('lisbon').error?.code).toBe('NAME_TAKEN');
-  const deregister = { kind: 'catalog.deregister', v: 1, node: 'lisbon', serviceId: '', checkId: '' } as const;
+  const deregister = {
+    kind: 'catalog.deregister',
+    v: 1,
+    node: 'lisbon',
+    serviceId: '',
+    checkId: '',
+  } as const;
   expect(fsm.commit(deregister).error?.message).toContain('is a site');
   cluster.cutOff(...hosts);
   await cluster.run(70);
