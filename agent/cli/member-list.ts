@@ -3,10 +3,11 @@
  * the servers know. The servers know the remote hosts, the revoked hosts, and the hosts that run although gossip
  * cannot reach them.
  */
-import { builtInChecks } from '../../proto/schema/built-in-checks.ts';
+import { listedNamesMax } from '../../proto/schema/limits.ts';
 import type { ListedNode, RemoteHost } from '../../proto/schema/lists.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import type { ApiMember } from '../http/consul/row-schemas.ts';
+import { isLiveAgent } from '../text/problems.ts';
 import { type Api, HttpError } from './http-api.ts';
 
 /** The names of the numbers in `Status`. */
@@ -19,7 +20,7 @@ const pageRows = 1_000;
 
 export interface ListedMember extends Pick<ApiMember, 'Name' | 'Addr' | 'Port' | 'Status' | 'Tags'> {
   readonly Revoked?: true;
-  /** Set if the agent runs and the servers hear it, but other members cannot reach it. `Status` is then that of alive. */
+  /** Set if gossip lists the member as failed, but the servers have it as alive. `Status` is then that of alive. */
   readonly Unreachable?: true;
   readonly Remote?: RemoteHost;
 }
@@ -46,30 +47,39 @@ export async function correctMembers(
       .json('/v1/enrollment/revoked-members')
       .then((names) => new Set(names))
       .catch(() => null),
-    members.some(hasFailed) ? readUnreachable(api) : null,
+    readUnreachable(
+      api,
+      members.filter(hasFailed).map(({ Name }) => Name),
+    ),
     remoteHosts.then((hosts) => new Set(hosts?.map(({ Name }) => Name))),
   ]);
   return members
     .filter(({ Name }) => !remote.has(Name))
     .map((member) => {
       if (revoked?.has(member.Name)) return { ...member, Revoked: true };
-      if (!hasFailed(member) || !unreachable?.has(member.Name)) return member;
+      if (!hasFailed(member) || !unreachable.has(member.Name)) return member;
       return { ...member, Status: memberStates.indexOf('alive'), Unreachable: true };
     });
 }
 
 /**
- * Returns the names of up to 1,000 hosts whose agents run although other members cannot reach them. The set is empty if
- * no leader answers, because the catalog may then have missed the failure of such a host.
+ * Returns those of the failed gossip members that the servers have as alive. The set is empty if no leader answers,
+ * because the catalog may then have missed a failure.
  */
-export async function readUnreachable(api: Api): Promise<Set<string>> {
-  const query = { check: builtInChecks.reachability.id, limit: `${pageRows}`, output: '0' };
-  const [status, page] = await Promise.all([
-    briefly(api).json('/v1/status/cluster'),
-    briefly(api).json('/v1/lists/checks', query),
-  ]).catch(() => []);
-  const warnings = status?.Leader ? (page?.Rows ?? []) : [];
-  return new Set(warnings.filter(({ NodeState }) => NodeState === 'alive').map(({ Node }) => Node));
+export async function readUnreachable(api: Api, failed: readonly string[]): Promise<Set<string>> {
+  const alive = new Set<string>();
+  const brief = briefly(api, pageTimeoutMs);
+  try {
+    if (failed.length === 0 || !(await briefly(api).json('/v1/status/cluster')).Leader) return alive;
+    for (let at = 0; at < failed.length; at += listedNamesMax) {
+      const name = failed.slice(at, at + listedNamesMax);
+      const { Rows } = await brief.json('/v1/lists/nodes', { name });
+      for (const { Name } of Rows.filter(isLiveAgent)) if (name.includes(Name)) alive.add(Name);
+    }
+  } catch {
+    // Without an answer of the servers, the state in gossip stands.
+  }
+  return alive;
 }
 
 /** Returns all remote hosts as members, or null if no server answers. */

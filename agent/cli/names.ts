@@ -50,7 +50,7 @@ export async function warnIfHidden(api: Api, io: Io): Promise<void> {
 }
 
 /** Returns the gossip member with this name. Returns undefined if there is none, or if the request fails. */
-async function findMember(api: Api, name: string): Promise<ApiMember | undefined> {
+export async function findMember(api: Api, name: string): Promise<ApiMember | undefined> {
   const members = await list<ApiMember>(api, '/v1/agent/members', { filter: anyEquals(['Name'], name) });
   return members?.find(({ Name }) => Name === name);
 }

@@ -1,7 +1,7 @@
 /** The texts about problems that the web page, `rollcall problems` and `rollcall top` share. */
 
 import type { ApiProblem } from '../../proto/schema/api/problem.ts';
-import type { ProblemCounts } from '../../proto/schema/lists.ts';
+import type { ListedNode, ProblemCounts } from '../../proto/schema/lists.ts';
 
 /** Returns a text such as `1 host` or `5,000 hosts`. */
 export function countText(count: number, noun: string): string {
@@ -55,3 +55,8 @@ export function remoteTrouble({ Error: error }: { readonly Error: string }): str
 /** Keeps a summary such as "Everything is passing" on a remote host from being taken for that of the cluster. */
 export const remoteViewNote =
   'This is a remote host, whose own token reads only this host. Run the command on a server to see the whole cluster.';
+
+/** Whether the servers have a node's agent as alive. A node without an agent is always alive, but has no `Since`. */
+export function isLiveAgent({ State, Since }: ListedNode): boolean {
+  return State === 'alive' && Since !== '';
+}

@@ -56,3 +56,6 @@ export const batchRecordsMax = 256;
 
 /** The longest time limit of maintenance mode. */
 export const maintenanceMsMax = 366 * 24 * 3_600_000;
+
+/** Maximum number of `name` parameters in a request for the list of nodes. That many long names still fit into a URL. */
+export const listedNamesMax = 50;

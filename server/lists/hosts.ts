@@ -49,6 +49,8 @@ interface Absence {
 }
 
 type HostSelection = Pick<ListQuery, 'node' | 'service' | 'kind'> & {
+  /** Only the nodes with these names. Default: none, for no such restriction. */
+  readonly names?: readonly string[];
   /** Only remote hosts. Default: false. */
   readonly remote?: boolean;
   /** Only the remote hosts of this site. Default: '', for no such restriction. */
@@ -61,7 +63,7 @@ type HostSelection = Pick<ListQuery, 'node' | 'service' | 'kind'> & {
  */
 export function hostsOf(
   state: Readonly<State>,
-  { node, service, kind, remote: onlyRemote = false, site = '' }: HostSelection,
+  { node, service, kind, names: wanted = [], remote: onlyRemote = false, site = '' }: HostSelection,
   access: Access,
 ): Iterable<Host> {
   const { catalog } = state;
@@ -69,7 +71,9 @@ export function hostsOf(
   if (service !== '' && !access.allows('service:read', service)) return [];
   const names = node !== '' ? [node] : service !== '' ? namesWithService(state, service) : allNames(state);
   const hosts: Host[] = [];
+  const isWanted = new Set(wanted);
   for (const name of names) {
+    if (isWanted.size > 0 && !isWanted.has(name)) continue;
     const row = catalog.node(name);
     if (kind && nodeKindOf(row) !== kind) continue;
     const remote = remoteOf(state, name, row);

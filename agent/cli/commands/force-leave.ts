@@ -2,18 +2,21 @@
  * `rollcall force-leave NODE`: tells the cluster to stop expecting a failed or stopped node back, and sets its state to
  * "left". `--prune` also removes it from the member list.
  */
+import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import { remoteAgentAdvice } from '../../../proto/text/remote-advice.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { isRecord } from '../../../proto/type-guards.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
-import { HttpError, pathSegment } from '../http-api.ts';
-import { readUnreachable } from '../member-list.ts';
-import { anyEquals, memberNames, similarNames, unknownName } from '../names.ts';
+import { type Api, HttpError, pathSegment } from '../http-api.ts';
+import { readUnreachable, stateOf } from '../member-list.ts';
+import { anyEquals, findMember, memberNames, similarNames, unknownName } from '../names.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
 const statusAlive = 1;
 const statusLeaving = 2;
+const confirmationMs = 4_000;
+const pollMs = 500;
 
 interface Options extends SharedOptions {
   readonly prune?: boolean;
@@ -31,8 +34,7 @@ export function command(io: Io): Command {
     .action(async (node: string, options: Options) => {
       const query = { ...(options.prune && { prune: '' }), ...(options.revoke && { revoke: '' }) };
       const api = apiOf(options, io);
-      // Gossip lists a host that it cannot reach as failed, and the agent would remove such a host although it runs.
-      if (!options.revoke && (await readUnreachable(api)).has(node))
+      if (!options.revoke && (await runsUnreachable(api, node)))
         throw new Exit(exitFailed, `${stillAlive(node)}. ${remoteAgentAdvice}`);
       const answer = await api
         .put(`/v1/agent/force-leave/${pathSegment(node)}`, query)
@@ -71,6 +73,20 @@ export function command(io: Io): Command {
       const gone = options.prune ? 'was removed' : 'has left';
       await io.print(`${name} ${isAlive ? 'is alive in gossip' : gone}.\n`);
     });
+}
+
+/**
+ * Whether gossip lists the host as failed although the servers hear it, as behind NAT. The agent would remove such a
+ * host. The servers record a real failure a few seconds after gossip, so this waits for them.
+ */
+async function runsUnreachable(api: Api, node: string): Promise<boolean> {
+  const member = await findMember(api, node);
+  if (member === undefined || stateOf(member) !== 'failed') return false;
+  for (let waitedMs = 0; (await readUnreachable(api, [node])).has(node); waitedMs += pollMs) {
+    if (waitedMs >= confirmationMs) return true;
+    await pause(pollMs);
+  }
+  return false;
 }
 
 function stillAlive(node: string): string {

@@ -114,7 +114,7 @@ async function notesOn(members: readonly ListedMember[], api: Api): Promise<stri
     revoked &&
       `Revoked and not monitored, but still in gossip: ${revoked}. \`rollcall keyring rotate\` locks such hosts out.`,
     unreachable &&
-      `Running and monitored, but not reachable by gossip: ${unreachable}. Check the firewall. ${remoteAgentAdvice}`,
+      `Failed in gossip, but alive according to the servers: ${unreachable}. If this lasts, check the firewall there. ${remoteAgentAdvice}`,
     status?.Leader === '' ? 'The servers have no leader, so the states of remote hosts may be outdated.' : '',
   ].filter((text) => text !== '');
 }

@@ -98,6 +98,8 @@ export class ClusterData {
       const remote = readRemoteHosts(api);
       return [...(await correctMembers(ofGossip, remote, api)), ...((await remote) ?? [])];
     };
+    const failedNames = () =>
+      (this.gossip.value?.Members ?? []).filter(({ State }) => State === 'failed').map(({ Name }) => Name);
     const readRemote = async () => {
       const page = await api.json('/v1/lists/nodes', { remote: '', limit: `${rowsMax}` });
       // A server of version 1.0 ignores `remote`, and has no remote hosts.
@@ -117,7 +119,7 @@ export class ClusterData {
       repeat(this.problems, () => api.json('/v1/lists/problems', pageOf('problems'))),
       repeat(this.checks, () => api.json('/v1/lists/checks', { recorded: '', ...pageOf('checks') })),
       repeat(this.remote, readRemote, false),
-      repeat(this.unreachable, () => (this.gossip.value?.Counts.failed ? readUnreachable(api) : null), false),
+      repeat(this.unreachable, () => readUnreachable(api, failedNames()), false),
       repeat(this.members, () => (this.#tab === 'members' ? readMembers() : null)),
       repeat(this.events, () => (this.#tab === 'events' ? readEvents() : null)),
     ]);

@@ -2,8 +2,9 @@
  * Shows the gossip members as the agent that serves this page sees them. That also works while the servers are down.
  */
 
-import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
+import { listedNamesMax } from '../../../proto/schema/limits.ts';
 import type { GossipStatus } from '../../http/ui/gossip-status-schemas.ts';
+import { isLiveAgent } from '../../text/problems.ts';
 import { useList } from '../data/lists.ts';
 import { usePolled } from '../data/polled.ts';
 import { status } from '../data/status.ts';
@@ -28,10 +29,16 @@ export const memberColumns: Columns<Readonly<Record<'Name' | 'State' | 'Since', 
 export function Gossip() {
   const [found] = usePolled<GossipStatus>('/v1/status/gossip', everyMs);
   const gossip = typeof found === 'object' ? found : undefined;
-  const warnings = useList('checks', { check: builtInChecks.reachability.id, status: 'warning', output: 0 });
+  const failedNames = (gossip?.Members ?? [])
+    .filter(({ State }) => State === 'failed')
+    .map(({ Name }) => Name);
+  const name = failedNames.slice(0, listedNamesMax);
+  const ofServers = useList('nodes', { name, limit: name.length });
   if (gossip === undefined || gossip.Members.length === 0) return null;
-  // Without a leader, the catalog may have missed the failure of a host with this warning.
-  const running = new Set(status.value?.Leader ? warnings?.Rows.map(({ Node }) => Node) : []);
+  // Without a leader, the catalog may have missed a failure.
+  const running = new Set(
+    status.value?.Leader ? ofServers?.Rows.filter(isLiveAgent).map(({ Name }) => Name) : [],
+  );
   const isUnreachable = ({ Name, State }: Member) => State === 'failed' && running.has(Name);
   const { failed = 0, ...others } = gossip.Counts;
   const unreachable = gossip.Members.filter(isUnreachable).length;

@@ -1,5 +1,6 @@
 /** The endpoints that return one page of a list, with counts for the whole list. Only rows that the token may read count. */
 import { z } from 'zod';
+import { listedNamesMax } from '../limits.ts';
 import {
   fleetMap,
   listedCheck,
@@ -80,6 +81,10 @@ export type ListQuery = ValuesOf<typeof listQuery>;
 
 const nodeQuery = {
   ...listQuery,
+  names: validated(z.array(queryText).max(listedNamesMax))(
+    'name',
+    `Only the nodes with these names; repeatable, up to ${listedNamesMax} times.`,
+  ),
   remote: flagParameter('remote', 'List and count only the hosts that run a remote agent.'),
   site: textParameter('site', 'List and count only the remote hosts of this site.'),
   withContacts: flagParameter(

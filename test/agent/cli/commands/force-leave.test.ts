@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ask } from '../harness.ts';
+import { ask, fakeAgent, rollcall } from '../harness.ts';
 
 test('force-leave --prune removes a member whose name has a slash', async () => {
   const answers = {
@@ -24,12 +24,20 @@ test('force-leave fails for an alive member, and names the command that removes 
     });
 });
 
-test('force-leave does not remove a running host that gossip cannot reach, and names the remote agent', async () => {
-  const answers = {
-    'GET /v1/status/cluster': { body: { Leader: 's1' } },
-    'GET /v1/lists/checks': { body: { Rows: [{ Node: 'home', NodeState: 'alive' }] } },
-  };
-  const { code, error, requests } = await ask(answers, ['force-leave', 'home']);
-  expect([code, error]).toEqual([1, expect.stringMatching(/home is alive .* --role remote/)]);
-  expect(requests.map(({ method }) => method)).not.toContain('PUT');
+test.for([
+  ['refuses a host that the servers keep hearing', Infinity, 1],
+  ['waits for the servers to record a failure', 1, 0],
+] as const)('if gossip lists a host as failed, force-leave %s', async ([, aliveAnswers, exitCode]) => {
+  let asked = 0;
+  const agent = await fakeAgent(({ path }) => {
+    if (path === '/v1/agent/members') return { body: [{ Name: 'home', Status: 4 }] };
+    if (path === '/v1/status/cluster') return { body: { Leader: 's1' } };
+    if (path !== '/v1/lists/nodes') return {};
+    const State = asked++ < aliveAnswers ? 'alive' : 'failed';
+    return { body: { Rows: [{ Name: 'home', State, Since: '2027-01-01T10:00:00Z' }] } };
+  });
+  const { code, error } = await rollcall(['force-leave', 'home', '--http-addr', agent.address]);
+  expect(code).toBe(exitCode);
+  expect(/home is alive .* --role remote/.test(error)).toBe(exitCode === 1);
+  expect(agent.requests.some(({ method }) => method === 'PUT')).toBe(exitCode === 0);
 });

@@ -133,11 +133,11 @@ test.each([
   ['', 'alive', 'failed'],
 ])(
   'with the leader "%s", a host that gossip cannot reach and the catalog has as %s is listed as %s',
-  async (Leader, NodeState, listed) => {
+  async (Leader, State, listed) => {
     const routes = {
       'GET /v1/agent/members': { body: members },
       'GET /v1/status/cluster': { body: { Leader } },
-      'GET /v1/lists/checks': { body: { Rows: [{ Node: 'web-2', NodeState }] } },
+      'GET /v1/lists/nodes': { body: { Rows: [{ Name: 'web-2', State, Since: '2027-01-01T10:00:00Z' }] } },
     };
     const { out, error } = await ask(routes, ['members', 'web-2']);
     expect(out).toMatch(new RegExp(`^web-2 +\\S+ +${listed} `, 'm'));
