@@ -70,8 +70,7 @@ export function explainReturn(
   const { endAgoMs, startAgoMs } = boundsOf(log, node, absence, wallMs);
   const overlapping = gaps.filter(({ untilAgoMs }) => untilAgoMs <= endAgoMs);
   if (overlapping.length === 0) {
-    // The clock of a sleeping host stands still, so its agent cannot tell sleep from a broken network.
-    const isCertain = exitAgoMs >= 0 && recordedForMs > endAgoMs && !log.catalog.node(node)?.remote?.sleeps;
+    const isCertain = exitAgoMs >= 0 && recordedForMs > endAgoMs;
     if (!isCertain) return null;
     if (absence.contactWallMs === undefined || !mayStateDurations(log, wallMs))
       return { Absence: 'unreachable' };
