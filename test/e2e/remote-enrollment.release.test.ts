@@ -123,7 +123,7 @@ test('its own token reads only its node, and a better token reads all', async ()
   const nodes = async (...token: [EnrolledHost?, string?]) =>
     (await get(till, '/v1/catalog/nodes', ...token)).map(({ Node }: { Node: string }) => Node);
   expect(await nodes(till, 'etc/admin.token')).toEqual(['till-1']);
-  expect(await nodes()).toEqual(['s1', 'till-1']);
+  expect(await nodes()).toEqual(['lisbon', 's1', 'till-1']);
   for (const command of [
     ['why', 'till-1'],
     ['problems'],
