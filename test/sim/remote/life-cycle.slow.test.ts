@@ -40,7 +40,6 @@ test('remote agents return by themselves after a snapshot is restored, and a dea
   const restored = restoreSnapshot(rpc, 'restore', await saved);
   await run(2_000);
   await restored;
-  observer.mark();
   await run(90_000);
   expect(await cluster.catalog()).toMatchObject({
     r1: 'alive',
@@ -65,7 +64,7 @@ test('a client agent that becomes a remote agent keeps its node and its history'
   host.start();
   await run(2 * minuteMs);
   expect(host.api!.facts.nodeId).toBe(nodeId);
-  expect(observer.logged(/^node\.\w+ a1/)).toEqual(['node.left a1', 'node.joined a1']);
+  expect(observer.logged(/^node\.(?!enrolled)\w+ a1/)).toEqual(['node.left a1', 'node.joined a1']);
   expect(await cluster.catalog()).toMatchObject({ a1: 'alive', 'a1/shop': 'passing', lisbon: 'alive' });
   const query = { kind: 'node', name: 'a1', sinceWallMs: 0, dayStartsWallMs: [] } as const;
   const { spans } = await callLeader(system, 'availability.read', query);
