@@ -1,3 +1,4 @@
+import { addRemote, remoteIdentityOf } from '../../server/liveness/remote-fixtures.ts';
 import { expect, test } from 'vitest';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { DnsHarness, encodeQuery, readResponse } from './dns-harness.ts';
@@ -26,6 +27,14 @@ test('an existing name without records of this type is not answered with NXDOMAI
   for (const name of ['web-1.node.consul', 'web.service.consul', 'service.consul', 'consul']) {
     expect(await dns.ask(name, 'AAAA')).toMatchObject({ rcode: 'NOERROR', answers: [], authorities: [soa] });
   }
+});
+
+test('a site is in no answer', async () => {
+  const dns = await DnsHarness.create();
+  dns.fsmHarness.commit({ kind: 'level.raise', v: 1, level: 2 });
+  addRemote(dns.fsmHarness, remoteIdentityOf('till-1'), 'lisbon');
+  expect(dns.fsmHarness.fsm.state.catalog.node('lisbon')?.state).toBe('alive');
+  expect(await dns.ask('lisbon.node.consul', 'TXT')).toMatchObject({ rcode: 'NXDOMAIN', answers: [] });
 });
 
 test('an unknown name is an NXDOMAIN with an SOA record, which limits the time that resolvers keep it', async () => {

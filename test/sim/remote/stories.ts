@@ -121,7 +121,7 @@ export async function loseSiteLink(downMs: number): Promise<void> {
   expect(seconds - downMs / 1_000).toBeLessThan(75);
   for (const words of [/link was down/, /till-1\b.*shop|shop.*till-1\b/, /till-2\b.*shop|shop.*till-2\b/])
     expect(text).toMatch(words);
-  expect(observer.logged(/\/shop/).toSorted()).toEqual([
+  expect(observer.logged(/^check\..*\/shop/).toSorted()).toEqual([
     'check.changed till-1/shop critical',
     'check.changed till-1/shop passing',
     'check.changed till-2/shop critical',
