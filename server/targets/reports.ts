@@ -172,6 +172,11 @@ export class Reports {
     if (reporter?.results.size === 0) reporter.silentMs = 0;
   }
 
+  /** Whether the agent has not reported to this leader yet, and still has time to. */
+  isExpected(node: string): boolean {
+    return this.#reporters.get(node)?.runId === '';
+  }
+
   isSilent(node: string): boolean {
     return this.#silent.has(node);
   }

@@ -167,7 +167,8 @@ export class TargetStatuses {
       }
       if (isChecked || isTie || current === 'stale') continue;
       const uncheckedMs = Math.min(uncheckedMsMax, Math.max(uncheckedMsMin, limitMs));
-      if (lastedMs(`unchecked ${name}/${id}`) < uncheckedMs && !this.#isCutOff(row)) continue;
+      const isTimeUp = !this.#awaitsRemoteAgents(row) && lastedMs(`unchecked ${name}/${id}`) >= uncheckedMs;
+      if (!isTimeUp && !this.#isCutOff(row)) continue;
       const views = this.#views(row, id);
       const output = target === null ? unreadableText(row) : uncheckedText(views);
       update({ check: id, status: 'stale', output }, views);
@@ -272,6 +273,19 @@ export class TargetStatuses {
 
   #agents({ name }: Pick<FleetRow, 'name'>): readonly string[] {
     return this.#leader.state().targetAgents.get(name) ?? [];
+  }
+
+  /**
+   * Whether the target has only remote agents, and none has reached this leader yet. Their link may be down, and the target must not become
+   * stale before their site fails.
+   */
+  #awaitsRemoteAgents(row: FleetRow): boolean {
+    const { catalog } = this.#leader.state();
+    const agents = this.#agents(row);
+    return (
+      agents.length > 0 &&
+      agents.every((node) => catalog.node(node)?.remote && this.#reports.isExpected(node))
+    );
   }
 
   /** Whether all agents of the target have failed with their link. They have been silent for long, and no agent can take over. */

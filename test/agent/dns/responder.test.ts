@@ -1,6 +1,6 @@
-import { addRemote, remoteIdentityOf } from '../../server/liveness/remote-fixtures.ts';
 import { expect, test } from 'vitest';
 import { ExpectedError } from '../../../proto/errors.ts';
+import { addRemote, remoteIdentityOf } from '../../server/liveness/remote-fixtures.ts';
 import { DnsHarness, encodeQuery, readResponse } from './dns-harness.ts';
 
 const soa = 'consul 0 SOA ns.consul hostmaster.consul 1767225600 3600 600 86400 0';
