@@ -32,7 +32,7 @@ export function countProblems({ Problems, Nodes, Services }: CountedList): Probl
 /** One failure as people see and count it. It can consist of several of the problems that the servers track. */
 export interface CombinedProblem<Problem> {
   readonly problem: Problem;
-  /** For a service: its critical checks. For a node or a check: the services that fail because of it. */
+  /** For a service: its critical checks. For a node or a check: the services that fail because of it. For a link also what is behind it. */
   readonly related: readonly Problem[];
 }
 
@@ -43,6 +43,7 @@ export interface CombinedProblem<Problem> {
  * - A service whose check is critical on three hosts is one entry: the service, with the three checks in `related`.
  * - A failed host that takes three services down is one entry: the host, with the three services in `related`. The same
  *   applies to a failing check of the host. A service that also has a critical check of its own keeps its own entry.
+ * - A failed site is one entry, with its hosts, its targets and their services in `related`. So is `_server_remote`.
  */
 export function combineProblems<Problem extends CountedProblem>(
   problems: readonly Problem[],
@@ -58,9 +59,19 @@ export function combineProblems<Problem extends CountedProblem>(
     entries.delete(problem);
   }
   const entriesById = new Map([...entries.values()].map((entry) => [entry.problem.ID, entry]));
+  // The link of the servers comes first, so that the hosts of a site behind it are passed on to it.
+  for (const isFirstPass of [true, false]) {
+    for (const problem of [...entries.keys()]) {
+      const link = problem.Kind === 'service' ? undefined : entriesById.get(problem.Causes[0] ?? '');
+      if (link === undefined || (isFirstPass && link.problem.Kind !== 'server')) continue;
+      link.related.push(problem);
+      entries.delete(problem);
+      entriesById.set(problem.ID, link);
+    }
+  }
   for (const service of services.values()) {
     if (entries.get(service)!.related.length > 0) continue;
-    const causes = [...new Set(service.Causes)].flatMap((id) => entriesById.get(id) ?? []);
+    const causes = [...new Set(service.Causes.flatMap((id) => entriesById.get(id) ?? []))];
     for (const cause of causes) cause.related.push(service);
     if (causes.length > 0) entries.delete(service);
   }

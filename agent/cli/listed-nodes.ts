@@ -2,6 +2,8 @@
  * Reads what Consul's endpoints do not say about nodes: which of them are targets, cron jobs or sites, and which hosts are
  * expected back. This only adds to the output of a command, so a failed request gives an empty result.
  */
+import { isMaintenanceId } from '../../proto/schema/built-in-checks.ts';
+import { serfHealth } from '../../proto/schema/constants.ts';
 import type { ListedNode } from '../../proto/schema/lists.ts';
 import { type NodeKind, nodeKindNames } from '../../proto/schema/node-kind.ts';
 import { shutdownText } from '../../proto/text/shutdown-text.ts';
@@ -95,4 +97,14 @@ function awaySentence({ Name, Status, Since, ExpectedBy, ShutdownUnconfirmed }: 
     return `${shutDown} and is missing. If it will not return, run \`rollcall force-leave ${name}\`.`;
   const due = Date.parse(ExpectedBy) > Date.now() ? relativeTime(ExpectedBy) : 'soon';
   return `${shutDown} and is expected back. Otherwise it is reported as missing ${due}.`;
+}
+
+/** Returns the names of the nodes that have failed. */
+export async function readFailedNodes(api: Api): Promise<Set<string>> {
+  return new Set((await readNodes(api, { status: 'failed' })).map(({ Name }) => Name));
+}
+
+/** Whether the catalog has only the last status of a check from before its node failed. */
+export function isOutdated(checkId: string, hasNodeFailed: boolean): boolean {
+  return hasNodeFailed && checkId !== serfHealth && !isMaintenanceId(checkId);
 }

@@ -7,6 +7,7 @@ import { serfHealth } from '../../proto/schema/constants.ts';
 import { shownCheckId, storedCheckId } from '../../proto/text/plain-words.ts';
 import { suggest } from '../../proto/text/suggest.ts';
 import type { ApiCheck, ApiMember, ApiNode } from '../http/consul/row-schemas.ts';
+import { remoteViewNote } from '../text/problems.ts';
 import { type Api, parseJson, type Query } from './http-api.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from './terminal.ts';
 
@@ -37,7 +38,9 @@ export async function requireNode(api: Api, name: string): Promise<boolean> {
   if (similar?.includes(name)) return true;
   const known = similar ?? (await memberNames(api)) ?? [];
   if (similar === undefined && known.length === 0) return false;
-  throw unknownName('node', name, known);
+  const error = unknownName('node', name, known);
+  const isRemote = (await unlessFailed(api.json('/v1/status/cluster')))?.IsRemote;
+  throw isRemote ? new Exit(exitFailed, `${error.message}. ${remoteViewNote}`) : error;
 }
 
 /**

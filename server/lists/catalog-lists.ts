@@ -43,9 +43,11 @@ export function listChecks(hosts: Iterable<Host>, query: ListQuery): Work<ListPa
   }
   const list: List<{ host: Host; check: CheckRow }, ListedCheck> = {
     // Show the node's state for the checks of a node that is not alive, because the catalog only has their last,
-    // outdated status.
-    statusOf: ({ host: { node }, check }) =>
-      recorded || node.state === 'alive' ? rollcallStatus(check) : node.state,
+    // outdated status. Nothing behind a failed link may count as healthy, not even with `recorded`.
+    statusOf: ({ host: { node, remote }, check }) => {
+      const isRecorded = recorded && !(remote !== undefined && isOrdinary(check));
+      return isRecorded || node.state === 'alive' ? rollcallStatus(check) : node.state;
+    },
     textsOf: ({ check }) => [
       shownCheckName(check.name),
       shownCheckId(check.id),

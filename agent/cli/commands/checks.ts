@@ -8,7 +8,7 @@ import { shownCheckId, storedCheckId } from '../../../proto/text/plain-words.ts'
 import type { ApiLocalCheck, ApiCheck as CatalogCheck } from '../../http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
-import { awaySentences, kindColumn, readAwayHosts } from '../listed-nodes.ts';
+import { awaySentences, isOutdated, kindColumn, readAwayHosts, readFailedNodes } from '../listed-nodes.ts';
 import { anyEquals, requireNode, similarNames, unknownName, warnIfHidden } from '../names.ts';
 import { shortDuration, timeOrAge } from '../output/age.ts';
 import { firstLine, printTable } from '../output/table.ts';
@@ -78,7 +78,10 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
     const known = options.local ? found.flatMap(namesOf) : await similarNames(api, nameFields, name);
     if (!known?.includes(name)) throw unknownName('node, service or check', name, known ?? []);
   }
+  const failed = options.local || named.length === 0 ? new Set() : await readFailedNodes(api);
+  const isOld = (check: ApiCheck) => isOutdated(check.CheckID, failed.has(check.Node));
   const checks = named
+    .filter((check) => !(options.status === 'passing' && isOld(check)))
     .filter((check) => isSelected(check, options))
     .filter((check) => options.status === undefined || statusOf(check) === options.status)
     .toSorted(byWorst);
@@ -93,7 +96,7 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
   if (checks.length === 0 && notes.length > 0) return io.print(notes.join(''));
   const kind = await kindColumn(api, options.local ? [] : checks.map(({ Node }) => Node));
   const rows = checks.map((check) => [
-    `${statusOf(check)}${ageOf(check)}`,
+    `${isOld(check) ? 'was ' : ''}${statusOf(check)}${ageOf(check)}`,
     check.Node,
     ...kind.cells(check.Node),
     check.ServiceID,

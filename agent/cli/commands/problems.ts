@@ -4,8 +4,16 @@ import { combineProblems, countProblems, notifiedText } from '../../../proto/pro
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { ProblemCounts } from '../../../proto/schema/lists.ts';
-import { type NodeKind, nodeKindNames } from '../../../proto/schema/node-kind.ts';
-import { expectedText, headlineOf, nodesText, outputOf, remoteViewNote } from '../../text/problems.ts';
+import { type NodeKind, nodeKindNames, nodeKinds } from '../../../proto/schema/node-kind.ts';
+import { joinNames } from '../../../proto/text/join-names.ts';
+import {
+  countText,
+  expectedText,
+  headlineOf,
+  nodesText,
+  outputOf,
+  remoteViewNote,
+} from '../../text/problems.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
 import { awaySentences, readExpectedHosts, readKinds } from '../listed-nodes.ts';
@@ -119,8 +127,23 @@ export function formatEntries(
     // A service that fails because of many hosts is printed only with the first of them.
     const others = related.filter((each) => !printed.has(each));
     for (const each of others) printed.add(each);
-    const parts = others.map((each) => formatProblem(each, label, display, kinds?.get(each.Node)));
+    const behindLink = problem.Kind === 'service' ? [] : others.filter(({ Kind }) => Kind !== 'service');
+    const isSummed = behindLink.length > 1;
+    const parts = others
+      .filter(({ Kind }) => !isSummed || Kind === 'service')
+      .map((each) => formatProblem(each, label, display, kinds?.get(each.Node)));
+    if (isSummed) parts.unshift(formatBlock(label, behindLinkLines(behindLink, kinds), display));
     return [formatProblem(problem, problem.Status, display, kinds?.get(problem.Node)), ...parts].join('\n');
+  });
+}
+
+/** Returns a line for each kind of node behind a failed link, such as `12 hosts (failed): till-1, till-2 …`. */
+function behindLinkLines(problems: readonly ApiProblem[], kinds?: ReadonlyMap<string, NodeKind>): string[] {
+  return nodeKinds.flatMap((kind) => {
+    const ofKind = problems.filter(({ Node }) => (kinds?.get(Node) ?? 'host') === kind);
+    const names = [...new Set(ofKind.map(({ Node }) => Node))].sort();
+    if (names.length === 0) return [];
+    return `${countText(names.length, nodeKindNames[kind])} (${ofKind[0]!.Status}): ${joinNames(names)}`;
   });
 }
 
@@ -129,15 +152,20 @@ export function formatEntries(
  * the reason why nobody was notified.
  */
 function formatProblem(problem: ApiProblem, label: string, display: Display, kind?: NodeKind): string {
-  const status = stripControlChars(label).padEnd(indent.length);
-  const [first, ...rest] = [
+  const lines = [
     `${kind === undefined ? '' : `${nodeKindNames[kind]} `}${subjectOf(problem)}, began ${timeOrAge(problem.Since, display)}`,
     ...outputOf(problem)
       .trim()
       .split(/\r?\n/, outputLinesMax)
       .map((line) => cutEnd(line, 500)),
     notifiedText(problem),
-  ]
+  ];
+  return formatBlock(label, lines, display);
+}
+
+function formatBlock(label: string, lines: readonly string[], display: Display): string {
+  const status = stripControlChars(label).padEnd(indent.length);
+  const [first, ...rest] = lines
     .filter((text) => text !== '')
     .flatMap((text) => wrap(stripControlChars(text), display.columns - indent.length));
   return [(display.colors ? paintStatus(status) : status) + first, ...rest].join(`\n${indent}`);

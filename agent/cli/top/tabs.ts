@@ -2,6 +2,7 @@
 import { notifiedText } from '../../../proto/problem-summary.ts';
 import { shownCheckId } from '../../../proto/text/plain-words.ts';
 import { outputOf } from '../../text/problems.ts';
+import { isOutdated } from '../listed-nodes.ts';
 import { addressOf, remoteCells, remoteHeader, stateOf, typeOf } from '../member-list.ts';
 import { ago } from '../output/age.ts';
 import { formatEvidence } from '../output/format-evidence.ts';
@@ -53,11 +54,18 @@ export const tabs: readonly Tab[] = [
     header: ['Status', 'Node', 'Service', 'Check', 'Since', 'Output'],
     matching: ({ checks }) => checks.value?.Matching,
     rows: ({ checks }, nowWallMs) =>
-      (checks.value?.Rows ?? []).map(({ Node, ID, Status, ServiceName, Since, Notes, Output }) => {
+      (checks.value?.Rows ?? []).map(({ Node, NodeState, ID, Status, ServiceName, Since, Notes, Output }) => {
         const text = Status === 'maintenance' ? Notes : Output;
         return {
           key: `${Node}/${ID}`,
-          cells: [Status, Node, ServiceName, shownCheckId(ID), ago(Since, nowWallMs), firstLine(text)],
+          cells: [
+            isOutdated(ID, NodeState === 'failed') ? `was ${Status}` : Status,
+            Node,
+            ServiceName,
+            shownCheckId(ID),
+            ago(Since, nowWallMs),
+            firstLine(text),
+          ],
           details: () => text,
         };
       }),

@@ -80,7 +80,11 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
           ))}
           {!isService && RelatedCount > Related.length && (
             <li>
-              <a href={href('services')}>{countText(RelatedCount - Related.length, 'more service')}</a>
+              {Related[0]!.Kind === 'service' ? (
+                <a href={href('services')}>{countText(RelatedCount - Related.length, 'more service')}</a>
+              ) : (
+                <a href={href('nodes')}>{RelatedCount - Related.length} more</a>
+              )}
             </li>
           )}
         </ul>
@@ -157,7 +161,7 @@ function cardOutput({ Problem: problem, Related, Group: group }: Row): string {
   return [summary, ...causes.filter((line) => !isListed(line))].join('\n');
 }
 
-/** Shows a check that makes the card's service fail, or a failing service that the card's host or check affects. */
+/** Shows a check that makes the card's service fail, a failing service that the card's host or check affects, or a node behind the card's link. */
 function RelatedItem({ problem, isAlone }: { problem: ApiProblem; isAlone: boolean }) {
   const { Kind, Node, ServiceName, CheckName, CheckID, Status: status } = problem;
   if (Kind === 'service') {
@@ -166,6 +170,13 @@ function RelatedItem({ problem, isAlone }: { problem: ApiProblem; isAlone: boole
         <Status status={status} short />
         Service <a href={hrefOf(problem)}>{ServiceName}</a> is affected
         {isAlone && <Output text={outputOf(problem).split('\n')[0]!} lines={3} />}
+      </li>
+    );
+  }
+  if (Kind === 'node') {
+    return (
+      <li>
+        <Status status={status} /> <a href={nodeHref(Node)}>{Node}</a>
       </li>
     );
   }

@@ -74,7 +74,7 @@ const listQuery = {
   ),
   recorded: flagParameter(
     'recorded',
-    'List the checks as the catalog stores them: include `serfHealth` and maintenance checks, and show each check with its own status even if its node has failed.',
+    'List the checks as the catalog stores them: include `serfHealth` and maintenance checks, and show each check with its own status even if its node has failed. The checks of a failed remote host are still counted and sorted as `failed`.',
   ),
 };
 export type ListQuery = ValuesOf<typeof listQuery>;
@@ -143,7 +143,7 @@ const problemPage = z.object({
       Related: z
         .array(problem)
         .describe(
-          'With `grouped`: the first critical checks of a service, or the first 8 services that fail because of this row.',
+          'With `grouped`: the first critical checks of a service, or the first 8 services, remote hosts and targets that fail because of this row.',
         ),
       RelatedCount: count,
     }),

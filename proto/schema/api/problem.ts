@@ -19,7 +19,9 @@ export const problem = z.object({
   Output: text.describe('Of the last change of status.'),
   Causes: z
     .array(text)
-    .describe('Of a service: IDs of up to 100 problems that keep its instances out of discovery.'),
+    .describe(
+      'Of a service: IDs of up to 100 problems that keep its instances out of discovery. Of a remote host, site or target behind a failed link: the ID of the problem of that link.',
+    ),
   Paused: z.enum(['', 'deregistered', 'left', 'pending']).describe('Why there is no current result.'),
   Expected: z
     .boolean()

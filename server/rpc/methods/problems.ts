@@ -29,6 +29,7 @@ import type { NodeSet } from '../../catalog/value-index.ts';
 import { fleetNodeError } from '../../fsm/catalog/nodes.ts';
 import { listOpenProblemsInSteps } from '../../fsm/problems/list.ts';
 import { serviceCounts } from '../../fsm/problems/service-counts.ts';
+import { linkCauses } from '../../lists/link-causes.ts';
 import { notificationsOf } from '../../notify/explain.ts';
 import { requireNode } from '../caller.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
@@ -175,7 +176,12 @@ export async function readProblems(
     const open = yield* filterSliced(all, (problem) => problem.ended === null && isWanted(problem));
     if (open.length === 0) return [];
     const notifications = yield* notificationsOf(state, all, context.notify.config(), now, access.readsAll);
-    return yield* openProblems(open, access, (problem) =>
+    const causesOf = yield* linkCauses(state, open);
+    const linked = yield* mapSliced(open, (problem) => {
+      const causes = causesOf(problem);
+      return causes === problem.causes ? problem : withKeys(problem, { causes });
+    });
+    return yield* openProblems(linked, access, (problem) =>
       withKeys(notifications(problem), eventsOf(problem)),
     );
   }

@@ -1,0 +1,32 @@
+/** Points from the problems behind a failed link to the problem of that link, so that lists can show them as one failure. */
+import type { Problem } from '../../proto/schema/rpc/problems.ts';
+import { forEachSliced } from '../../proto/slices/lists.ts';
+import type { Work } from '../../proto/slices/scheduler.ts';
+import { linkParentOf, serversLink } from '../fsm/problems/link-parents.ts';
+import { namesOf } from '../fsm/problems/servers.ts';
+import type { State } from '../fsm/state.ts';
+
+const serversLinkCheck = namesOf({ kind: 'remote', node: '', subject: '' }).check;
+
+/**
+ * Returns a function that gives the keys of a problem's causes. A failed remote host and a stale target have the
+ * problem of their site or `_server_remote` as their cause, if that is among the `open` problems.
+ */
+export function* linkCauses(
+  state: Readonly<State>,
+  open: readonly Problem[],
+): Work<(problem: Problem) => readonly string[]> {
+  const keyOfLink = new Map<string, string>();
+  yield* forEachSliced(open, ({ kind, node, check, key }) => {
+    if (kind === 'node') keyOfLink.set(node, key);
+    else if (kind === 'server' && check === serversLinkCheck) keyOfLink.set(serversLink, key);
+  });
+  return (problem) => {
+    // A check that failed on a remote host before its link did is a failure of its own.
+    const mayBeBehindLink =
+      problem.status === 'failed' || state.catalog.node(problem.node)?.appliedAs === 'targets';
+    const link = mayBeBehindLink ? linkParentOf(state, problem) : null;
+    const key = link === null ? undefined : keyOfLink.get(link);
+    return key === undefined ? problem.causes : [key];
+  };
+}
