@@ -1,6 +1,7 @@
 /** `rollcall top`: a live full-screen view of problems, checks, members and events. */
 import { Command, Option } from 'commander';
 import { type AgentOptions, apiOf, durationMs, withConnection } from '../common-options.ts';
+import { unlessRemote } from '../member-list.ts';
 import { withoutProgress } from '../output/progress.ts';
 import { Exit, exitUsage, type Io, isTerminal } from '../terminal.ts';
 import { ClusterData } from '../top/cluster-data.ts';
@@ -26,7 +27,7 @@ export function command(io: Io): Command {
       }
       // Make one request before opening the full screen, so that a wrong address or token fails as an ordinary error.
       // Later errors are shown on the screen.
-      await apiOf(options, io).get('/v1/status/gossip');
+      await unlessRemote(apiOf(options, io).get('/v1/status/gossip'));
       const { showTop } = await import('../top/screen.ts');
       const quit = new AbortController();
       const data = new ClusterData(

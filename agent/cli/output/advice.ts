@@ -23,6 +23,11 @@ const advice: ReadonlyArray<readonly [RegExp, string]> = [
     'Start that agent first. To stop the notifications about a host that is off, use `rollcall silence add`.',
   ],
   [
+    // Only a remote agent connects to a URL. It has no gossip to fall back on.
+    /^No server is reachable: cannot connect to https?:/,
+    '`rollcall checks --local` works without a server.',
+  ],
+  [
     /^No (cluster leader|server is reachable)/,
     '`sudo rollcall doctor` shows the cause. Without a leader, use `rollcall top`,\n`members`, `checks --local`, `events --local`, or --stale where it exists.',
   ],

@@ -22,21 +22,27 @@ export function Cluster() {
         {autopilot !== undefined && Leader !== '' && <Tolerance count={autopilot.FailureTolerance} />}{' '}
         {Term > 0 && <span class="quiet">{LastOffset.toLocaleString()} events so far.</span>}
       </p>
-      <Table
-        rows={servers
-          .map((server) => ({ ...server, raft: details.get(server.Name) }))
-          .sort((a, b) => a.Name.localeCompare(b.Name))}
-        keyOf={({ Name }) => Name}
-        columns={{
-          ...memberColumns,
-          Role: ({ raft }) => raft?.Status,
-          'Log position': ({ raft }) => raft?.LastIndex.toLocaleString(),
-          'Behind by': ({ raft }) => raft && `${(newestIndex - raft.LastIndex).toLocaleString()} entries`,
-          'Last contact': ({ raft }) => raft?.LastContact,
-          Address: ({ Page, Address }) => (Page === '' ? Address : <a href={Page}>{Address}</a>),
-        }}
-      />
-      <Gossip />
+      {status.value?.IsRemote ? (
+        <p>A remote agent has no list of the servers, and does not gossip.</p>
+      ) : (
+        <>
+          <Table
+            rows={servers
+              .map((server) => ({ ...server, raft: details.get(server.Name) }))
+              .sort((a, b) => a.Name.localeCompare(b.Name))}
+            keyOf={({ Name }) => Name}
+            columns={{
+              ...memberColumns,
+              Role: ({ raft }) => raft?.Status,
+              'Log position': ({ raft }) => raft?.LastIndex.toLocaleString(),
+              'Behind by': ({ raft }) => raft && `${(newestIndex - raft.LastIndex).toLocaleString()} entries`,
+              'Last contact': ({ raft }) => raft?.LastContact,
+              Address: ({ Page, Address }) => (Page === '' ? Address : <a href={Page}>{Address}</a>),
+            }}
+          />
+          <Gossip />
+        </>
+      )}
     </>
   );
 }

@@ -23,7 +23,7 @@ export function Acknowledge({
 }) {
   const all = [problem, ...related];
   const notified = all.filter(wasNotified);
-  const causes = related.length === 0 ? all : all.filter(({ Kind }) => Kind !== 'service');
+  const causes = problem.Kind === 'service' && related.length > 0 ? related : [problem];
   const described = notified.length > 0 ? notified : causes;
   // Warnings about the servers need no acknowledgement, because they are neither repeated nor escalated.
   const count = problem.Kind !== 'server' && described.some(isUnacknowledged) ? 1 : 0;

@@ -1,6 +1,7 @@
 import type { FleetMap } from '../../../proto/schema/lists.ts';
 import { countText, nodesText } from '../../text/problems.ts';
 import { problemCounts } from '../data/lists.ts';
+import { status } from '../data/status.ts';
 
 /**
  * Counts the hosts, sites, targets and cron jobs, such as `4 of 5 hosts alive, 1 expected back; 2 targets, 1 cron job`. The
@@ -17,5 +18,11 @@ export function FleetCounts({ map }: { map: FleetMap | undefined }) {
     map?.Jobs && countText(map.Jobs, 'cron job'),
   ];
   const parts = [hosts, others].map((texts) => texts.filter(Boolean).join(', '));
-  return <p class="summary quiet">{parts.filter(Boolean).join('; ')}</p>;
+  const isOwnView = status.value?.IsRemote && counts.Nodes.Expected === 1;
+  return (
+    <p class="summary quiet">
+      {parts.filter(Boolean).join('; ')}
+      {isOwnView && '. This is a remote host, whose own token reads only this host.'}
+    </p>
+  );
 }
