@@ -108,6 +108,7 @@ test('imports between the folders of server/fsm/ run in one direction', () => {
     'problems',
     'availability',
     'catalog',
+    'sites',
     'enrollment',
     'fleet',
     'kv',

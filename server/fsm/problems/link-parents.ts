@@ -1,11 +1,14 @@
 /** Finds the link that explains a failure without any `depends_on`: the site of a remote host, or the link of the servers. */
 import { isRemoteHost, isSite, type NodeRow } from '../../../proto/schema/catalog.ts';
 import type { CoreState } from '../core-state.ts';
-import type { SitesState } from '../sites/state.ts';
 import type { Inputs } from './change-feed.ts';
 
-export type LinkState = Pick<CoreState, 'catalog'> &
-  SitesState & { readonly targetAgents: ReadonlyMap<string, readonly string[]> };
+/** What these rules read of the tables of sites and of targets. */
+export interface LinkState extends Pick<CoreState, 'catalog'> {
+  readonly siteFailures: ReadonlyMap<string, { readonly returns: object | null }>;
+  readonly remoteOutage: { readonly isOpen: boolean } | null;
+  readonly targetAgents: ReadonlyMap<string, readonly string[]>;
+}
 
 /** Stands for the link of the servers where the name of a site is expected. No node has this name. */
 export const serversLink = '';

@@ -14,8 +14,6 @@ import { missingAfterDefaultMs } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { FailureEvidence } from '../../../proto/schema/failure.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
-import type { Change } from '../change.ts';
-import type { SitesState } from '../sites/state.ts';
 import { resumeChecks } from './checks.ts';
 import { end, fail, momentOf, pause, put, storedOutput } from './lifecycle.ts';
 import { type AbsentNode, type ProblemChange, type ProblemRow, rowsOf } from './state.ts';
@@ -92,7 +90,7 @@ export function reportMissing(change: ProblemChange, absent: AbsentNode): void {
 }
 
 /** Handles the events whose kind begins with `node.`. They affect the problem of the node itself and the problems of its checks. */
-export function onNodeEvent(change: ProblemChange & Change<SitesState>, event: HealthEvent): void {
+export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
   const { state, catalog } = change;
   const { Node: node, Output: output } = event;
   const at = momentOf(change, event);
@@ -114,8 +112,8 @@ export function onNodeEvent(change: ProblemChange & Change<SitesState>, event: H
     case 'node.recovered':
       state.absentNodes.delete(node);
       state.retiringNodes.delete(node);
-      if (isSite(catalog.node(node)) && state.siteFailures.get(node)?.returns) {
-        // The command `site.resolved` ends this problem; see `server/fsm/sites/recovery.ts`.
+      if (isSite(catalog.node(node))) {
+        // `server/fsm/sites/recovery.ts` decides when the problem of a site ends.
         pause(change, own && withRealStart(own, event, at.wallMs), 'pending', at);
         return;
       }

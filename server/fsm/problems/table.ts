@@ -9,10 +9,8 @@ import { boundedName } from '../../../proto/schema/bounded.ts';
 import { setIn } from '../../catalog/by-node.ts';
 import type { Change } from '../change.ts';
 import { excessKeys } from '../fair-order.ts';
-import type { FleetSelectors } from '../fleet-selection.ts';
 import { withMovedTimes } from '../move-times.ts';
 import type { ApplyResult } from '../outcome.ts';
-import type { SitesState } from '../sites/state.ts';
 import { defineTable } from '../table.ts';
 import { endRemovedFleetChecks, onCheckStatus, onChecksRemoved, refreshChecks } from './checks.ts';
 import { applyExpire } from './deadlines.ts';
@@ -113,7 +111,7 @@ export const problemsTable = defineTable({
     'problems.expire': { level: 1, version: 1, schema: z.object({}), apply: applyExpire },
     'service.retire': { level: 1, version: 1, schema: retireServiceBody, apply: applyRetireService },
   },
-  onEvent(change: Change<FleetSelectors & ProblemsState & SitesState>, event) {
+  onEvent(change, event) {
     const { Kind } = event;
     if (Kind === 'check.added' || Kind === 'check.changed') onCheckStatus(change, event);
     else if (Kind === 'check.removed' || Kind === 'service.deregistered') onChecksRemoved(change, event);

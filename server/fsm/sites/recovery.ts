@@ -55,6 +55,7 @@ function recoverLinks(change: SiteChange, host: RemoteRow, absence: AbsenceEvide
   // Nobody was told about a site that had failed with the servers' link, so there is no notification to wait for.
   const isOwnFailure = site.failedWith === undefined;
   siteFailures.set(name, { ...known, changedClusterMs: clusterMs, returns: isOwnFailure ? returns : null });
+  if (!isOwnFailure) end(change, state.problems.get(name)?.get(''), momentOf(change), 'alive');
   putSite(change, { ...site, state: 'alive', life: site.life + 1 });
   change.emit({
     Kind: 'node.recovered',
