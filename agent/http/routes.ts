@@ -38,7 +38,7 @@ import type { DescribedRoute } from './route.ts';
 import { checkValueRoutes } from './ui/check-values.ts';
 import { clusterStatusRoutes } from './ui/cluster-status.ts';
 import { gossipStatusRoutes } from './ui/gossip-status.ts';
-import { remoteWorkRoutes } from './ui/remote-work.ts';
+import { nodeActionRoutes } from './ui/node-actions.ts';
 import { statusPageRoutes } from './ui/status-page.ts';
 
 /**
@@ -63,7 +63,7 @@ export const allRoutes = {
   ...gossipStatusRoutes,
   ...statusPageRoutes,
   ...checkValueRoutes,
-  ...remoteWorkRoutes,
+  ...nodeActionRoutes,
   ...operatorRoutes,
   ...snapshotRoutes,
   ...eventRoutes,

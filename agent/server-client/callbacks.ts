@@ -7,7 +7,7 @@ import type { RpcCalls, RpcPeer } from '../../proto/rpc.ts';
 import { valueSeriesMax } from '../../proto/schema/limits.ts';
 import type { GossipMembership } from '../gossip-runtime/gossip-client.ts';
 import type { LocalServices } from '../local/local-services.ts';
-import { runCheck, setMaintenance } from '../local/remote-work.ts';
+import { runCheck, setMaintenance } from '../local/operator-actions.ts';
 import type { NodeIdCheck } from './node-id-check.ts';
 import type { RunHistory } from './run-history.ts';
 

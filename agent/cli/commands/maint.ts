@@ -8,7 +8,7 @@ import { nodeMaintenance, serviceMaintenancePrefix } from '../../../proto/schema
 import { durationText, formatDuration } from '../../../proto/text/duration.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import type { ApiLocalService } from '../../http/consul/row-schemas.ts';
-import type { ApiMaintenance } from '../../http/ui/remote-work-schemas.ts';
+import type { ApiMaintenance } from '../../http/ui/node-actions-schemas.ts';
 import { apiOf, durationMs, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, pathSegment } from '../http-api.ts';
 import { list, requireNode, unknownName } from '../names.ts';

@@ -3,7 +3,7 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { AddedSilence } from '../../http/notify/silences-schemas.ts';
-import type { RemoteRun } from '../../http/ui/remote-work-schemas.ts';
+import type { NodeCheckRun } from '../../http/ui/node-actions-schemas.ts';
 import { request } from '../data/api.ts';
 import { mayChangeNodes, mayMaintain, maySilence } from '../data/rights.ts';
 import { reloadSilences } from '../data/silences.ts';
@@ -46,7 +46,7 @@ export function Actions({ canRun = false, isMaintained, serviceId = '', ...targe
   const run = () =>
     attempt('Running …', async () => {
       const path = `/v1/health/run/${encodeURIComponent(node)}?${new URLSearchParams({ check })}`;
-      const answer = await request<RemoteRun>(path, { method: 'PUT', timeoutMs: 70_000 });
+      const answer = await request<NodeCheckRun>(path, { method: 'PUT', timeoutMs: 70_000 });
       return `${answer.RollcallStatus} after ${answer.DurationMs} ms: ${answer.Output.trim().slice(0, 500)}`;
     });
   const setMaintenance = (enable: boolean, reason: string, length = '') =>

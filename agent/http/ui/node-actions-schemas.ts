@@ -1,4 +1,4 @@
-/** Schemas and descriptions of the routes in `remote-work.ts`. */
+/** Schemas and descriptions of the routes in `node-actions.ts`. */
 import { z } from 'zod';
 import { count, text } from '../../../proto/schema/api/fields.ts';
 import type { JsonOf, Operations } from '../openapi/operation.ts';
@@ -12,7 +12,7 @@ const remoteRun = z.object({
   Output: text,
   DurationMs: count,
 });
-export type RemoteRun = JsonOf<typeof remoteRun>;
+export type NodeCheckRun = JsonOf<typeof remoteRun>;
 
 const maintenanceRow = z.object({
   Node: text,

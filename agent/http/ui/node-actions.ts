@@ -6,16 +6,16 @@
 import { requireRemoteMaintenance, silencePermissions } from '../../../proto/acl/on-call.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
-import { runCheck, setMaintenance } from '../../local/remote-work.ts';
+import { runCheck, setMaintenance } from '../../local/operator-actions.ts';
 import { parseTimeLimit } from '../consul/maintenance-limit.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import type { ApiMaintenance, RemoteRun } from './remote-work-schemas.ts';
+import type { ApiMaintenance, NodeCheckRun } from './node-actions-schemas.ts';
 
-const schemas = () => import('./remote-work-schemas.ts');
+const schemas = () => import('./node-actions-schemas.ts');
 
-export const remoteWorkRoutes = defineRoutes(schemas, {
+export const nodeActionRoutes = defineRoutes(schemas, {
   'PUT /v1/health/run/{node}': { access: 'operator:write', handler: run },
   'PUT /v1/health/maintenance/{node}': {
     access: { inHandler: [...silencePermissions, 'node:write'] },
@@ -28,7 +28,7 @@ export const remoteWorkRoutes = defineRoutes(schemas, {
 const timeoutMs = 65_000;
 
 /** Runs the check `?check=ID` on the node, and returns its result. */
-async function run(request: ApiRequest, context: RouteContext): Promise<ApiResponse<RemoteRun>> {
+async function run(request: ApiRequest, context: RouteContext): Promise<ApiResponse<NodeCheckRun>> {
   const node = request.required('Missing node name');
   request.access.require('node:write', node);
   const check = request.get('check');
