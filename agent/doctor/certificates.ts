@@ -68,7 +68,8 @@ function renewal(path: string, certificate: X509Certificate): Result {
   if (usedPart(period, Date.now()) < 1 / 2)
     return passing(`${path} is valid until ${certificate.validTo}, and is renewed automatically.`);
   const advice = 'The agent must run and reach a server. Its check _agent_certificate has the reason.';
-  return warning(`${path} expires on ${certificate.validTo} and was not renewed yet.`, advice);
+  const verb = period.untilWallMs < Date.now() ? 'expired' : 'expires';
+  return warning(`${path} ${verb} on ${certificate.validTo} and was not renewed yet.`, advice);
 }
 
 function validity(path: string, { validFrom, validTo }: X509Certificate): Result {

@@ -5,7 +5,7 @@ import { RemoteDialError } from '../../proto/remote/network.ts';
 import { inspectDataDir } from '../../proto/store/data-dir.ts';
 import { durationText } from '../../proto/text/duration.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
-import { enrollAgain, setupOf } from '../enrollment/advice.ts';
+import { explainRefusal, setupOf } from '../enrollment/advice.ts';
 import { askToReadmit, type EnrollmentDialer } from '../enrollment/connect-remote.ts';
 import { RealDisk } from '../host/disk.ts';
 import type { EndedConnection, LinkHistory } from '../remote/link-history.ts';
@@ -112,10 +112,8 @@ export async function examineUrls(config: AgentConfig): Promise<Result[]> {
       if (answer.outcome === 'enrolled') return passing(`The server at ${url} admits this host.`);
       if (answer.outcome === 'unavailable')
         return failure ?? critical(`The server at ${url} cannot answer: ${answer.message}.`, '');
-      return critical(
-        `The server at ${url} does not admit this host (${answer.outcome}).`,
-        sentence(enrollAgain(setupOf(config))),
-      );
+      const { reason, advice } = explainRefusal(answer.outcome, setupOf(config));
+      return critical(`The server at ${url} does not admit this host: ${reason}.`, sentence(advice));
     }),
   );
   // The agent needs only one of the URLs.

@@ -3,6 +3,7 @@
  * them.
  */
 import { dirname, join } from 'node:path';
+import type { RejoinRefusal } from '../../proto/enrollment/exchange.ts';
 import type { Role } from '../../proto/enrollment/join-token.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { adminTokenNames, enrollmentFileName } from './files.ts';
@@ -37,6 +38,19 @@ export function enrollAgain({ role }: Pick<HostSetup, 'role'>): string {
  */
 export function moveToNewCluster({ dataDir }: Pick<HostSetup, 'dataDir'>): string {
   return `stop its agent, empty its data directory with \`${deleteCommand(dataDir)}\` as root, and run \`rollcall enroll TOKEN\` with a token of the new cluster`;
+}
+
+const refusalReasons: Readonly<Record<RejoinRefusal, string>> = {
+  removed: 'it was removed from the cluster',
+  notEnrolled: 'it is not enrolled',
+  invalidCertificate: 'its certificate is no longer valid',
+  otherCluster: 'it belongs to another cluster',
+};
+
+/** Says why the servers do not admit a remote host, and what to do. */
+export function explainRefusal(refusal: RejoinRefusal, setup: HostSetup): { reason: string; advice: string } {
+  const repair = refusal === 'otherCluster' ? moveToNewCluster(setup) : enrollAgain(setup);
+  return { reason: refusalReasons[refusal], advice: `to monitor this host again, ${repair}` };
 }
 
 /** Advice for a host that was cloned from an enrolled host, and so has the original's name, keys and tokens. */

@@ -1,6 +1,6 @@
 /** Lets a remote host return by itself to servers that were restored from a backup that is older than its enrollment. */
 import { ExpectedError } from '../../proto/errors.ts';
-import { enrollAgain, moveToNewCluster, setupOf } from '../enrollment/advice.ts';
+import { explainRefusal, setupOf } from '../enrollment/advice.ts';
 import { askToReadmit } from '../enrollment/connect-remote.ts';
 import type { AgentContext } from './context.ts';
 import { readTokenHashes } from './enrolled-host.ts';
@@ -30,8 +30,7 @@ export function readmission(
       if (outcome === 'enrolled') return;
       if (outcome === 'unavailable') throw refusal;
       nextMs = clock.nowMs() + intervalMs;
-      const setup = setupOf(config);
-      advice = `; to monitor this host again, ${outcome === 'otherCluster' ? moveToNewCluster(setup) : enrollAgain(setup)}`;
+      advice = `; ${explainRefusal(outcome, setupOf(config)).advice}`;
     }
     throw new ExpectedError(
       refusal.code,

@@ -34,6 +34,8 @@ export interface TlsConfig {
   readonly ciphers: string;
   /** Domain in server certificates made for Consul: `server.DATACENTER.DOMAIN`. */
   readonly domain: string;
+  /** Whether the own certificate may have expired. The servers renew that of a remote agent even then. Default: false. */
+  readonly mayBeExpired?: boolean;
 }
 
 /** Certificates of the HTTP API. A client certificate has to be signed by the CA. */
@@ -118,6 +120,7 @@ export function resolveTls(tree: SourceObject, folder: string): TlsConfig | null
     verifyOutgoing: isOn('verify_server_hostname') || isOn('verify_outgoing'),
     verifyServerHostname: isOn('verify_server_hostname'),
     domain: domain === undefined ? 'consul' : String(toPlain(domain)).toLowerCase().replace(/\.$/, ''),
+    ...(valueAt(tree, ['remote', 'urls']) && { mayBeExpired: true }),
   };
   return config.caFile === '' && config.caPath === '' && config.certFile === '' ? null : config;
 }

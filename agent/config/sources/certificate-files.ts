@@ -9,7 +9,7 @@ import { readText } from './files.ts';
 
 /** Reads and validates the certificate files. Returns their PEM texts, with '' for a file that is not configured. */
 export async function readCertificates(
-  tls: HttpsConfig,
+  tls: HttpsConfig & Pick<TlsConfig, 'mayBeExpired'>,
   readPem = readText,
 ): Promise<{ ca: string; cert: string; key: string }> {
   const read = (name: string, path: string) =>
@@ -22,7 +22,9 @@ export async function readCertificates(
   const cert = tls.certFile === '' ? '' : await read('cert_file', tls.certFile);
   const key = tls.keyFile === '' ? '' : await read('key_file', tls.keyFile);
   if (cert !== '') {
-    const own = check('cert_file', tls.certFile, () => parseCertificate(cert));
+    const own = check('cert_file', tls.certFile, () =>
+      tls.mayBeExpired ? new X509Certificate(cert) : parseCertificate(cert),
+    );
     const secret = check('key_file', tls.keyFile, () => createPrivateKey(key));
     check('key_file', tls.keyFile, () => {
       if (!own.checkPrivateKey(secret)) throw new Error(`it is not the key of ${tls.certFile}`);

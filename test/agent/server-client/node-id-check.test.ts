@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { NodeIdCheck } from '../../../agent/server-client/node-id-check.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
+import { sleep } from '../../../proto/notifier.ts';
 import type { NodeIdClaim, NodeIdHolder, Rpc, RpcCalls } from '../../../proto/rpc.ts';
 import { makeHandlers } from '../../../server/rpc/dispatch.ts';
 import type { MethodContext } from '../../../server/rpc/methods/context.ts';
@@ -296,3 +297,37 @@ test('of two servers that run Raft with one id, the one that the others are conn
   await cluster.until(Promise.allSettled([copy, paused].map(({ check }) => check.askServers(addresses))));
   expect([paused.holder?.node, copy.holder]).toEqual(['s4', null]);
 });
+
+test.each([
+  ['a running virtual machine was cloned', 'first', 0],
+  ['two copies have started 300 ms apart', 'second', 300],
+])(
+  'on a slow link exactly one remote agent keeps the id when two claims cross after %s',
+  async (_, seed, apartMs) => {
+    const clock = new VirtualClock();
+    const make = (name: string) =>
+      new NodeIdCheck({
+        ...{ clock, nodeId, node: 'r1', address: '', isRemote: true, onInUse() {}, onCopy() {} },
+        random: new SeededRandom(name),
+        rpcHost: testHost({ clock, network: new MemoryNetwork() }),
+      });
+    const ask = (own: NodeIdCheck, other: NodeIdCheck) => {
+      const call = async (_method: string, params: { claim: NodeIdClaim }) => {
+        await sleep(clock, 800);
+        const answer = other.answer(params.claim);
+        await sleep(clock, 800);
+        return answer;
+      };
+      own.ask({ call: call as Rpc['call'] }).catch(() => {});
+    };
+    const first = make('first');
+    await clock.settleFor(apartMs);
+    const second = make(seed);
+    await clock.settleFor(1_000);
+    ask(second, first);
+    await clock.settleFor(50);
+    ask(first, second);
+    await clock.settleFor(2_000);
+    expect([first.isInUse, second.isInUse]).toEqual([false, true]);
+  },
+);

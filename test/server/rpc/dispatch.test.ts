@@ -140,6 +140,8 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'joinToken.create': [managers, { ...joinTokenOf('join'), role: 'client', ttlMs: 1_000 }],
   'joinToken.createRemote': [managers, { ...joinTokenOf('join'), ttlMs: 1_000 }],
   'server.remoteUrl': [servers, {}],
+  // Only a caller at the remote port may ping.
+  'remote.ping': [[], { urls: 0 }],
   'enrollment.readmitRemote': [
     servers,
     { host: { ...applicant('web-4').host, role: 'remote' }, services: ['!*'], issuedWallMs: 0 },

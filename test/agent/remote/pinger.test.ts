@@ -1,0 +1,40 @@
+import { expect, test } from 'vitest';
+import { Pinger } from '../../../agent/remote/pinger.ts';
+import { VirtualClock } from '../../sim/machine/clock.ts';
+
+function start() {
+  const clock = new VirtualClock();
+  const startMs = clock.nowMs();
+  const server = { answers: true, hasLeader: true, answeredMs: startMs };
+  const changes: string[] = [];
+  const ping = () => {
+    if (!server.answers) return new Promise<never>(() => {});
+    server.answeredMs = clock.nowMs();
+    return Promise.resolve({ hasLeader: server.hasLeader });
+  };
+  const onChange = (health: string) => changes.push(`${health} at ${(clock.nowMs() - startMs) / 1_000}`);
+  new Pinger({ clock, intervalMs: 10_000, receivedMs: () => server.answeredMs, ping, onChange }, true);
+  return { clock, server, changes };
+}
+
+test('a connection is silent two intervals after its last data, and good again with the next answer', async () => {
+  const { clock, server, changes } = start();
+  await clock.settleFor(15_000);
+  server.answers = false;
+  await clock.settleFor(20_000);
+  server.answers = true;
+  await clock.settleFor(10_000);
+  expect(changes).toEqual(['silent at 30', 'good at 40']);
+});
+
+test('a short election starts no search, but a server that stays without a leader does', async () => {
+  const { clock, server, changes } = start();
+  server.hasLeader = false;
+  await clock.settleFor(11_000);
+  server.hasLeader = true;
+  await clock.settleFor(5_000);
+  expect(changes).toEqual([]);
+  server.hasLeader = false;
+  await clock.settleFor(10_000);
+  expect(changes).toEqual(['noLeader at 25']);
+});

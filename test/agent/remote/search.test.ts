@@ -1,0 +1,48 @@
+import { expect, test } from 'vitest';
+import { search } from '../../../agent/remote/search.ts';
+import { ServerUrls } from '../../../agent/remote/server-urls.ts';
+import { RemoteDialError } from '../../../proto/remote/network.ts';
+import { VirtualClock } from '../../sim/machine/clock.ts';
+import { SeededRandom } from '../../sim/machine/random.ts';
+
+/** Returns the attempts of a search that lasts this long and never succeeds. */
+async function attemptsOf(durationMs: number, sent: string[], attempt: (url: string) => Promise<void>) {
+  const [clock, random, stop] = [new VirtualClock(), new SeededRandom('search'), new AbortController()];
+  const urls = new ServerUrls(['configured'], { read: () => sent, write() {}, saved: async () => {} }, random);
+  const attempts: Array<{ url: string; ms: number }> = [];
+  const noted = (url: string) => {
+    attempts.push({ url, ms: clock.nowMs() });
+    return attempt(url);
+  };
+  void search({ clock, random, urls, delayMsMax: 10_000, attempt: noted, onFailure() {} }, 0, stop.signal);
+  await clock.settleFor(durationMs);
+  stop.abort();
+  return attempts;
+}
+
+const refuse = (isRetryableAtOnce: boolean) => async (url: string) => {
+  throw new RemoteDialError(url, {
+    step: 'websocket',
+    answeredBy: null,
+    detail: '',
+    advice: '',
+    isRetryableAtOnce,
+  });
+};
+
+test('the URLs of the servers are tried first, and the configured URL in the same round', async () => {
+  const urls = (await attemptsOf(500, ['a', 'b'], refuse(false))).map(({ url }) => url);
+  expect([urls.slice(0, 2).sort(), urls.slice(2)]).toEqual([['a', 'b'], ['configured']]);
+});
+
+test('a 502 is retried at once, but not without end', async () => {
+  expect(await attemptsOf(500, [], refuse(true))).toHaveLength(4);
+  expect(await attemptsOf(500, [], refuse(false))).toHaveLength(1);
+});
+
+test('an attempt that hangs does not delay the next, and only a few hang at once', async () => {
+  const attempts = await attemptsOf(600_000, ['a'], () => new Promise(() => {}));
+  expect(attempts[1]!.url).toBe('configured');
+  expect(attempts[1]!.ms - attempts[0]!.ms).toBeLessThanOrEqual(10_000);
+  expect(attempts).toHaveLength(8);
+});
