@@ -47,6 +47,7 @@ ports: {http: 1}
     'ports.http',
     'ports.https',
     'ports.read_only',
+    'ports.remote',
     'ports.serf_lan',
     'ports.server',
     'ports.status_page',

@@ -10,6 +10,7 @@ test('keysAt returns the valid keys of each block', () => {
     'status_page',
     'serf_lan',
     'server',
+    'remote',
     'dns',
   ]);
   expect(keysAt(['node_meta'])).toBeUndefined();
