@@ -70,6 +70,7 @@ export class Installation {
       if (host !== 's1') await this.command(host, 'enroll', token, '--wait', '60s', ...flags(host));
       this.configure(host, {
         ports: { remote: 8443 },
+        addresses: { remote: '0.0.0.0' },
         remote: { advertise_url: url },
         notify: this.receivers.config,
       });
@@ -117,6 +118,8 @@ export class Installation {
     this.configure(host, { remote: { failed_after: failedAfter }, checks });
     this.startAgent(host);
     await this.#untilProbeIs(host, 'passing', 90_000);
+    // The agent accepts a token without a connection only if it has seen that token before.
+    await this.setProbe(host, 'pass');
   }
 
   configure(host: string, config: object): void {
@@ -214,7 +217,7 @@ export class Installation {
     await fault();
     await pause(waitMs);
     const logged = this.events.slice(from).filter(({ Node, Check }) => Node === host && Check !== 'probe');
-    assert.deepEqual(logged, [], what);
+    assert.equal(logged.map(({ Kind, Output }) => `${Kind} ${Output}`).join('\n'), '', what);
     await this.expectConnected(host);
   }
 
