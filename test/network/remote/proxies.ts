@@ -45,7 +45,7 @@ function certificate(name: string, commonName: string): string {
 
 export type ReverseProxy = 'nginx' | 'HAProxy' | 'Traefik' | 'Caddy';
 
-/** Each writes the configuration, and returns the command. `edit` changes the text of the guide. */
+/** Each writes the configuration, and returns the command. */
 const commands: Record<ReverseProxy, (blocks: string[]) => string[]> = {
   nginx([site = '', limits = '']) {
     const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(

@@ -109,7 +109,7 @@ async function nat(it: Installation): Promise<void> {
     60_000,
   );
   it.resolveTo('s2');
-  await it.expectConnected('till');
+  await it.nextEvent('the host is back', ({ Kind, Node }) => Kind === 'node.joined' && Node === 'till');
 }
 
 /** With the default `failed_after`. */
@@ -146,7 +146,7 @@ function behind(proxy: ReverseProxy) {
     const server = await until(
       'the agent uses s2 or s3',
       async () => {
-        const { Rows } = await it.api<{ Rows: { Remote: { Server: string } }[] }>('/v1/lists/nodes?remote');
+        const { Rows } = await it.api<{ Rows: { Remote: { Server: string } }[] }>('/v1/lists/nodes?remote&contacts');
         if (/^s[23]$/.test(Rows[0]!.Remote.Server)) return Rows[0]!.Remote.Server;
         link.changePublicAddress();
         await it.expectConnected('till');
