@@ -53,7 +53,7 @@ export function Gossip() {
   const slowest = Math.max(1, ...gossip.Members.map(({ RttMs }) => RttMs ?? 0));
   return (
     <section>
-      <h2>Gossip members, as {gossip.Agent || 'this agent'} sees them</h2>
+      <h2>Members, as {gossip.Agent || 'this agent'} sees them</h2>
       <p>
         {counts.join(', ')}.{' '}
         {gossip.HealthScore > 0 && (
