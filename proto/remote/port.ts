@@ -37,12 +37,13 @@ export interface PortCertificates {
 
 /**
  * Limits for callers that know the CA but have not authenticated yet. After a reload of a reverse proxy, all its agents
- * come at once from one address, and wait here for their turn. The three round trips of a turn may take seconds.
+ * come at once from one address, and wait here for their turn. A turn may take many seconds on a slow link or a busy
+ * server, and closing it then would only waste the work that was done.
  */
 const limits = {
   connectionsMax: Math.min(4_096, connectionsMax / 4),
   bytesMax: 16 * 1024 * 1024,
-  tlsGraceMs: 5_000,
+  tlsGraceMs: 15_000,
 };
 
 /** Opens the port, or rejects with a Node.js error (`EADDRINUSE` …). */

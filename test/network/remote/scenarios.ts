@@ -146,7 +146,9 @@ function behind(proxy: ReverseProxy) {
     const server = await until(
       'the agent uses s2 or s3',
       async () => {
-        const { Rows } = await it.api<{ Rows: { Remote: { Server: string } }[] }>('/v1/lists/nodes?remote&contacts');
+        const { Rows } = await it.api<{ Rows: { Remote: { Server: string } }[] }>(
+          '/v1/lists/nodes?remote&contacts',
+        );
         if (/^s[23]$/.test(Rows[0]!.Remote.Server)) return Rows[0]!.Remote.Server;
         link.changePublicAddress();
         await it.expectConnected('till');
