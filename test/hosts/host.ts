@@ -178,7 +178,7 @@ export class Host {
     const names = [
       '127.0.0.1 localhost',
       `127.0.1.1 ${this.name}`,
-      `${internetAddress} blog.example.com hooks.example.com`,
+      `${internetAddress} blog.example.com hooks.example.com rollcall.example.com`,
     ];
     await writeFile(`${this.disk}/etc/hosts`, `${names.join('\n')}\n`);
   }

@@ -12,7 +12,7 @@ const networks = {
   public: { prefix: '203.0.113', mtu: 1500 },
   /** A tunnel such as WireGuard. Like a badly configured one, it silently drops larger packets, and all fragments. */
   vpn: { prefix: '100.64.0', mtu: 1280 },
-  /** A branch office. Its hosts reach `internetAddress`, but no packet passes between it and the other networks. */
+  /** A branch office. Its hosts reach `internetAddress`, but no packet passes between it and the other networks, except after `forwardPort`. */
   office: { prefix: '192.168.1', mtu: 1500 },
 } as const;
 
@@ -123,6 +123,30 @@ export class Router {
 
   async endSplit(): Promise<void> {
     await run(this.inside(['nft', 'delete', 'table', 'bridge', 'split']));
+  }
+
+  /**
+   * Forwards a TCP port of `internetAddress` to the same port of a host, with NAT in both directions: that host sees only the router's
+   * address, and still cannot connect to the office. A later call replaces the earlier one.
+   *
+   * With NAT, the kernel reassembles fragments, so `tunnelPackets` no longer counts them as dropped.
+   */
+  async forwardPort(port: number, address: string): Promise<void> {
+    const rules = `
+      table ip forwarding
+      delete table ip forwarding
+      table ip forwarding {
+        chain arriving {
+          type nat hook prerouting priority dstnat
+          ip daddr ${internetAddress} tcp dport ${port} dnat to ${address}
+        }
+        chain leaving {
+          type nat hook postrouting priority srcnat
+          ct status dnat masquerade
+        }
+      }
+      insert rule ip router forwarded ct status dnat accept`;
+    await run(this.inside(['nft', '--file', '-']), { input: rules });
   }
 
   /** Counts the packets that the tunnel has dropped, and the UDP packets of more than 1,000 bytes that it has carried. */

@@ -1,12 +1,24 @@
 /**
  * An operator follows the upgrade guide while the cluster is under load: from the previous release to this version, back, up again, and
- * the finalization.
+ * the finalization. The operator then follows the guide to hosts behind NAT, which needs that finalization. A client agent stays on the
+ * previous release. At the end all servers are lost, and the remote agents return to a restored server.
  */
+import { copyFile } from 'node:fs/promises';
 import { afterAll, expect } from 'vitest';
 import type { Diagnosis } from '../../../agent/doctor/finding.ts';
-import { enroll, failuresIn, get, init, leaderName, put, waitUntilHealthy } from '../cluster.ts';
+import {
+  agentPid,
+  checksOf,
+  enroll,
+  failuresIn,
+  get,
+  init,
+  leaderName,
+  put,
+  waitUntilHealthy,
+} from '../cluster.ts';
 import type { Outcome } from '../commands.ts';
-import { documentedCommand, follow } from '../documents.ts';
+import { documentedBlock, documentedCommand, follow } from '../documents.ts';
 import type { Host } from '../host.ts';
 import { Load } from '../load.ts';
 import {
@@ -25,11 +37,19 @@ const server1 = scenario.host('server-1', { interfaces: { eth0: '10.20.0.11' } }
 const server2 = scenario.host('server-2', { interfaces: { eth0: '10.20.0.12' } });
 const server3 = scenario.host('server-3', { interfaces: { eth0: '10.20.0.13' } });
 const web = scenario.host('web-1', { interfaces: { eth0: '10.20.0.21' } });
+const newServer = scenario.host('server-4', { interfaces: { eth0: '10.20.0.14' } });
+const till1 = scenario.host('till-1', { interfaces: { eth0: '192.168.1.51' } });
+const till2 = scenario.host('till-2', { interfaces: { eth0: '192.168.1.52' } });
 const servers = [server1, server2, server3];
 const webhook = new Webhook();
 const subscriber = new Subscriber(web);
 const previous = previousRelease();
 const upgradeGuide = 'docs/how-to/upgrade.md';
+const natGuide = 'docs/how-to/add-hosts-behind-nat.md';
+const remotePort = 8443;
+const asAdmin = { user: 'admin' } as const;
+const finalizeFirst = { exitCode: 1, output: expect.stringContaining('rollcall operator finalize-upgrade') };
+let remoteToken: string;
 let load: Load | undefined;
 afterAll(() => load?.stop());
 
@@ -47,6 +67,9 @@ step('the previous release makes a cluster', async () => {
 step('while a new server leads old ones, the upgrade cannot be finalized', async () => {
   await follow(server1, upgradeGuide, 'Prepare');
   await installOnServer(server1, current, 'Upgrade the servers');
+  await lead(server2);
+  expect(await createRemoteToken()).toMatchObject(finalizeFirst);
+  expect(await server1.run('rollcall status')).toMatch(/^Hosts /m);
   await lead(server1);
 
   const versions = `${previous.version} on server-2, server-3, web-1; ${current.version} on server-1`;
@@ -80,6 +103,7 @@ step('all hosts go back', async () => {
 
 step('the servers are upgraded again, and the upgrade is finalized', async () => {
   for (const server of servers) await installOnServer(server, current, 'Upgrade the servers');
+  expect(await createRemoteToken()).toMatchObject(finalizeFirst);
   expect(await finalize()).toMatchObject({ exitCode: 0, output: expect.stringContaining('is finalized') });
   await waitUntilHealthy(servers, [web]);
 });
@@ -89,9 +113,98 @@ step('no event is lost or doubled, and nobody was paged', async () => {
   expect(webhook.heard).toEqual([]);
 });
 
+step('a host behind NAT joins by the guide, and opens no port to the network', async () => {
+  await router.forwardPort(remotePort, server1.interfaces.eth0!);
+  await follow(server1, natGuide, 'Open the remote port');
+  await waitUntilHealthy(servers, [web]);
+  const doctor = documentedCommand(natGuide, 'Test the remote port', /^sudo rollcall doctor/);
+  expect(await server1.run(doctor, asAdmin)).toContain(`rollcall.example.com:${remotePort}`);
+  remoteToken = /rollcall1-\S+/.exec((await createRemoteToken()).stdout)![0];
+  await addRemoteHost(till1);
+
+  const command = documentedCommand(natGuide, 'See that the host has joined', /^sudo rollcall members/);
+  expect(await server1.run(command, asAdmin)).toMatch(/^till-1 .*alive +remote .*lisbon/m);
+  expect((await server1.attempt(`ping -c 1 -W 1 ${till1.interfaces.eth0}`)).exitCode).toBe(1);
+  const sockets = await till1.run('ss --no-header --listening --numeric --tcp --udp --processes');
+  const pid = await agentPid(till1);
+  const addresses = sockets
+    .split('\n')
+    .flatMap((line) => (line.includes(`pid=${pid},`) ? line.split(/ +/)[4]! : []));
+  expect(addresses).toEqual(['127.0.0.1:8500']);
+});
+
+step(
+  'the old client agent shows the remote host as a node, and passes on the failure of its site',
+  async () => {
+    expect(await get(web, '/v1/agent/info')).toMatchObject({ Version: previous.version });
+    expect(await get(web, '/v1/catalog/nodes?node-meta=site:lisbon')).toMatchObject([
+      { Node: 'lisbon' },
+      { Node: 'till-1' },
+    ]);
+    expect(await checksOf(web, 'till-1')).toMatchObject({ serfHealth: 'passing' });
+
+    await till1.powerOff();
+    await expect.poll(() => webhook.heard).toEqual(['firing lisbon']);
+    await expect
+      .poll(async () => failuresIn(await subscriber.events()))
+      .toEqual(expect.arrayContaining(['node.failed lisbon failed', 'node.failed till-1 failed']));
+    for (const command of ['status', 'problems', 'why lisbon', 'why till-1', 'events', 'report']) {
+      const { output } = await web.attempt(`rollcall ${command}`);
+      expect(output, command).toMatch(/lisbon|till-1/);
+      expect(output, command).not.toMatch(/undefined|NaN|Error|internal error/);
+    }
+
+    await till1.boot();
+    await expect.poll(() => webhook.heard).toEqual(['firing lisbon', 'resolved lisbon']);
+  },
+);
+
+step(
+  'after a restore behind the same URL, the remote agents return, also one that the backup lacks',
+  async () => {
+    await server1.run('rollcall backup /root/rollcall.backup');
+    await Promise.all([addRemoteHost(till2), install(newServer)]);
+    await copyFile(`${server1.disk}/root/rollcall.backup`, `${newServer.disk}/root/rollcall.backup`);
+    const pids = await Promise.all([till1, till2].map(agentPid));
+    await Promise.all(servers.map((server) => server.powerOff()));
+
+    const output = await newServer.run('rollcall restore /root/rollcall.backup --allow-outside-writes');
+    for (const command of output.match(/sudo systemctl .*/g)!) await newServer.run(command, asAdmin);
+    await router.forwardPort(remotePort, newServer.interfaces.eth0!);
+    // The backup has till-1 as healthy, so only a new check shows that its agent has returned.
+    for (const host of [till1, till2]) {
+      await put(host, '/v1/agent/check/register', { Name: 'new', TTL: '1h', Status: 'passing' });
+      await expect
+        .poll(() => checksOf(newServer, host.name))
+        .toMatchObject({ serfHealth: 'passing', new: 'passing' });
+    }
+    expect(await Promise.all([till1, till2].map(agentPid))).toEqual(pids);
+    expect(await get(newServer, '/v1/catalog/nodes?node-meta=site:lisbon')).toMatchObject([
+      { Node: 'lisbon' },
+      { Node: 'till-1' },
+      { Node: 'till-2' },
+    ]);
+  },
+);
+
+function createRemoteToken(): Promise<Outcome> {
+  return server1.attempt(documentedBlock(natGuide, 'Create a join token', 'sh'), asAdmin);
+}
+
+/** Installs and enrolls a host as the guide says, and waits until the checks of its package are in the catalog. */
+async function addRemoteHost(host: Host): Promise<void> {
+  await install(host);
+  // The default of 60 s would make the scenario slow.
+  await host.write('/etc/rollcall.d/timing.yaml', 'remote: {failed_after: 20s}\n');
+  await host.run(documentedBlock(natGuide, 'Enroll the host', 'sh').replace('TOKEN', remoteToken), asAdmin);
+  await expect
+    .poll(() => checksOf(server1, host.name))
+    .toMatchObject({ serfHealth: 'passing', 'host-memory': 'passing' });
+}
+
 /** Runs the command under a heading of the upgrade guide that matches the pattern. */
 function byGuide(host: Host, heading: string, pattern: RegExp): Promise<Outcome> {
-  return host.attempt(documentedCommand(upgradeGuide, heading, pattern), { user: 'admin' });
+  return host.attempt(documentedCommand(upgradeGuide, heading, pattern), asAdmin);
 }
 
 /** Installs a release with the command under this heading. */
