@@ -164,7 +164,7 @@ export const fleetMap = z.object({
   Total: count.describe('Hosts, including those that are expected back.'),
   Targets: count,
   Jobs: count,
-  Sites: count,
+  Sites: count.optional().describe('A server of version 1.0 omits this key.'),
   Statuses: z
     .array(z.object({ Status: text, Count: count }))
     .readonly()

@@ -75,6 +75,7 @@ export interface Formats extends RaftCommands, RpcMethods {
   'file local/maintenance.state.json': SavedMaintenance;
   'file local/refused-records.state.json': readonly unknown[];
   'file local/registrations.state.json': ApiRegistrations;
+  'file local/remote-urls.state.json': readonly string[];
   'file local/rows.state.json': PersistedRows;
   'file local/run-history.json': SavedRun;
   'file local/servers.state.json': readonly KnownServer[];

@@ -70,7 +70,7 @@ async function serverMetrics(rpc: Rpc): Promise<Metric[]> {
 }
 
 async function catalogMetrics(rpc: Rpc): Promise<Metric[]> {
-  const { nodes, checks, remote } = await rpc.call('catalog.metrics', {});
+  const { nodes, checks, remote = { hosts: [], sites: [] } } = await rpc.call('catalog.metrics', {});
   const sitesIn = (wanted: NodeState) => remote.sites.filter(([, state]) => state === wanted).length;
   const nodeUp =
     nodeUpMetrics.get(nodes) ??

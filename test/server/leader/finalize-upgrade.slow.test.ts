@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { commandLevels } from '../../../proto/version.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
+import { identityOf } from '../fsm-harness.ts';
 
 const hourMs = 3_600_000;
 
@@ -98,6 +99,17 @@ test('a new command is refused until an operator finalizes the upgrade, also whe
   await upgrade.cluster.settle(1_000);
   expect(upgrade.levels).toEqual([2, 2, 2]);
   expect(upgrade.cluster.servers.map(({ halted }) => halted)).toEqual([null, null, null]);
+});
+
+test('until the finalization, no agent gets a setting of the new version into the Raft log', async () => {
+  const upgrade = await Upgrade.begin('new setting');
+  await upgrade.install(2);
+  const identity = { ...identityOf('web'), settings: { remote: { failedAfterMs: 60_000, sleeps: false } } };
+  const peer = { kind: 'agent', node: 'web', nodeId: 'id-web', clusterId: '', token: '' } as const;
+  const { handlers } = await upgrade.cluster.leader();
+  const params = { identity, journalId: 'j', revision: 0, services: [], checks: [] };
+  const sent = handlers!.calls['journal.compare'](params, peer);
+  await expect(until(upgrade.cluster, sent)).rejects.toThrow(/the setting remote is new .* not finalized/);
 });
 
 test('an upgrade is finalized a day after all servers are new, also if the leader changes', async () => {
