@@ -21,11 +21,18 @@ export interface SearchPorts {
 
 /** Extra attempts in one round after a reverse proxy has chosen a server that is down. */
 const retriesAtOnceMax = 3;
-const roundsMax = 8;
+const roundsMax = 16;
+/**
+ * For this many of the longest delays, a search has twice as many rounds. The host is then about to be failed, and behind a shared URL
+ * each attempt may reach the broken server again: among thousands of agents, a few would miss the other servers seven times in a row.
+ */
+const urgentDelays = 4;
 
 export async function search(ports: SearchPorts, firstMs: number, signal: AbortSignal): Promise<void> {
   const { clock, random, delayMsMax } = ports;
   let rounds = 0;
+  // A search that begins with a delay follows a closed connection. Many agents then connect at once, and first need time.
+  const urgentFromMs = clock.nowMs() + (firstMs > 0 ? 2 * delayMsMax : 0);
   await sleep(clock, firstMs, signal);
   while (!signal.aborted) {
     if (rounds < roundsMax) {
@@ -34,7 +41,9 @@ export async function search(ports: SearchPorts, firstMs: number, signal: AbortS
         rounds -= 1;
       });
     }
-    await sleep(clock, delayMsMax * (0.1 + 0.9 * random.unit()), signal);
+    const urgentForMs = clock.nowMs() - urgentFromMs;
+    const isUrgent = urgentForMs >= 0 && urgentForMs < urgentDelays * delayMsMax;
+    await sleep(clock, (isUrgent ? delayMsMax / 2 : delayMsMax) * (0.1 + 0.9 * random.unit()), signal);
   }
 }
 

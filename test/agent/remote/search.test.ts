@@ -8,7 +8,11 @@ import { SeededRandom } from '../../sim/machine/random.ts';
 /** Returns the attempts of a search that lasts this long and never succeeds. */
 async function attemptsOf(durationMs: number, sent: string[], attempt: (url: string) => Promise<void>) {
   const [clock, random, stop] = [new VirtualClock(), new SeededRandom('search'), new AbortController()];
-  const urls = new ServerUrls(['configured'], { read: () => sent, write() {}, saved: async () => {} }, random);
+  const urls = new ServerUrls(
+    ['configured'],
+    { read: () => sent, write() {}, saved: async () => {} },
+    random,
+  );
   const attempts: Array<{ url: string; ms: number }> = [];
   const noted = (url: string) => {
     attempts.push({ url, ms: clock.nowMs() });
@@ -31,18 +35,19 @@ const refuse = (isRetryableAtOnce: boolean) => async (url: string) => {
 };
 
 test('the URLs of the servers are tried first, and the configured URL in the same round', async () => {
-  const urls = (await attemptsOf(500, ['a', 'b'], refuse(false))).map(({ url }) => url);
+  const urls = (await attemptsOf(400, ['a', 'b'], refuse(false))).map(({ url }) => url);
   expect([urls.slice(0, 2).sort(), urls.slice(2)]).toEqual([['a', 'b'], ['configured']]);
 });
 
 test('a 502 is retried at once, but not without end', async () => {
-  expect(await attemptsOf(500, [], refuse(true))).toHaveLength(4);
-  expect(await attemptsOf(500, [], refuse(false))).toHaveLength(1);
+  expect(await attemptsOf(400, [], refuse(true))).toHaveLength(4);
+  expect(await attemptsOf(400, [], refuse(false))).toHaveLength(1);
 });
 
 test('an attempt that hangs does not delay the next, and only a few hang at once', async () => {
   const attempts = await attemptsOf(600_000, ['a'], () => new Promise(() => {}));
   expect(attempts[1]!.url).toBe('configured');
   expect(attempts[1]!.ms - attempts[0]!.ms).toBeLessThanOrEqual(10_000);
-  expect(attempts).toHaveLength(8);
+  expect(attempts.filter(({ ms }) => ms - attempts[0]!.ms < 40_000).length).toBeGreaterThanOrEqual(12);
+  expect(attempts).toHaveLength(16);
 });
