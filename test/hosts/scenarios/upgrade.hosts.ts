@@ -173,7 +173,8 @@ step(
     await router.forwardPort(remotePort, newServer.interfaces.eth0!);
     // The backup has till-1 as healthy, so only a new check shows that its agent has returned.
     for (const host of [till1, till2]) {
-      await put(host, '/v1/agent/check/register', { Name: 'new', TTL: '1h', Status: 'passing' });
+      await host.write('/etc/rollcall.d/new.yaml', 'checks: [{id: new, ttl: 1h, status: passing}]\n');
+      await host.run('systemctl reload rollcall');
       await expect
         .poll(() => checksOf(newServer, host.name))
         .toMatchObject({ serfHealth: 'passing', new: 'passing' });
