@@ -45,13 +45,13 @@ test('the index links to every document', () => {
 });
 
 test('each guide and tutorial with commands is named by a test that follows documents', () => {
-  const code = ['test/e2e', 'test/hosts']
+  const code = ['test/e2e', 'test/hosts', 'test/network']
     .flatMap((tests) =>
       readdirSync(root + tests, { recursive: true, encoding: 'utf8' }).map((name) => `${tests}/${name}`),
     )
     .filter((path) => path.endsWith('.ts'))
     .map(read)
-    .filter((source) => /\b(follow|documentedBlock|documentedCommand)\(/.test(source))
+    .filter((source) => /\b(follow|documented|documentedBlock|documentedCommand)\(/.test(source))
     .join('\n')
     // A comment that names a page does not run its commands.
     .replace(/^\s*(\/\/|\/?\*).*/gm, '');
