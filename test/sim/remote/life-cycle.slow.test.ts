@@ -1,7 +1,6 @@
 /** Remote hosts in an upgrade and in a restore, and a client agent that becomes a remote agent. */
 import { expect, onTestFinished, test } from 'vitest';
 import { commandLevels } from '../../../proto/version.ts';
-import { restoreSnapshot, saveSnapshot } from '../../server/snapshots.ts';
 import { callLeader } from '../system/applying.ts';
 import { tokenOf } from '../system/enrollment.ts';
 import { siteOf } from './cluster.ts';
@@ -27,19 +26,17 @@ test('28: remote hosts can enroll only after the upgrade is finalized, and clien
   expect((await answer).rows.nodes).toContainEqual(expect.objectContaining({ name: 'r1', state: 'alive' }));
 });
 
-test('remote agents return by themselves after a snapshot is restored, and a dead one fails', async () => {
-  const { cluster, system, observer, run } = await started({
-    hosts: { r1: {}, r2: {}, ...siteOf('lisbon', 2) },
-  });
-  const { rpc } = system.leader!.api!;
-  const saved = saveSnapshot(rpc);
-  await run(2_000);
+test('remote agents return by themselves to a server that was restored from an older disk, and a dead one fails', async () => {
+  const { cluster, observer, run } = await started({ servers: 1, hosts: { r1: {}, r2: {}, ...siteOf('lisbon', 2) } });
+  const server = cluster.host('s1');
+  const image = server.takeImage();
   cluster.host('r1').programs[0]!.isUp = false;
   cluster.host('r2').end('power');
   await run(2 * minuteMs);
-  const restored = restoreSnapshot(rpc, 'restore', await saved);
-  await run(2_000);
-  await restored;
+  server.restore(image);
+  await run(2 * minuteMs);
+  observer.mark();
+  server.start();
   await run(90_000);
   expect(await cluster.catalog()).toMatchObject({
     r1: 'alive',
@@ -48,7 +45,7 @@ test('remote agents return by themselves after a snapshot is restored, and a dea
     lisbon: 'alive',
     'lisbon-1': 'alive',
   });
-  expect(observer.logged(/^node\.failed/)).toEqual(['node.failed r2']);
+  expect(observer.logged(/^node\.failed [rl]/)).toEqual(['node.failed r2']);
 });
 
 test('a client agent that becomes a remote agent keeps its node and its history', async () => {

@@ -5,6 +5,7 @@ import type { Notification, Receiver } from '../../../server/notify/notification
 import { timeOf } from '../checkers/node-history.ts';
 import { subscribe } from '../servers/subscriber.ts';
 import type { WholeSystem } from '../system/cluster.ts';
+import type { SystemHost } from '../system/host.ts';
 
 export interface Message extends Notification {
   /** When it arrived. */
@@ -84,23 +85,38 @@ export class Observer {
     };
   }
 
-  /** Reads the event log from any server that runs. */
+  /** Reads the event log from the server that has the most events. */
   subscribe(): void {
     const { clock, servers } = this.#system;
     const random = this.#system.random.fork('observer');
+    const offsetOf = (server?: SystemHost) => Number(server?.api?.raftStatus()?.last_offset ?? 0);
+    const newest = () =>
+      servers.filter(({ up, host, api }) => up && host.running && api !== null).sort((a, b) => offsetOf(b) - offsetOf(a))[0];
+    let position = 0;
     void subscribe({
       clock,
       random,
       source: () => {
-        const ready = servers.filter(({ up, api }) => up && api !== null);
-        if (ready.length === 0) return null;
-        const { host, api } = random.pick(ready);
+        const server = newest();
+        if (server === undefined) return null;
+        const { host, api } = server;
         const abort = new AbortController();
-        host.onEnd(() => abort.abort());
+        const stopWatching = host.onEnd(() => abort.abort());
+        const leaveIfBehind = () => {
+          if (abort.signal.aborted) stopWatching();
+          else if (host.running && offsetOf(server) >= offsetOf(newest())) clock.after(1_000, leaveIfBehind);
+          else abort.abort();
+        };
+        leaveIfBehind();
         return { rpc: api!.rpc, signal: abort.signal };
       },
-      position: () => this.events.at(-1)?.Offset ?? 0,
-      receive: (record) => 'Offset' in record && this.#enter(record),
+      position: () => position,
+      receive: (record) => {
+        if ('Gap' in record) position = record.Gap.To;
+        if (!('Offset' in record)) return;
+        position = record.Offset;
+        this.#enter(record);
+      },
       stopped: () => false,
     });
   }
