@@ -21,6 +21,9 @@ export const verdictMs = 5_000;
 /** Time for the round trips of a new connection, and for the report of its server to the leader. */
 const connectMs = 4_000;
 
+/** Time from the last answer of an agent to the event of its return. */
+const returnMs = 10_000;
+
 export function falseFailures(run: Run): string[] {
   return run.events
     .filter(({ Kind }) => Kind === 'node.failed')
@@ -45,6 +48,13 @@ function isExplained(
     (period) => overlapMs(period, fromMs, atMs) >= failedAfterMs / 6 + connectMs,
   );
   return !couldReconnect && !living.covers(atMs - failedAfterMs * 0.8, atMs);
+}
+
+export function falseRecoveries({ truth, events }: Run): string[] {
+  return events
+    .filter(({ Kind, Node, Cause }) => Kind === 'node.recovered' && Cause !== 'late' && truth.hostsOf(Node).length > 0)
+    .filter((event) => truth.hostsOf(event.Node).every(({ silent }) => silent.covers(timeOf(event) - returnMs, timeOf(event))))
+    .map(({ Offset, Node }) => `event ${Offset} says that ${Node} has recovered, but it could not connect`);
 }
 
 export function lateFailures(run: Run): string[] {

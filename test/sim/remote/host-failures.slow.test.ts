@@ -30,6 +30,39 @@ test.each([
   expect(observer.message('resolved r1').text).toMatch(/lost power/);
 });
 
+test.each(['the same', 'another'])(
+  'a host that returns to %s server says why it was gone, while the proxy keeps its old connection open',
+  async (which) => {
+    const { cluster, system, observer, run } = await started({ hosts: { r1: {} } });
+    const leader = system.leader!;
+    cluster.proxy.choose = () => leader.host.site;
+    cluster.proxy.reload();
+    await run(15_000);
+    cluster.host('r1').end('power');
+    await run(65_000);
+    if (which === 'another') cluster.proxy.choose = (all) => all.find((each) => each !== leader.host.site)!;
+    observer.mark();
+    cluster.host('r1').start();
+    await run(20_000);
+    expect(observer.event('node.recovered r1')).toMatchObject({
+      seconds: between(0, 7),
+      Evidence: { Absence: 'host_crashed' },
+    });
+  },
+);
+
+test('old data that a proxy delivers late does not bring a dead host back', async () => {
+  const file = { remote: { failed_after: '15s' } };
+  const { cluster, observer, run } = await started({ servers: 1, hosts: { r1: { file } } });
+  cluster.internet.unreachable.add(cluster.host('s1').host);
+  await run(3_000);
+  cluster.host('r1').end('power');
+  await run(14_000);
+  cluster.internet.unreachable.clear();
+  await run(minuteMs);
+  expect(observer.logged(/^node\./)).toEqual(['node.failed r1']);
+});
+
 test('a killed agent fails no sooner than a dead host, and after its own failed_after', async () => {
   const { cluster, observer, run } = await started({
     hosts: { ...hosts, quick: { file: { remote: { failed_after: '15s' } } } },

@@ -1,5 +1,6 @@
 /** Compares the notifications about remote hosts and sites with the truth. Each rule returns its violations. README.md lists what they allow. */
 import type { Alert } from '../../../server/notify/notification.ts';
+import { timeOf } from '../checkers/node-history.ts';
 import { wallStartMs } from '../machine/clock.ts';
 import { overlapMs, type Run, verdictDueMs } from './event-rules.ts';
 import type { HostTruth } from './truth.ts';
@@ -36,12 +37,14 @@ export function needlessPages(run: Run): string[] {
     );
 }
 
-export function wrongSiteReasons({ truth, messages, failedAfterMs }: Run): string[] {
+export function wrongSiteReasons({ truth, events, messages, failedAfterMs }: Run): string[] {
   return messages.flatMap(({ kind, alerts, text }) => {
     const [alert] = alerts;
     if (kind !== 'resolved' || alerts.length > 1 || !truth.sites.includes(alert!.node)) return [];
-    const fromMs = alert!.sinceWallMs - wallStartMs;
     const untilMs = alert!.resolvedWallMs! - wallStartMs;
+    // Failures that follow each other closely are one problem, whose recovery gives the reason of the last one.
+    const failures = events.filter(({ Kind, Node }) => Kind === 'node.failed' && Node === alert!.node);
+    const fromMs = failures.map(timeOf).findLast((atMs) => atMs <= untilMs)!;
     const hosts = truth.hostsOf(alert!.node);
     const ends = ({ host }: HostTruth, earlierMs: number) =>
       host.history.absences.filter(

@@ -3,7 +3,7 @@ import type { Violation } from '../checkers/violations.ts';
 import { SeededRandom } from '../machine/random.ts';
 import { type SystemFaultKind, SystemFaults } from '../system/faults.ts';
 import { RemoteCluster, type RemoteHostOptions, siteOf } from './cluster.ts';
-import { falseFailures, lateFailures, type Run, wrongReasons } from './event-rules.ts';
+import { falseFailures, falseRecoveries, lateFailures, type Run, wrongReasons } from './event-rules.ts';
 import { RemoteFaults } from './faults.ts';
 import {
   needlessPages,
@@ -33,6 +33,7 @@ const serverFaultKinds: readonly SystemFaultKind[] = [
 
 const rules = {
   'a living host never fails': falseFailures,
+  'a silent host never recovers': falseRecoveries,
   'a silent host fails in time': lateFailures,
   'a silent host is told in time': untoldFailures,
   'the reason of a recovery is true': (run: Run) => [...wrongReasons(run), ...wrongSiteReasons(run)],
