@@ -25,7 +25,7 @@ export class RemoteReturns {
 
   /**
    * Resolves when the node is alive in the catalog. `leftAgoMs` is the time since the agent said that it leaves, or Infinity. Rejects with
-   * BUSY if the agent may be the one that is still stopping, and with another `ExpectedError` if Raft refuses the command.
+   * BUSY if the agent is silent or may be the one that is still stopping, and with another `ExpectedError` if Raft refuses the command.
    */
   write(identity: AgentIdentity, leftAgoMs: number): Promise<void> {
     const { node } = identity;
@@ -54,18 +54,24 @@ export class RemoteReturns {
     });
   }
 
-  /** Resolves with null if the agent does not answer in time. */
+  /**
+   * Resolves with null if the agent answers only with errors. Rejects with BUSY if it does not answer at all: the data that the servers
+   * have received may be old, because a proxy can deliver it long after the host has died.
+   */
   async #runHistory({ node, nodeId }: AgentIdentity): Promise<RunReport | null> {
     const { clock, runHistory, isElectionLogged } = this.#context;
     const untilMs = clock.nowMs() + reasonWaitMs;
+    let hasAnswered = false;
     while (clock.nowMs() < untilMs && !this.#signal.aborted) {
       try {
         if (isElectionLogged()) return await runHistory(node, nodeId);
       } catch (error) {
         if (!isExpected(error)) throw error;
+        hasAnswered ||= error.code === 'AGENT_ERROR';
       }
       await sleep(clock, reasonRetryMs, this.#signal);
     }
+    if (!hasAnswered) throw new ExpectedError('BUSY', `the agent of ${node} has not answered yet`);
     return null;
   }
 }

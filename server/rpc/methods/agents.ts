@@ -124,12 +124,16 @@ export async function askAgent<M extends AgentMethod>(
   context: MethodContext,
 ): Promise<RpcCalls[M]['answer']> {
   const timeoutMs = timeoutOf(method, params, context);
+  const askServer = (id: string) => context.rpc(id).call(method, params, { timeoutMs: timeoutMs + detourMs });
+  if (remoteRowOf(params, context) !== undefined) {
+    const asked = [askConnectedAgent(method, params, context), ...context.otherServers().map(askServer)];
+    return firstOf(asked, params.node);
+  }
   const { nodeId, agent } = await findAgent(params, context);
   if (agent !== null) return agent.call(method, params, { timeoutMs });
   // If the node is a server, ask only that server, because its agent is connected to no other.
   const others = consensusOf(context).fsm.state.servers.has(nodeId) ? [nodeId] : context.otherServers();
-  const asked = others.map((id) => context.rpc(id).call(method, params, { timeoutMs: timeoutMs + detourMs }));
-  return firstOf(asked, params.node);
+  return firstOf(others.map(askServer), params.node);
 }
 
 /**
@@ -140,9 +144,25 @@ export async function askConnectedAgent<M extends AgentMethod>(
   params: AgentParams<M>,
   context: MethodContext,
 ): Promise<RpcCalls[M]['answer']> {
+  const options = { timeoutMs: timeoutOf(method, params, context) };
+  const remote = remoteRowOf(params, context);
+  if (remote !== undefined) {
+    const agents = verifyAgentsOf(context, { node: remote.name, nodeId: params.nodeId ?? remote.id });
+    const asked = agents.map(async (agent) => (await agent).call(method, params, options));
+    return firstOf(asked, params.node);
+  }
   const { agent } = await findAgent(params, context);
   if (agent === null) throw noConnection(params.node);
-  return agent.call(method, params, { timeoutMs: timeoutOf(method, params, context) });
+  return agent.call(method, params, options);
+}
+
+/**
+ * Returns the node's row if it is a remote host. Its agent is called on all its connections at once: only one of them works, and a proxy
+ * or a NAT can keep the others open.
+ */
+function remoteRowOf({ node }: AgentName, context: MethodContext) {
+  const row = consensusOf(context).fsm.state.catalog.node(node);
+  return row?.remote === undefined ? undefined : row;
 }
 
 function timeoutOf(method: AgentMethod, params: AgentName, context: MethodContext): number {

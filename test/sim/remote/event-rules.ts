@@ -52,8 +52,13 @@ function isExplained(
 
 export function falseRecoveries({ truth, events }: Run): string[] {
   return events
-    .filter(({ Kind, Node, Cause }) => Kind === 'node.recovered' && Cause !== 'late' && truth.hostsOf(Node).length > 0)
-    .filter((event) => truth.hostsOf(event.Node).every(({ silent }) => silent.covers(timeOf(event) - returnMs, timeOf(event))))
+    .filter(
+      ({ Kind, Node, Cause }) =>
+        Kind === 'node.recovered' && Cause !== 'late' && truth.hostsOf(Node).length > 0,
+    )
+    .filter((event) =>
+      truth.hostsOf(event.Node).every(({ silent }) => silent.covers(timeOf(event) - returnMs, timeOf(event))),
+    )
     .map(({ Offset, Node }) => `event ${Offset} says that ${Node} has recovered, but it could not connect`);
 }
 

@@ -27,7 +27,10 @@ test('28: remote hosts can enroll only after the upgrade is finalized, and clien
 });
 
 test('remote agents return by themselves to a server that was restored from an older disk, and a dead one fails', async () => {
-  const { cluster, observer, run } = await started({ servers: 1, hosts: { r1: {}, r2: {}, ...siteOf('lisbon', 2) } });
+  const { cluster, observer, run } = await started({
+    servers: 1,
+    hosts: { r1: {}, r2: {}, ...siteOf('lisbon', 2) },
+  });
   const server = cluster.host('s1');
   const image = server.takeImage();
   cluster.host('r1').programs[0]!.isUp = false;

@@ -91,7 +91,9 @@ export class Observer {
     const random = this.#system.random.fork('observer');
     const offsetOf = (server?: SystemHost) => Number(server?.api?.raftStatus()?.last_offset ?? 0);
     const newest = () =>
-      servers.filter(({ up, host, api }) => up && host.running && api !== null).sort((a, b) => offsetOf(b) - offsetOf(a))[0];
+      servers
+        .filter(({ up, host, api }) => up && host.running && api !== null)
+        .sort((a, b) => offsetOf(b) - offsetOf(a))[0];
     let position = 0;
     void subscribe({
       clock,
