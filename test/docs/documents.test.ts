@@ -51,7 +51,7 @@ test('each guide and tutorial with commands is named by a test that follows docu
     )
     .filter((path) => path.endsWith('.ts'))
     .map(read)
-    .filter((source) => /\b(follow|documented|documentedBlock|documentedCommand)\(/.test(source))
+    .filter((source) => /\b(follow|documentedBlocks?|documentedCommand)\(/.test(source))
     .join('\n')
     // A comment that names a page does not run its commands.
     .replace(/^\s*(\/\/|\/?\*).*/gm, '');

@@ -7,7 +7,7 @@ import { type Installation, publicName } from './installation.ts';
 
 const folder = '/run/proxies';
 
-function documented(heading: string): string[] {
+function documentedBlocks(heading: string): string[] {
   const blocks = blocksOf(sectionOf(read('docs/how-to/remote-agents-behind-a-proxy.md'), heading));
   return blocks.map(({ text }) =>
     text.replaceAll('10.0.0.', '10.99.0.').replaceAll('/etc/ssl/', `${folder}/`),
@@ -81,7 +81,7 @@ export async function startReverseProxy(
 ): Promise<void> {
   certificate('rollcall', publicName);
   it.resolveTo('edge');
-  it.start('edge', 'edge', ...commands[name](documented(name).map(edit)));
+  it.start('edge', 'edge', ...commands[name](documentedBlocks(name).map(edit)));
   const health = () => it.run('edge', 'curl', '-fksS', '-m3', `https://${publicName}/health`);
   await until(`${name} answers`, health, 60_000);
 }
@@ -89,7 +89,8 @@ export async function startReverseProxy(
 export async function reloadReverseProxy(it: Installation, name: ReverseProxy): Promise<void> {
   if (name === 'nginx') it.signal('edge', 'SIGHUP');
   else if (name === 'HAProxy') it.signal('edge', 'SIGUSR2');
-  else if (name === 'Traefik') commands.Traefik(documented(name).map((text) => text.replace('3s', '4s')));
+  else if (name === 'Traefik')
+    commands.Traefik(documentedBlocks(name).map((text) => text.replace('3s', '4s')));
   else await it.run('edge', 'caddy', 'reload', '--force', '--config', `${folder}/Caddyfile`);
 }
 
@@ -114,7 +115,7 @@ export async function startSquid(it: Installation, { inspects }: SquidOptions = 
       ? `http_port 3128 ssl-bump generate-host-certificates=off tls-cert=${own} tls-key=${own}.key\nssl_bump bump all`
       : 'http_port 3128',
     inspects?.trustsServer ? `tls_outgoing_options cafile=${certificate('rollcall', publicName)}` : '',
-    inspects?.allowsUpgrade ? documented("If a proxy leads out of the host's network")[0] : '',
+    inspects?.allowsUpgrade ? documentedBlocks("If a proxy leads out of the host's network")[0] : '',
   ];
   const config = readFileSync('/etc/squid/squid.conf', 'utf8')
     .replace(/^(http_port|coredump_dir) .*/gm, '')
