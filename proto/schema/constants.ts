@@ -152,4 +152,4 @@ export function targetCheckId(target: string, check: string): string {
 export const clockSetMs = 120_000;
 
 /** How long a remote host may be silent before it has failed (`remote.failed_after`), in milliseconds. */
-export const remoteFailedAfterMs = { default: 60_000, min: 15_000 } as const;
+export const remoteFailedAfterMs = { default: 60_000, min: 15_000, max: 3_600_000 } as const;

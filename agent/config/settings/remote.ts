@@ -7,8 +7,6 @@ import { parseDuration } from '../../../proto/text/duration.ts';
 import { block, combined, type Value, value } from '../setting.ts';
 import { duration, text, toMs } from './value-types.ts';
 
-const failedAfterMsMax = 3_600_000;
-
 /** Declares keys of the block `remote`, which servers use too. */
 export function remoteBlock<Values extends Record<string, Value>>(values: Values): Values {
   return block('remote', 'Settings for remote agents, which only connect out and do not gossip.', values);
@@ -40,7 +38,7 @@ export const remoteSettings = {
         description: 'How long this remote host may be silent before it has failed, from `15s` to `1h`.',
         schema: duration(remoteFailedAfterMs.min, '15s').refine((given) => {
           const parsed = parseDuration(given);
-          return !parsed.ok || parsed.ms <= failedAfterMsMax;
+          return !parsed.ok || parsed.ms <= remoteFailedAfterMs.max;
         }, 'must be at most 1h; for a host that is often off, set remote.sleeps and missing_after'),
         default: '60s',
         convert: toMs,

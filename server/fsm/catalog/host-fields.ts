@@ -29,6 +29,7 @@ export function hostFieldsOf(state: State, identity: AgentIdentity): HostFields 
   if (site === undefined)
     return { address, datacenter, taggedAddresses, meta, ...(identity.settings && { settings }) };
   const { gossipPort: _, ...kept } = settings;
+  const { min, max } = remoteFailedAfterMs;
   const host = {
     address: '',
     datacenter,
@@ -37,7 +38,7 @@ export function hostFieldsOf(state: State, identity: AgentIdentity): HostFields 
     settings: { ...kept, ...(wanted && { remote: wanted }) },
     remote: {
       site,
-      failedAfterMs: Math.max(remoteFailedAfterMs.min, wanted?.failedAfterMs ?? remoteFailedAfterMs.default),
+      failedAfterMs: Math.min(max, Math.max(min, wanted?.failedAfterMs ?? remoteFailedAfterMs.default)),
       sleeps: wanted?.sleeps ?? false,
     },
   };

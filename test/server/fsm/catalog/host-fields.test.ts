@@ -37,6 +37,13 @@ test('the settings of a remote agent reach its row, but not below the minimum', 
   expect(row.remote).toEqual({ site: '', failedAfterMs: 15_000, sleeps: true });
 });
 
+test('a remote agent cannot set a longer failed_after than its configuration allows', () => {
+  const harness = harnessAtLevel2();
+  enrollRemote(harness, 'till-1');
+  const row = rowAfter(harness, remoteIdentityOf('till-1', { failedAfterMs: 1e15 }));
+  expect(row.remote?.failedAfterMs).toBe(3_600_000);
+});
+
 test('a service of a remote host gives no name to an address in reverse DNS', () => {
   const harness = harnessAtLevel2();
   enrollRemote(harness, 'till-1');
