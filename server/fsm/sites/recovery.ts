@@ -20,10 +20,21 @@ export function onHostEvent(change: SiteChange, { Kind, Node, Evidence }: Health
   const row = hasReturned || Kind === 'node.left' ? change.catalog.node(Node) : undefined;
   if (row === undefined || isSite(row)) return false;
   if (row.failedWith !== undefined) putFailedWith(change, row, undefined);
-  if (!hasReturned || !isRemoteHost(row)) return false;
+  if (!hasReturned || !isRemoteHost(row)) return row.failedWith === 'servers' && endEmptyOutage(change);
   // The absence of a host that had failed alone says nothing about its site.
   const absence = row.failedWith === undefined ? undefined : ((Evidence ?? {}) as AbsenceEvidence);
   return recoverLinks(change, row, absence);
+}
+
+/** Ends the outage of the servers' link if all its hosts were removed or have become client agents, because none of them can end it now. */
+function endEmptyOutage({ catalog, state }: SiteChange): boolean {
+  if (!state.remoteOutage?.isOpen) return false;
+  for (const name of catalog.lookups.nodeState.nodes('failed').keys()) {
+    const row = catalog.node(name);
+    if (isRemoteHost(row) && row.failedWith === 'servers') return false;
+  }
+  state.remoteOutage = { isOpen: false, changedClusterMs: state.clusterMs };
+  return true;
 }
 
 export const linkRecoveredBody = z.object({ node: boundedName });

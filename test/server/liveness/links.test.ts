@@ -1,5 +1,8 @@
 /** The rules for sites and for the link of the servers. `test/sim/remote/sites.slow.test.ts` has the same stories with real agents. */
 import { expect, test } from 'vitest';
+import { encode } from '../../../proto/codec.ts';
+import { recordsIn } from '../../../server/fsm/restore-snapshot.ts';
+import { viewState } from '../../../server/fsm/snapshot.ts';
 import { silenceCommand } from '../../sim/histories/commands.ts';
 import { webhook } from '../notify/receivers.ts';
 import { LinkedHosts } from './linked-hosts.ts';
@@ -233,4 +236,31 @@ test('a site cannot be written, and goes away with its last host', async () => {
   }
   await cluster.run(60);
   expect(cluster.told()).toEqual(['ops firing lisbon', 'ops resolved lisbon']);
+});
+
+test('the outage of the link of the servers ends when the last of its hosts is removed', async () => {
+  const { cluster, hosts } = await withSite({});
+  hosts.push(...(await cluster.add('r1')), ...(await cluster.add('r2')));
+  cluster.cutOff(...hosts);
+  await cluster.run(70);
+  for (const node of hosts) {
+    expect(cluster.state.remoteOutage?.isOpen).toBe(true);
+    cluster.write({ kind: 'node.retire', v: 1, node, isLeaving: false, evenIfAlive: false });
+  }
+  expect(cluster.state.remoteOutage?.isOpen).toBe(false);
+});
+
+test('a restore keeps no failure of a site whose hosts have moved', async () => {
+  const { cluster: old, hosts } = await withSite({});
+  old.cutOff(...hosts);
+  await old.run(70);
+  await old.connect(...hosts);
+  const records = encode(recordsIn(1, encode(viewState(old.state).records), 2));
+  const cluster = new LinkedHosts();
+  await cluster.add(hosts[0]!);
+  cluster.write({ kind: 'restore.begin', v: 1, id: 'a' });
+  cluster.write({ kind: 'restore.piece', v: 1, id: 'a', number: 1, records });
+  cluster.write({ kind: 'restore.finish', v: 1, id: 'a', pieces: 1 });
+  expect(cluster.state.lastRestoreId).toBe('a');
+  expect([cluster.states('lisbon'), cluster.state.siteFailures.size]).toEqual([[undefined], 0]);
 });
