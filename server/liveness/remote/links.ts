@@ -8,7 +8,6 @@ import type { CommandBody } from '../../fsm/command.ts';
 import { hostsOfSite, isExpectedToAnswer } from '../../fsm/sites/state.ts';
 import type { State } from '../../fsm/state.ts';
 import { doubtAfterMs } from './remote-watch.ts';
-import { siteWindowMs } from './rules.ts';
 
 /** What the leader knows about a remote host that is alive in the catalog. */
 export interface AliveHost {
@@ -57,8 +56,9 @@ export function judge(view: LinkView, overdue: readonly RemoteRow[]): Verdict[] 
   const groups = () => once('groups', () => countGroups(view));
   const verdicts: Verdict[] = [];
   for (const row of [...overdue, ...notReturned(view)]) {
-    // The other hosts are pinged before an alive host fails. Otherwise, their own pings must show that they answer.
-    const windowMs = row.state === 'alive' ? siteWindowMs(row) : null;
+    // A link has not caused the silence of an alive host if another host has used that link in the second half of the silence. That
+    // half is long enough for the other hosts to replace connections that a NAT has forgotten.
+    const windowMs = row.state === 'alive' ? row.remote.failedAfterMs / 2 : null;
     const answers = (host: AliveHost) => host.heardAgoMs < (windowMs ?? doubtAfterMs(host.row));
     const mayAnswer = (host: AliveHost) => windowMs === null && host.silentMs < lostMs(host.row);
     const count = (site: string | undefined, fits: (host: AliveHost) => boolean, what: string) =>

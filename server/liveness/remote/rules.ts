@@ -6,7 +6,7 @@ import type { RemoteRow } from '../../../proto/schema/catalog.ts';
 import type { RemoteContact } from '../../../proto/schema/rpc/liveness.ts';
 import { exitMs } from '../facts.ts';
 
-/** The time in which the other hosts of a silent host's site are pinged, before the silent host fails. An answer counts for as long. */
+/** The time in which the other hosts of a silent host's site are pinged, before the silent host fails. */
 export function siteWindowMs({ remote }: RemoteRow): number {
   return Math.min(remote.failedAfterMs / 3, 10_000);
 }

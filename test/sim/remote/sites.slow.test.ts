@@ -37,6 +37,15 @@ test('14: one host of a site dies', async () => {
   expect(observer.message('firing till-5').text).toMatch(/11 (other )?hosts/);
 });
 
+test('one host of a site dies, and the NAT forgets the connections of the others just before the verdict', async () => {
+  const { cluster, observer, run } = await startedWithSite(0);
+  cluster.host('till-5').end('power');
+  await run(43_000);
+  cluster.link('lisbon').forget();
+  await run(60_000);
+  expect([observer.logged(/^node\./), observer.told()]).toEqual([['node.failed till-5'], ['firing till-5']]);
+});
+
 test('15: a route that matches only the hosts of a site is told about the site', async () => {
   const notify = {
     routes: [
