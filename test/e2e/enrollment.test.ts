@@ -93,7 +93,15 @@ test('a stranger on the RPC port learns the CA, the datacenter, the time and the
 test('a stranger on the HTTP port learns the servers, but not the version, the term or the newest offset', async () => {
   const text = expect.any(String);
   expect(await (await get('/v1/status/cluster', '')).json()).toEqual({
-    ...{ Time: text, Agent: 's1', Datacenter: 'dc1', Version: '', Error: '', ConnectedTo: text },
+    ...{
+      Time: text,
+      Agent: 's1',
+      Datacenter: 'dc1',
+      Version: '',
+      Error: '',
+      ConnectedTo: text,
+      IsRemote: false,
+    },
     ...{ Leader: 's1', Term: 0, LastOffset: 0, Log: text },
     Servers: [
       { Name: 's1', Address: `127.0.0.1:${server.ports.server}`, State: 'alive', Since: text, Page: text },
