@@ -5,25 +5,28 @@ import type { ServerUsages } from '../../proto/schema/rpc/self-monitoring.ts';
 import { quoted } from '../self-monitoring/limit-usage.ts';
 
 /**
- * Returns the usage of connections and streams. For streams it reports the busiest connection, because that limit
- * applies per connection.
+ * Returns the usage of connections and streams. It reports the fuller port and the busiest connection, because the limits
+ * apply per port and per connection.
  */
 export function connectionUsages(
   connections: ReadonlySet<RpcConnection>,
   connectionsMax: number,
 ): ServerUsages {
-  const byAddress = new Map<string, number>();
-  let ofConnections = { user: '', amount: 0 };
+  const newPort = () => ({ used: 0, byAddress: new Map<string, number>(), largest: { user: '', amount: 0 } });
+  const [rpcPort, remotePort] = [newPort(), newPort()];
   let ofStreams = { user: '', amount: 0 };
   for (const { remote, peer, servedStreams } of connections) {
-    const amount = (byAddress.get(remote.host) ?? 0) + 1;
-    byAddress.set(remote.host, amount);
-    if (amount > ofConnections.amount) ofConnections = { user: `the address ${remote.host}`, amount };
+    const port = peer.isRemote ? remotePort : rpcPort;
+    const amount = (port.byAddress.get(remote.host) ?? 0) + 1;
+    port.used += 1;
+    port.byAddress.set(remote.host, amount);
+    if (amount > port.largest.amount) port.largest = { user: `the address ${remote.host}`, amount };
     if (servedStreams > ofStreams.amount)
       ofStreams = { user: `the ${peer.kind} ${quoted(peer.node)} at ${remote.host}`, amount: servedStreams };
   }
+  const { used, largest } = remotePort.used > rpcPort.used ? remotePort : rpcPort;
   return {
-    connections: { used: connections.size, max: connectionsMax, largest: ofConnections },
+    connections: { used, max: connectionsMax, largest },
     streams: { used: ofStreams.amount, max: streamsServedMax, largest: ofStreams },
   };
 }

@@ -19,7 +19,10 @@ import {
 import { RequestMemory } from '../../proto/rpc/request-memory.ts';
 import { HostConnections } from './host-connections.ts';
 
-/** Maximum number of RPC connections. It must be high enough for one connection from every agent of a large cluster. */
+/**
+ * Maximum number of connections on each port. It must be high enough for one connection from every agent of a large cluster. The remote
+ * port has its own count, so that remote agents cannot keep out servers and client agents.
+ */
 export const connectionsMax = 16_384;
 
 export interface RejectedConnection {
@@ -35,6 +38,8 @@ export interface RejectedConnection {
 
 export interface ListenerOptions {
   readonly at: Endpoint;
+  /** The limit of each port. Default: `connectionsMax`. */
+  readonly connectionsMax?: number;
   readonly onConnection?: (connection: RpcConnection) => void;
   /**
    * Called with each connection of a host that wants to enroll, and responsible for closing it. By default, such
@@ -55,6 +60,8 @@ export class RpcListener {
     handshakeErrorReasons.map((reason) => [reason, 0]),
   );
   #accepted = 0;
+  /** How many of the connections came to the remote port. */
+  #remoteCount = 0;
   readonly #servers: StreamServer[] = [];
   #stopping = false;
 
@@ -116,7 +123,8 @@ export class RpcListener {
   }
 
   async #accept(stream: ByteStream): Promise<void> {
-    if (this.#connections.size >= connectionsMax) {
+    const count = stream.isRemote ? this.#remoteCount : this.#connections.size - this.#remoteCount;
+    if (count >= (this.#options.connectionsMax ?? connectionsMax)) {
       this.#reject(stream);
       return;
     }
@@ -172,8 +180,10 @@ export class RpcListener {
   #add(connection: RpcConnection, stream: ByteStream): void {
     this.#accepted += 1;
     this.#connections.add(connection);
+    if (stream.isRemote) this.#remoteCount += 1;
     void connection.closed.then((reason) => {
       this.#connections.delete(connection);
+      if (stream.isRemote) this.#remoteCount -= 1;
       if (reason instanceof HandshakeError) this.#countRejected(stream, reason, connection.peer.node);
     });
     if (this.#stopping) void connection.close();

@@ -2,13 +2,14 @@ import { expect, test } from 'vitest';
 import { connectRpc } from '../../../proto/rpc/client.ts';
 import { encodeFrame } from '../../../proto/rpc/frames.ts';
 import { handshakeTimeoutMs } from '../../../proto/rpc/handshake/handshake.ts';
+import { connectionUsages } from '../../../server/rpc/connection-usage.ts';
 import { type RejectedConnection, RpcListener } from '../../../server/rpc/listener.ts';
 import { MemoryNetwork, type MemoryStream, statusOf, testHost } from '../../proto/rpc/memory-network.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 
 const at = { host: '127.0.0.2', port: 8300 };
 
-async function serving(cluster = 'c1') {
+async function serving(cluster = 'c1', limits: { connectionsMax?: number } = {}) {
   const clock = new VirtualClock();
   const network = new MemoryNetwork();
   const refused: RejectedConnection[] = [];
@@ -19,7 +20,7 @@ async function serving(cluster = 'c1') {
       identity: { nodeId: 'server', clusterId: cluster },
       handlers: { calls: { status: async () => statusOf(1) } },
     }),
-    { at, onRejected: (note) => refused.push(note) },
+    { at, ...limits, onRejected: (note) => refused.push(note) },
   );
   await listener.start();
   const caller = (nodeId: string, clusterId = '') =>
@@ -118,4 +119,29 @@ test('a request of an agent above 9 MiB fails, and its connection stays open', a
   const params = { padding: new Uint8Array(10 * 1024 * 1024) } as never;
   await expect(connection.call('status', params)).rejects.toMatchObject({ code: 'TOO_LARGE' });
   expect((await connection.call('status', {})).term).toBe(1);
+});
+
+test('a full remote port leaves room on the RPC port, and accepts again after a connection has closed', async () => {
+  const { clock, network, listener, caller } = await serving('c1', { connectionsMax: 2 });
+  const remoteAt = { ...at, port: 8443 };
+  const asRemote = <Stream extends object>(stream: Stream) =>
+    Object.assign(stream, { isRemote: true as const });
+  const dial = async () => asRemote(await network.dial(remoteAt));
+  await listener.listenRemote(
+    { dial, listen: (to, { onStream }) => network.listen(to, (stream) => onStream(asRemote(stream))) },
+    remoteAt,
+    () => true,
+  );
+  const first = await connectRpc(remoteAt, caller('r1'));
+  await connectRpc(remoteAt, caller('r2'));
+  await clock.settleFor(1);
+  await expect(connectRpc(remoteAt, caller('r3'))).rejects.toMatchObject({ code: 'BUSY' });
+  await connectRpc(at, caller('a1'));
+  await clock.settleFor(1);
+  expect(connectionUsages(listener.connections, 2).connections).toMatchObject({ used: 2 });
+  await connectRpc(at, caller('a2'));
+  await first.close();
+  await clock.settleFor(1);
+  await expect(connectRpc(at, caller('a3'))).rejects.toMatchObject({ code: 'BUSY' });
+  expect((await connectRpc(remoteAt, caller('r3'))).usable).toBe(true);
 });
