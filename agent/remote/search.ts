@@ -1,6 +1,8 @@
 /**
  * Tries to connect until it is stopped. A round of attempts begins after each random delay, also while an earlier attempt still hangs.
- * Within a round, a failed attempt is followed at once by one at the next URL.
+ * Within a round, a failed attempt is followed at once by one at the next URL. A server that answers without a leader ends the round,
+ * because handshakes burden servers that try to elect one. The rounds do not become rarer: the other servers may elect a leader at any
+ * time, and behind a shared URL the agent then needs several attempts to find them before its host fails.
  */
 import { type ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Clock, Random } from '../../proto/host.ts';
@@ -53,6 +55,7 @@ async function runRound({ urls, attempt, onFailure }: SearchPorts, signal: Abort
     const url = urls.next();
     try {
       await attempt(url);
+      return;
     } catch (error) {
       if (!isExpected(error)) throw error;
       if (!signal.aborted) onFailure(url, error);

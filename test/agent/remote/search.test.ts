@@ -51,3 +51,9 @@ test('an attempt that hangs does not delay the next, and only a few hang at once
   expect(attempts.filter(({ ms }) => ms - attempts[0]!.ms < 40_000).length).toBeGreaterThanOrEqual(12);
   expect(attempts).toHaveLength(16);
 });
+
+test('a server that answers ends the round, and the next rounds try the other URLs', async () => {
+  const attempts = await attemptsOf(20_000, ['a', 'b'], async () => {});
+  expect(new Set(attempts.map(({ ms }) => ms)).size).toBe(attempts.length);
+  expect(new Set(attempts.slice(0, 3).map(({ url }) => url)).size).toBe(3);
+});

@@ -104,6 +104,20 @@ test.each(['hangs', 'is cut off from the other servers'])('9: the server of an a
   expect(observer.logged(ofRemoteHosts).filter((line) => line.startsWith('node.'))).toEqual([]);
 });
 
+test('9: without a leader an agent dials one server at a time, and finds the majority that forms later', async () => {
+  const { cluster, system, observer, run } = await started({ hosts, isDirect: true });
+  const [s1, s2] = system.servers;
+  system.split([s1!]);
+  const repair = system.split([s2!]);
+  await run(minuteMs);
+  cluster.link('r1').dials = 0;
+  await run(2 * minuteMs);
+  expect(cluster.link('r1').dials).toEqual(between(12, 30));
+  repair();
+  expect(await secondsToReport(cluster)).toBeLessThan(40);
+  expect(observer.logged(ofRemoteHosts).filter((line) => line.startsWith('node.'))).toEqual([]);
+});
+
 test('10: 60 agents reconnect at once through one reverse proxy', () => reconnectAtOnce(60));
 
 test('20: the name of the servers gets a new address', async () => {
