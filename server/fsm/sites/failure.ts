@@ -25,10 +25,7 @@ export const linkFailedBody = z.object({
 type LinkFailedBody = z.infer<typeof linkFailedBody>;
 
 /** Fails the site of each host, and then the host. Hosts and sites that have failed by themselves stay as they are. */
-export function applyLinkFailed(
-  change: SiteChange & Change<NodeExitsState>,
-  { link, hosts }: LinkFailedBody,
-): ApplyResult {
+export function applyLinkFailed(change: SiteChange, { link, hosts }: LinkFailedBody): ApplyResult {
   const { catalog, state } = change;
   for (const failure of hosts) {
     const row = catalog.node(failure.node);

@@ -75,10 +75,24 @@ function recoverLinks(change: SiteChange, host: RemoteRow, absence: AbsenceEvide
     To: 'alive',
     Cause: 'join',
     Output: `${host.name} answers again. ${siteRecoveryText(returns, awayCount(change, name))}`.trim(),
-    Evidence: absence?.AbsentMs === undefined ? null : { AbsentMs: absence.AbsentMs },
+    Evidence:
+      absence?.AbsentMs === undefined
+        ? null
+        : { AbsentMs: Math.min(absence.AbsentMs, silentMs(change, name)) },
     Life: site.life + 1,
   });
   return true;
+}
+
+/**
+ * The time since the last known contact with a host of the site that is still gone, or Infinity. The site cannot have been down for longer,
+ * whatever the first host that returns says about its own absence.
+ */
+function silentMs({ catalog, state, wallMs }: SiteChange, site: string): number {
+  let lastWallMs = Number.NEGATIVE_INFINITY;
+  for (const { name } of hostsOfSite(catalog, site))
+    lastWallMs = Math.max(lastWallMs, state.nodeExits.get(name)?.current?.contactWallMs ?? lastWallMs);
+  return Math.max(0, Math.round(wallMs - lastWallMs));
 }
 
 function withReturn(

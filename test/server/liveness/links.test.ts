@@ -105,6 +105,20 @@ test('a host with a long failed_after neither delays its site nor stays alive be
   expect([cluster.told(), cluster.states(...hosts)]).toEqual([[], ['failed', 'failed']]);
 });
 
+test('the first host that returns cannot date the failure of its site before the last contact with another host', async () => {
+  const { cluster } = await withSite({ failedAfterMs: 3_600_000 }, {});
+  cluster.powerOff('lisbon-1');
+  await cluster.run(600);
+  cluster.cutOff('lisbon-2');
+  await cluster.run(100);
+  expect(cluster.states('lisbon', 'lisbon-1')).toEqual(['failed', 'failed']);
+  await cluster.connect('lisbon-1');
+  const evidenceOf = (node: string) =>
+    cluster.fsm.log.find(({ Kind, Node }) => Kind === 'node.recovered' && Node === node)?.Evidence;
+  expect(evidenceOf('lisbon-1')).toMatchObject({ AbsentMs: 700_000 });
+  expect(evidenceOf('lisbon')).toEqual({ AbsentMs: expect.closeTo(100_000, -4) });
+});
+
 test('a site recovers with a host that answers before it has failed', async () => {
   const { cluster, hosts } = await withSite({ failedAfterMs: 15_000 }, {});
   cluster.cutOff(...hosts);
