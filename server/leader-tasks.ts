@@ -188,6 +188,7 @@ export class LeaderTasks {
       runHistory: (node, nodeId) => options.localRpc.call('agent.runHistory', { node, nodeId }),
       reportToLeader: (observations) =>
         options.localRpc.call('liveness.observe', { observations: [...observations] }),
+      chargeNode: (node, cost) => this.rateLimits.take({ kind: 'node', node }, cost),
       voters: () => leader.membership().voters,
       probe: (server, params, timeoutMs) => rpcOf(server).call('liveness.probe', params, { timeoutMs }),
       contacts: (server, params, timeoutMs) => rpcOf(server).call('liveness.contacts', params, { timeoutMs }),

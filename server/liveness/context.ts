@@ -2,6 +2,7 @@
 import type { ServerId } from '../../proto/raft.ts';
 import type { NodeProbe, Observation, RpcCalls } from '../../proto/rpc.ts';
 import type { LeaderContext } from '../leader/context.ts';
+import type { Cost } from '../leader/rate-limits.ts';
 
 export interface LivenessLimits {
   /** How long a failed or left node stays in the catalog before the leader removes (reaps) the node. Default: 72 h, as in Consul. */
@@ -29,6 +30,8 @@ export interface LivenessContext
   isElectionLogged(): boolean;
   /** Asks an agent for the times in which it did not run. Rejects with an `ExpectedError` when no server gets an answer from the agent. */
   runHistory(node: string, nodeId: string): Promise<RpcCalls['agent.runHistory']['answer']>;
+  /** Counts a write against the rate limit of a node. Throws RATE_LIMITED if the node has reached that limit. */
+  chargeNode(node: string, cost: Cost): void;
   voters(): readonly ServerId[];
   /** Asks a server to ping a node (`liveness.probe`). The server may be the leader itself. */
   probe(

@@ -4,6 +4,7 @@ import { sleep } from '../../../proto/notifier.ts';
 import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import type { RunReport } from '../../../proto/schema/rpc/liveness.ts';
+import { costOf } from '../../leader/rate-limits.ts';
 import type { LivenessContext } from '../context.ts';
 import { exitMs, lastCallMs } from '../facts.ts';
 import { explainReturn } from '../gaps.ts';
@@ -25,7 +26,8 @@ export class RemoteReturns {
 
   /**
    * Resolves when the node is alive in the catalog. `leftAgoMs` is the time since the agent said that it leaves, or Infinity. Rejects with
-   * BUSY if the agent is silent or may be the one that is still stopping, and with another `ExpectedError` if Raft refuses the command.
+   * BUSY if the agent is silent or may be the one that is still stopping, with RATE_LIMITED if the node has left and has reached its
+   * rate limit, and with another `ExpectedError` if Raft refuses the command.
    */
   write(identity: AgentIdentity, leftAgoMs: number): Promise<void> {
     const { node } = identity;
@@ -36,7 +38,7 @@ export class RemoteReturns {
   }
 
   async #write(identity: AgentIdentity, leftAgoMs: number): Promise<void> {
-    const { clock, state, propose } = this.#context;
+    const { clock, state, propose, chargeNode } = this.#context;
     const { node } = identity;
     const leftMs = clock.nowMs() - leftAgoMs;
     const report = state().nodeExits.get(node)?.current == null ? null : await this.#runHistory(identity);
@@ -45,6 +47,8 @@ export class RemoteReturns {
       throw new ExpectedError('BUSY', `${node} has left, and its agent has not started again yet`);
     if (this.#signal.aborted) throw new ExpectedError('NO_LEADER');
     const evidence: AbsenceEvidence | null = report && explainReturn(state(), node, report, clock.wallMs());
+    // The return pays for the leave too, which must never be refused. A recovery is free, because a failure takes `remote.failed_after`.
+    if (state().catalog.node(node)?.state === 'left') chargeNode(node, costOf(identity, 2));
     await propose({
       kind: 'node.alive',
       v: 1,

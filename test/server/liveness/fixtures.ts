@@ -36,6 +36,7 @@ export function contextOf(clock: Clock, harness: FsmHarness, gossip = new FakeGo
     isElectionLogged: () => true,
     runHistory: async () => ({ recordedForMs: 0, gaps: [] }),
     reportToLeader: async () => {},
+    chargeNode() {},
     voters: () => ['s1', 's2', 's3'],
     contacts: async (server) => ({ server, upMs: 0, contacts: [], leaving: [] }),
     probe: async (server, { node, nodeId }) => {

@@ -1,6 +1,9 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { ExpectedError } from '../../../proto/errors.ts';
+import { nodeLimitsDefault } from '../../../proto/schema/node-limits.ts';
 import type { RemoteContact, RunReport } from '../../../proto/schema/rpc/liveness.ts';
+import { RateLimits } from '../../../server/leader/rate-limits.ts';
+import { leaveCommand } from '../../../server/liveness/commands.ts';
 import type { LivenessContext } from '../../../server/liveness/context.ts';
 import { Liveness } from '../../../server/liveness/liveness.ts';
 import { RemoteLiveness } from '../../../server/liveness/remote/remote-liveness.ts';
@@ -217,6 +220,36 @@ test('an announced leave is logged, and only a new run of the agent brings the n
   report = { ...report, gaps: [{ ...restart, fromAgoMs: 2_000, untilAgoMs: 100, ranForMs: 100 }] };
   await liveness.ensureNode(remoteIdentityOf('r1'));
   expect(harness.newEvents()).toEqual(['node.left alive>left', 'node.joined left>alive']);
+});
+
+test('leaves and returns count against the rate limit of the node, which never delays a recovery', async () => {
+  connect('r1');
+  const limits = new RateLimits({ ...context(), retention: { eventsMax: 8 } } as never, {
+    ...nodeLimitsDefault,
+    rowsMax: 2,
+    eventsPerSecond: 0.001,
+  });
+  const liveness = new RemoteLiveness(
+    { ...context(), chargeNode: (node, cost) => limits.take({ kind: 'node', node }, cost) },
+    term.signal,
+  );
+  const comeBack = () => liveness.ensureNode(remoteIdentityOf('r1'));
+  const leave = async () => {
+    silence('r1');
+    await context().propose(leaveCommand(harness.fsm.state.catalog.node('r1')!, 'leave'));
+    await clock.settleFor(60_000);
+  };
+  for (let count = 0; count < 2; count++) {
+    await leave();
+    await comeBack();
+  }
+  harness.failed('r1');
+  await comeBack();
+  await leave();
+  await expect(comeBack()).rejects.toMatchObject({ code: 'RATE_LIMITED' });
+  await clock.settleFor(1_000_000);
+  await comeBack();
+  expect(stateOf('r1')).toBe('alive');
 });
 
 test('a leave after which the agent has run does not turn a later crash into a shutdown', async () => {
