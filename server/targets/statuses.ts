@@ -62,9 +62,13 @@ export class TargetStatuses {
   /**
    * The targets (hosts or URLs to check) that have lost agents for which there is no replacement. Each entry holds the
    * former number of agents, and the time until which the lost agents still count toward the majority. Without this
-   * wait, restarting two of three agents would let the third decide the status alone.
+   * wait, restarting two of three agents would let the third decide the status alone. `hasFailedLink` says whether
+   * an agent was lost with its link.
    */
-  readonly #lost = new Map<string, { readonly agents: number; readonly untilMs: number }>();
+  readonly #lost = new Map<
+    string,
+    { readonly agents: number; readonly untilMs: number; readonly hasFailedLink: boolean }
+  >();
   /**
    * When the failure reason in the output of each check was last updated, by `targetCheckId`. An entry is
    * deleted as soon as the check may be updated again.
@@ -101,8 +105,14 @@ export class TargetStatuses {
    * restarting.
    */
   noteLoss(name: string, nowMs: number): void {
-    const agents = Math.max(this.#agents({ name }).length, this.#lost.get(name)?.agents ?? 0);
-    this.#lost.set(name, { agents, untilMs: nowMs + restartMs });
+    const { catalog } = this.#leader.state();
+    const [assigned, known] = [this.#agents({ name }), this.#lost.get(name)];
+    this.#lost.set(name, {
+      agents: Math.max(assigned.length, known?.agents ?? 0),
+      untilMs: nowMs + restartMs,
+      hasFailedLink:
+        known?.hasFailedLink || assigned.some((node) => catalog.node(node)?.failedWith !== undefined),
+    });
   }
 
   isWaiting(row: FleetRow, { checks }: Target): boolean {
@@ -307,8 +317,11 @@ export class TargetStatuses {
         ? results
         : this.#agents(row).map((node, at) => awaited.counted(node, results[at]));
     const majority = majorityOf(current, reported);
-    const lost = (this.#lost.get(row.name)?.agents ?? 0) - reported.length;
+    const loss = this.#lost.get(row.name);
+    const lost = (loss?.agents ?? 0) - reported.length;
     if (lost <= 0 || majority.status === current) return majority;
+    // When a link returns, a healthy target must not stay stale for hosts that may never return, because it would be notified.
+    if (loss?.hasFailedLink && current === 'stale' && majority.status === 'passing') return majority;
     // Compute the status again as if the agents that were just lost had not voted yet, so that the remaining agents
     // cannot decide alone. Keep the original `isTie`, so that a tie among the remaining agents is timed from when it
     // began.
