@@ -45,6 +45,11 @@ interface Refusals {
   readonly change: number;
 }
 
+/** Returns how long the agent with this row in the catalog may send no report. */
+export function reportTimeoutMs(row: NodeRow | undefined): number {
+  return silentMsMax + remoteFactor * (row?.remote?.failedAfterMs ?? 0);
+}
+
 export class Reports {
   readonly #reporters = new Map<string, Reporter>();
   readonly #silent = new Set<string>();
@@ -156,7 +161,7 @@ export class Reports {
       const row = rowOf(node);
       // A host that has failed with its link can stay assigned, but its results no longer count.
       if (row?.failedWith !== undefined) this.#reporters.delete(node);
-      if (reporter.silentMs < silentMsMax + remoteFactor * (row?.remote?.failedAfterMs ?? 0)) continue;
+      if (reporter.silentMs < reportTimeoutMs(row)) continue;
       this.#reporters.delete(node);
       if (assigned.has(node)) this.#silent.add(node);
     }

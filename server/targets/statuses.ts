@@ -20,7 +20,7 @@ import type { FleetRow } from '../fsm/fleet/state.ts';
 import type { LeaderContext } from '../leader/context.ts';
 import { AwaitedAgents, restartMs } from './awaited.ts';
 import { isUsable, type Majority, majorityOf, outputOf, reasonIn, summaryOf } from './majority.ts';
-import type { Reports } from './reports.ts';
+import { type Reports, reportTimeoutMs } from './reports.ts';
 
 /**
  * A tie between the agents that run a check, or a lack of any result, is reported after this many check intervals. For
@@ -51,7 +51,8 @@ export class TargetStatuses {
   readonly #reports: Reports;
   /**
    * The time since which the agents have been tied about a check, or since which no agent has been running it. The keys
-   * are `tie TARGET/CHECK` and `unchecked TARGET/CHECK`. Each call of `compare` rebuilds the map.
+   * are `tie TARGET/CHECK`, `unchecked TARGET/CHECK`, and `unreported TARGET/CHECK`, which includes the wait for remote
+   * agents. Each call of `compare` rebuilds the map.
    */
   #since = new Map<string, number>();
   /**
@@ -177,7 +178,10 @@ export class TargetStatuses {
       }
       if (isChecked || isTie || current === 'stale') continue;
       const uncheckedMs = Math.min(uncheckedMsMax, Math.max(uncheckedMsMin, limitMs));
-      const isTimeUp = !this.#awaitsRemoteAgents(row) && lastedMs(`unchecked ${name}/${id}`) >= uncheckedMs;
+      const unreportedMs = lastedMs(`unreported ${name}/${id}`);
+      const waitMs = this.#remoteWaitMs(row);
+      const isTimeUp =
+        (waitMs > 0 ? unreportedMs - waitMs : lastedMs(`unchecked ${name}/${id}`)) >= uncheckedMs;
       if (!isTimeUp && !this.#isCutOff(row)) continue;
       const views = this.#views(row, id);
       const output = target === null ? unreadableText(row) : uncheckedText(views);
@@ -286,16 +290,15 @@ export class TargetStatuses {
   }
 
   /**
-   * Whether the target has only remote agents, and none has reached this leader yet. Their link may be down, and the target must not become
-   * stale before their site fails.
+   * Returns how long to wait if the target has only remote agents, and none has reported to this leader yet; otherwise 0. Their link may be
+   * down, and the target must not become stale before their site fails. The wait needs a limit, because an agent that asks for its work but
+   * never reports is expected again and again.
    */
-  #awaitsRemoteAgents(row: FleetRow): boolean {
+  #remoteWaitMs(row: FleetRow): number {
     const { catalog } = this.#leader.state();
     const agents = this.#agents(row);
-    return (
-      agents.length > 0 &&
-      agents.every((node) => catalog.node(node)?.remote && this.#reports.isExpected(node))
-    );
+    if (!agents.every((node) => catalog.node(node)?.remote && this.#reports.isExpected(node))) return 0;
+    return Math.max(0, ...agents.map((node) => reportTimeoutMs(catalog.node(node))));
   }
 
   /** Whether all agents of the target have failed with their link. They have been silent for long, and no agent can take over. */

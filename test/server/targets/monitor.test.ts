@@ -22,7 +22,7 @@ async function started(agents: number, check: object = { interval: '1s' }, ...ot
     state.catalog.putNode({ ...state.catalog.node(name)!, journalId: `journal-${name}` });
   }
   const checks = [{ id: 'port', tcp: 'printer:9100', timeout: '1s', ...check }, ...others];
-  harness.define({ targets: [{ name: 'printer', from: { agents }, checks }] });
+  harness.define({ targets: [{ name: 'printer', from: { agents, select: { node: names } }, checks }] });
   const { revision } = state.fleet.targets.get('printer')!;
   const term = new AbortController();
   onTestFinished(() => term.abort());
@@ -87,6 +87,18 @@ test.each(withholding)('an agent that %s cannot keep a target passing', async (_
   expect(await four.run(70, 'critical', 'critical', withhold, withhold)).toBe('critical');
   const alone = await started(1);
   expect(await alone.run(80, withhold)).toMatch(/^(stale|critical)$/);
+});
+
+test('a remote agent that only asks for its work cannot keep a target passing', async () => {
+  const { run, harness } = await started(1);
+  const { catalog } = harness.fsm.state;
+  catalog.putNode({
+    ...catalog.node('probe-0')!,
+    remote: { site: '', failedAfterMs: 60_000, sleeps: false },
+  });
+  // After 99 s, the last result no longer counts. The agent then gets as long again for its first report.
+  expect(await run(190, 'asks for work')).toBe('passing');
+  expect(await run(40, 'asks for work')).toBe('stale');
 });
 
 test('an agent that alternates between passing and no result causes one lasting warning', async () => {
