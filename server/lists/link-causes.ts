@@ -8,6 +8,14 @@ import type { State } from '../fsm/state.ts';
 
 const serversLinkCheck = namesOf({ kind: 'remote', node: '', subject: '' }).check;
 
+/** Returns the site or `serversLink` whose failure has caused this problem, or null. */
+export function causingLinkOf(state: Readonly<State>, problem: Problem): string | null {
+  // A check that failed on a remote host before its link did is a failure of its own.
+  const mayBeBehindLink =
+    problem.status === 'failed' || state.catalog.node(problem.node)?.appliedAs === 'targets';
+  return mayBeBehindLink ? linkParentOf(state, problem) : null;
+}
+
 /**
  * Returns a function that gives the keys of a problem's causes. A failed remote host and a stale target have the
  * problem of their site or `_server_remote` as their cause, if that is among the `open` problems.
@@ -22,10 +30,7 @@ export function* linkCauses(
     else if (kind === 'server' && check === serversLinkCheck) keyOfLink.set(serversLink, key);
   });
   return (problem) => {
-    // A check that failed on a remote host before its link did is a failure of its own.
-    const mayBeBehindLink =
-      problem.status === 'failed' || state.catalog.node(problem.node)?.appliedAs === 'targets';
-    const link = mayBeBehindLink ? linkParentOf(state, problem) : null;
+    const link = causingLinkOf(state, problem);
     const key = link === null ? undefined : keyOfLink.get(link);
     return key === undefined ? problem.causes : [key];
   };

@@ -23,6 +23,7 @@ import { durationsOf, isFailing } from '../fsm/problems/state.ts';
 import { serviceSubject, subjectOf } from '../fsm/problems/subject.ts';
 import type { State } from '../fsm/state.ts';
 import { recordsOf } from '../fsm/tables/notify.ts';
+import { causingLinkOf } from '../lists/link-causes.ts';
 import { instanceSubjects } from './instance-subjects.ts';
 import { type Now, never } from './now.ts';
 import { beforeParentMs, notifiedCause, progressOf, readyClusterMsOf } from './reconcile/due.ts';
@@ -104,8 +105,25 @@ export function* notificationsOf(
 /** Applies the rules of the `problem.*` events anew, so that lists are right even if the task that writes these events is stuck. */
 function isExpected(pass: Pass, problem: Problem): boolean {
   const suppressedBy = progressOf(pass, problem)?.suppressedBy;
-  if (suppressedBy === 'silence' || suppressedBy === 'maintenance') return true;
+  if (isPlanned(suppressedBy) || isBehindSilencedSite(pass, problem)) return true;
   return !pass.input.state.announced.has(`problem ${problem.id}`) && !counts(pass, problem);
+}
+
+function isPlanned(suppressedBy: string | null | undefined): boolean {
+  return suppressedBy === 'silence' || suppressedBy === 'maintenance';
+}
+
+/** Whether a site that is silenced or in maintenance explains the problem. Lists show such a problem as part of that of the site. */
+function isBehindSilencedSite(pass: Pass, problem: Problem): boolean {
+  if (problem.kind !== 'service')
+    return (
+      pass.suppression(problem)?.parent?.isSilenced === true &&
+      causingLinkOf(pass.input.state, problem) !== null
+    );
+  // A service can also have failed instances elsewhere, which nobody has planned.
+  if (pass.suppression(problem) === null) return false;
+  const unplanned = pass.causes(problem).filter((cause) => !isPlanned(pass.suppression(cause)?.kind));
+  return unplanned.length > 0 && unplanned.every((cause) => isBehindSilencedSite(pass, cause));
 }
 
 function withheldOf(

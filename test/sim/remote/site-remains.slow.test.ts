@@ -1,6 +1,6 @@
 /** What is left of the failure of a site when some of its hosts do not return, or when an operator has planned the failure. */
 import { expect, test } from 'vitest';
-import { apply, targetOf } from '../system/applying.ts';
+import { apply, callLeader, targetOf } from '../system/applying.ts';
 import { siteOf } from './cluster.ts';
 import { minuteMs, started } from './scenario.ts';
 
@@ -24,4 +24,18 @@ test('a healthy target passes at once when its site returns without one of its t
   const passedTime = observer.events.findLast(({ Node, To }) => Node === 'printer' && To === 'passing')!.Time;
   expect(observer.secondsAt(passedTime) - observer.event('node.recovered lisbon').seconds).toBeLessThan(10);
   expect(observer.told()).toEqual(['firing lisbon', 'resolved lisbon', 'firing lisbon-1']);
+});
+
+test('the hosts and targets behind a failed site count as problems only while the site does', async () => {
+  const { cluster, system, run } = await startedWithPrinter();
+  const countedWith = async (enable: boolean) => {
+    await callLeader(system, 'agent.maintenance', { node: 'lisbon', service: '', enable, reason: 'router' });
+    await run(2_000);
+    const { problems } = await callLeader(system, 'problems.list', {});
+    return problems.flatMap(({ node, isExpected }) => (isExpected ? [] : node)).sort();
+  };
+  cluster.link('lisbon').isUp = false;
+  await run(80_000);
+  expect(await countedWith(true)).toEqual([]);
+  expect(await countedWith(false)).toEqual(['lisbon', 'lisbon-1', 'lisbon-2', 'printer']);
 });
