@@ -1,10 +1,10 @@
 /** Creates, changes and removes the catalog rows of sites. A site exists for as long as it has a host. */
-import { isSite, type NodeRow } from '../../../proto/schema/catalog.ts';
+import { isRemoteHost, isSite, type NodeRow } from '../../../proto/schema/catalog.ts';
 import type { NodeExitsState } from '../catalog/node-exits.ts';
 import { deleteNode, updateSerfHealth } from '../catalog/nodes.ts';
 import type { Change } from '../change.ts';
 import type { ProblemsState } from '../problems/state.ts';
-import { hostsOfSite, type SitesState } from './state.ts';
+import { hostsOfSite, isExpectedToAnswer, type SitesState } from './state.ts';
 
 export type SiteChange = Change<SitesState & ProblemsState & NodeExitsState>;
 
@@ -48,18 +48,20 @@ export function addSiteOf(change: Change, { remote, state, datacenter }: NodeRow
 }
 
 /**
- * Removes a site whose hosts are all gone for good. A failed site also goes when only hosts are left that sleep or were shut down, because
- * such hosts never make a site fail. Returns whether the site was removed.
+ * Removes a site whose hosts are all gone for good. A failed site also goes when only hosts are left that sleep, were shut down or had
+ * failed alone, because such hosts never make a site fail. The site returns with the first of them. Returns whether the site was removed.
  */
 export function removeUnusedSite(change: SiteChange, name: string): boolean {
   const { catalog, state } = change;
   const site = catalog.node(name);
   if (!isSite(site)) return false;
   for (const node of catalog.lookups.nodeSite.nodes(name).keys()) {
-    const host = catalog.node(node)!;
-    const isRunning = host.state !== 'left';
+    const host = catalog.node(node);
+    if (!isRemoteHost(host)) continue;
     if (
-      site.state === 'failed' ? isRunning && !host.remote!.sleeps : isRunning || state.absentNodes.has(node)
+      site.state === 'failed'
+        ? isExpectedToAnswer(host)
+        : host.state !== 'left' || state.absentNodes.has(node)
     )
       return false;
   }

@@ -39,3 +39,36 @@ test('the hosts and targets behind a failed site count as problems only while th
   expect(await countedWith(true)).toEqual([]);
   expect(await countedWith(false)).toEqual(['lisbon', 'lisbon-1', 'lisbon-2', 'printer']);
 });
+
+test.each(['site', 'servers'])(
+  'a host that had failed alone does not keep its site failed after a failure of the link of the %s',
+  async (link) => {
+    const hosts = { ...siteOf('lisbon', 2), r1: {}, r2: {} };
+    const { cluster, system, observer, run } = await started({ servers: 1, hosts });
+    const setLink = (isUp: boolean) => {
+      if (link === 'site') cluster.link('lisbon').isUp = isUp;
+      else cluster.internet.isServersLinkUp = isUp;
+    };
+    cluster.host('lisbon-1').end('power');
+    await run(80_000);
+    setLink(false);
+    await run(80_000);
+    expect(await cluster.catalog()).toMatchObject({ lisbon: 'failed' });
+    cluster.host('lisbon-2').end('power');
+    await callLeader(system, 'node.retire', { node: 'lisbon-2' });
+    setLink(true);
+    await run(2 * minuteMs);
+    const { problems } = await callLeader(system, 'problems.list', {});
+    expect(problems).toMatchObject([{ node: 'lisbon-1', isExpected: false, notified: ['ops'] }]);
+    const subject = link === 'site' ? 'lisbon' : 's1/_server_remote';
+    expect(observer.told()).toEqual(['firing lisbon-1', `firing ${subject}`, `resolved ${subject}`]);
+
+    observer.mark();
+    cluster.host('lisbon-1').start();
+    await run(30_000);
+    expect(await cluster.catalog()).toMatchObject({ lisbon: 'alive' });
+    cluster.link('lisbon').isUp = false;
+    await run(80_000);
+    expect(observer.told()).toEqual(['resolved lisbon-1', 'firing lisbon']);
+  },
+);
