@@ -166,6 +166,17 @@ function filled(): FsmHarness {
     offset: 1,
   });
   harness.fsm.state.remoteSilentMs.set('till-1', 20_000);
+  // Only the failure of a site that has a host is restored.
+  const { catalog } = harness.fsm.state;
+  catalog.putNode({ ...catalog.node('blog')!, name: 'lisbon', appliedAs: 'sites' });
+  const remote = { site: 'lisbon', failedAfterMs: 60_000, sleeps: false };
+  catalog.putNode({
+    ...catalog.node('web-1')!,
+    name: 'till-1',
+    id: 'id-till-1',
+    meta: { site: 'lisbon' },
+    remote,
+  });
   harness.fsm.state.siteFailures.set('lisbon', { offset: 1, changedClusterMs: 1, returns: null });
   Object.assign(harness.fsm.state, { remoteOutage: { isOpen: false, changedClusterMs: 1 } });
   // It would take 10,000 removed nodes.
