@@ -9,6 +9,14 @@ import { describe } from 'vitest';
 /** Folders that may be missing in PATH; the last one has Debian's Nagios plugins. */
 const systemFolders = ['/usr/sbin', '/sbin', '/usr/lib/nagios/plugins'];
 
+/**
+ * The value of LD_PRELOAD that loads the library of Debian's `faketime`. The dynamic linker replaces `$LIB`.
+ *
+ * Tests do not run the `faketime` command. It would stay between the test and the agent, which then survives SIGKILL. It also refuses to
+ * start if a killed process with the same process ID has left its semaphore in /dev/shm, which the library tolerates.
+ */
+export const libfaketime = '/usr/$LIB/faketime/libfaketimeMT.so.1';
+
 /** Path of the program, or undefined when it is not installed. */
 export function findProgram(name: string): string | undefined {
   const folders = [...(process.env.PATH ?? '').split(delimiter), ...systemFolders];

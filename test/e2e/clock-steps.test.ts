@@ -1,9 +1,8 @@
 /** Real servers whose wall clocks are stepped with libfaketime. */
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { execa } from 'execa';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { describeWithPeers } from '../peers.ts';
+import { describeWithPeers, libfaketime } from '../peers.ts';
 import { TestFleet } from './agents.ts';
 
 const [minuteMs, yearMs] = [60_000, 365 * 86_400_000];
@@ -22,9 +21,7 @@ describeWithPeers('clock steps', ['faketime'], () => {
       await rename(`${clockFile}.new`, clockFile);
     };
     await setClock('+0');
-    // The `faketime` command would stay between the test and the agent, which then survives SIGKILL.
-    const { stdout } = await execa('faketime', ['-m', '-f', '+0', 'printenv', 'LD_PRELOAD']);
-    vi.stubEnv('LD_PRELOAD', stdout);
+    vi.stubEnv('LD_PRELOAD', libfaketime);
     vi.stubEnv('FAKETIME_TIMESTAMP_FILE', clockFile);
     vi.stubEnv('FAKETIME_CACHE_DURATION', '1');
     vi.stubEnv('FAKETIME_DONT_FAKE_MONOTONIC', '1');

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { startGossip } from '../../agent/gossip-runtime/gossip-client.ts';
 import { ManagedProcess } from '../../examples/demo/process.ts';
 import { keyToBase64 } from '../../proto/gossip/encryption.ts';
-import { describeWithPeers } from '../peers.ts';
+import { describeWithPeers, libfaketime } from '../peers.ts';
 import { program } from './agents.ts';
 import { addHost, expectState, hosts, keysOf, rotate, s1, useNewClusters } from './rejoin-cluster.ts';
 
@@ -163,10 +163,11 @@ describeWithPeers('with a wrong clock', ['faketime'], () => {
   test('a host that boots in 1970 names its clock', async () => {
     const web = await addHost('web-1');
     await web.agent!.stop();
-    const LD_PRELOAD = execFileSync('faketime', ['-m', 'now', 'printenv', 'LD_PRELOAD'], {
-      encoding: 'utf8',
-    }).trim();
-    web.start({ LD_PRELOAD, FAKETIME: '@1970-01-02 00:00:00', FAKETIME_DONT_FAKE_MONOTONIC: '1' });
+    web.start({
+      LD_PRELOAD: libfaketime,
+      FAKETIME: '@1970-01-02 00:00:00',
+      FAKETIME_DONT_FAKE_MONOTONIC: '1',
+    });
     const cause = /The clock of this host says 1970-.* that of the server .*timedatectl/s;
     await expect.poll(web.log).toMatch(cause);
     expect(await web.run('doctor')).toMatch(cause);

@@ -2,11 +2,10 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { chmod, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import type { Diagnosis } from '../../../agent/doctor/finding.ts';
 import { rollcall as runHere } from '../../agent/cli/harness.ts';
-import { describeWithPeers } from '../../peers.ts';
+import { describeWithPeers, libfaketime } from '../../peers.ts';
 import { program } from '../agents.ts';
 import { canCreateHosts, TestHost } from './test-host.ts';
 
@@ -30,12 +29,10 @@ async function config(settings: object): Promise<string[]> {
   return ['--config', `${path}.json`];
 }
 
-/** The `faketime` command would stay between the test and the agent, which then survives SIGKILL. */
-async function withClock(offset: string): Promise<string[]> {
-  const { stdout } = await execa('faketime', ['-m', '-f', '+0', 'printenv', 'LD_PRELOAD']);
+function withClock(offset: string): string[] {
   return [
     'env',
-    `LD_PRELOAD=${stdout}`,
+    `LD_PRELOAD=${libfaketime}`,
     `FAKETIME=${offset}`,
     'FAKETIME_DONT_FAKE_MONOTONIC=1',
     'FAKETIME_FORCE_MONOTONIC_FIX=0',
@@ -144,7 +141,7 @@ describeWithPeers('doctor', ['ip', 'nsenter', 'prlimit', 'faketime', 'strace'], 
       void host.run([
         'prlimit',
         '--nofile=500',
-        ...(await withClock('-95')),
+        ...withClock('-95'),
         ...rollcall,
         'agent',
         ...flags,
@@ -261,12 +258,12 @@ describeWithPeers('doctor', ['ip', 'nsenter', 'prlimit', 'faketime', 'strace'], 
       );
       await expectFindings(
         host,
-        { flags, before: await withClock('+11d') },
+        { flags, before: withClock('+11d') },
         /^critical certificates: .*expired on/,
       );
       await expectFindings(
         host,
-        { flags, before: await withClock('-1d') },
+        { flags, before: withClock('-1d') },
         /^critical certificates: .*not valid before/,
       );
     });
