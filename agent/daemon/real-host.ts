@@ -25,6 +25,7 @@ import { FallbackDisk } from '../host/fallback-disk.ts';
 import { folderLock } from '../host/folder-lock.ts';
 import { MemoryDisk } from '../host/memory-disk.ts';
 import { makeDataDirPrivate } from '../host/private-data-dir.ts';
+import { measureSuspends } from '../host/suspended-time.ts';
 import { startHttp } from '../http/server.ts';
 import type { AgentHost } from '../start/context.ts';
 import { findHostLimits } from './find-limits.ts';
@@ -74,8 +75,7 @@ export async function openHost(
     network: tls.network,
     remoteNetwork,
     enrollmentDialer: remoteNetwork,
-    // The uptime of Linux includes the time in suspend.
-    suspendedMs: () => uptime() * 1_000 - clock.nowMs(),
+    suspendedMs: measureSuspends(clock, () => uptime() * 1_000),
     checkHost,
     ...(disk instanceof FallbackDisk && { directDisk: new RealDisk() }),
     bootId: await readBootId(),

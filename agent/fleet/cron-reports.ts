@@ -51,6 +51,8 @@ export interface CronReportsPorts {
   readonly stored: StoredValue<SavedCronReports>;
   /** Changes with each boot of the host. Default: unknown. */
   readonly bootId?: string | null | undefined;
+  /** See `AgentHost.suspendedMs`. */
+  readonly suspendedMs?: (() => number) | undefined;
 }
 
 /**
@@ -83,7 +85,7 @@ export class CronReports {
   /** The reports that wait for a leader, oldest first. */
   #kept: readonly KeptReport[];
   readonly #confirmed: Set<string>;
-  /** When each report was received, on the monotonic clock. The age of a report must not change if the wall clock is set. */
+  /** When each report was received, as `#elapsedMs` gives it. The age of a report must not change if the wall clock is set. */
   readonly #receivedMs = new WeakMap<KeptReport, number>();
   #isSending = false;
 
@@ -99,7 +101,7 @@ export class CronReports {
       const { received, receivedWallMs } = report;
       const isSameBoot = received !== undefined && received.bootId === ports.bootId;
       const ageMs = isSameBoot ? clock.nowMs() - received.ms : clock.wallMs() - receivedWallMs;
-      this.#receivedMs.set(report, clock.nowMs() - Math.max(0, ageMs));
+      this.#receivedMs.set(report, this.#elapsedMs() - Math.max(0, ageMs));
     }
     void this.#sendKept();
   }
@@ -128,7 +130,7 @@ export class CronReports {
       receivedWallMs: Math.max(0, clock.wallMs() - delayMs),
       ...(bootId && { received: { ms: receivedMs, bootId } }),
     };
-    this.#receivedMs.set(report, receivedMs);
+    this.#receivedMs.set(report, this.#elapsedMs() - delayMs);
     // If earlier reports of this job are still waiting, queue this report behind them, so that the leader
     // gets the reports in order.
     const credential = credentialOf(report);
@@ -167,15 +169,20 @@ export class CronReports {
   }
 
   async #send(report: KeptReport, isDelayed: boolean): Promise<void> {
-    const { clock, rpc } = this.#ports;
+    const { rpc } = this.#ports;
     const { receivedWallMs: _, received: __, token, ...params } = report;
-    const ageMs = Math.round(clock.nowMs() - this.#receivedMs.get(report)!);
+    const ageMs = Math.round(this.#elapsedMs() - this.#receivedMs.get(report)!);
     await rpc.call('cron.ping', { ...params, ageMs, isDelayed }, token === undefined ? {} : { token });
     const hash = hashOf(credentialOf(report));
     if (this.#confirmed.has(hash)) return;
     this.#confirmed.add(hash);
     if (this.#confirmed.size > confirmedMax) this.#confirmed.delete(this.#confirmed.values().next().value!);
     this.#save();
+  }
+
+  /** The monotonic clock plus the time for which the host was suspended, in which reports grow older too. */
+  #elapsedMs(): number {
+    return this.#ports.clock.nowMs() + (this.#ports.suspendedMs?.() ?? 0);
   }
 
   #requireRoom(credential: string): void {

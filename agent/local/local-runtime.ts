@@ -56,6 +56,8 @@ export interface LocalRuntimePorts {
   readonly folder: DataFolder;
   readonly clock: Clock;
   readonly random: Random;
+  /** See `AgentHost.suspendedMs`. */
+  readonly suspendedMs?: (() => number) | undefined;
   readonly logger: Logger;
   readonly checkTypes: CheckTypes;
   /** Whether many hosts have failed, see `LocalServicesPorts.isOutage`. Default: never. */
@@ -141,7 +143,7 @@ export class LocalRuntime {
   }
 
   static async open(ports: LocalRuntimePorts): Promise<LocalRuntime> {
-    const { config, disk, folder, clock, random, logger } = ports;
+    const { config, disk, folder, clock, random, logger, suspendedMs } = ports;
     const onFault = (error: Error) => logger.error(`cannot write agent state to data_dir: ${error.message}`);
     const store = await PersistedValues.open({ disk, clock }, folder.part('local'), { onError: onFault });
     for (const { file, reason } of store.corruptFiles) {
@@ -149,7 +151,7 @@ export class LocalRuntime {
     }
     const rows = store.value<PersistedRows>('rows');
     const replay = new JournalReplay(rows.read() ?? { services: [], checks: [] });
-    const journal = await Journal.open({ disk, clock, random }, folder.part('journal'), {
+    const journal = await Journal.open({ disk, clock, random, suspendedMs }, folder.part('journal'), {
       onFound: (journalId, record) => replay.apply(journalId, record),
       recordsMax: config.journalRecordsMax,
       bytesMax: config.journalBytesMax,

@@ -14,8 +14,6 @@ export interface PausePorts {
 }
 
 const intervalMs = 1_000;
-/** Smaller differences between the clocks are errors of measurement. */
-const suspendedMsMin = 2_000;
 
 /** Returns a function that looks for a pause at once, so that a report can include a pause that has only just ended. */
 export function watchPauses({ clock, suspendedMs, onPause }: PausePorts, signal: AbortSignal): () => void {
@@ -23,8 +21,7 @@ export function watchPauses({ clock, suspendedMs, onPause }: PausePorts, signal:
   const look = () => {
     const before = last;
     last = { ms: clock.nowMs(), suspendedMs: suspendedMs() };
-    const sleptMs = last.suspendedMs - before.suspendedMs;
-    const leftOutMs = sleptMs < suspendedMsMin ? 0 : sleptMs;
+    const leftOutMs = last.suspendedMs - before.suspendedMs;
     const pauseMs = Math.max(0, last.ms - before.ms - intervalMs) + leftOutMs;
     if (pauseMs >= intervalMs) onPause(pauseMs, leftOutMs);
   };

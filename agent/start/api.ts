@@ -51,9 +51,9 @@ function httpContext(context: AgentContext, parts: Parts, cluster: Cluster, agen
   const { local, acl, agentTokens, rpc, sync } = parts;
   const { gossip, link, server } = cluster;
   const { nodeName, datacenter } = config;
-  const { clock, random } = host;
+  const { clock, random, bootId, suspendedMs } = host;
   const stored = local.store.value<SavedCronReports>('cron-reports');
-  const cronReports = new CronReports({ clock, random, logger, rpc, stored, bootId: host.bootId });
+  const cronReports = new CronReports({ clock, random, logger, rpc, stored, bootId, suspendedMs });
   running.onStop(() => cronReports.stop());
   const diagnose = sharePending(() =>
     cluster.diagnose({

@@ -48,7 +48,7 @@ export interface AgentHost {
   readonly enrollmentDialer?: EnrollmentDialer;
   /**
    * Returns a number of milliseconds that grows by the time for which the host is suspended. The monotonic clock leaves that time out.
-   * Default: a constant.
+   * The number changes at no other time. Default: a constant.
    */
   readonly suspendedMs?: () => number;
   readonly startGossip: typeof startGossip;

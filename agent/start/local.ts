@@ -52,6 +52,7 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
     disk,
     clock,
     random,
+    suspendedMs: host.suspendedMs,
     folder,
     logger,
     checkTypes,

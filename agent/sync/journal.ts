@@ -33,6 +33,8 @@ export interface JournalPorts {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly random: Random;
+  /** See `AgentHost.suspendedMs`. */
+  readonly suspendedMs?: (() => number) | undefined;
 }
 
 export interface JournalOptions {
@@ -72,7 +74,7 @@ export class Journal {
   #durable: number;
   #fault: ExpectedError | null = null;
   #written: Promise<void> = Promise.resolve();
-  /** Creation time of each unacknowledged record that this process wrote, on the monotonic clock, keyed by revision. */
+  /** Creation time of each unacknowledged record that this process wrote, as `#elapsedMs` gives it, keyed by revision. */
   readonly #madeMs = new Map<number, number>();
 
   constructor(ports: JournalPorts, options: JournalOptions, log: SegmentLog, state: JournalState) {
@@ -144,7 +146,7 @@ export class Journal {
     const run = this.#run === this.id ? {} : { run: this.#run };
     const record = withKeys(draft, { revision: this.lastRevision + 1, ...run }) as JournalRecord;
     void this.#write([encodeEntry(record)]);
-    this.#madeMs.set(record.revision, this.#ports.clock.nowMs());
+    this.#madeMs.set(record.revision, this.#elapsedMs());
     this.#keepBounds();
     return record;
   }
@@ -161,7 +163,7 @@ export class Journal {
   ageMs({ revision, observedAtWallMs }: JournalRecord): number {
     const { clock } = this.#ports;
     const madeMs = this.#madeMs.get(revision);
-    return Math.max(0, madeMs === undefined ? clock.wallMs() - observedAtWallMs : clock.nowMs() - madeMs);
+    return Math.max(0, madeMs === undefined ? clock.wallMs() - observedAtWallMs : this.#elapsedMs() - madeMs);
   }
 
   /**
@@ -221,6 +223,11 @@ export class Journal {
     await this.#written;
     const closing = this.#log.close();
     await (this.#ports.disk.unlessHanging?.(closing) ?? closing);
+  }
+
+  /** The monotonic clock plus the time for which the host was suspended, in which records grow older too. */
+  #elapsedMs(): number {
+    return this.#ports.clock.nowMs() + (this.#ports.suspendedMs?.() ?? 0);
   }
 
   #write(records: readonly LogRecord[]): Promise<void> {

@@ -40,7 +40,16 @@ async function start() {
     saved: async () => {},
   };
   const logger = { warn: (text: string) => void warnings.push(text) };
-  const startAgent = () => new CronReports({ clock: cluster.clock, random, logger, rpc: { call }, stored });
+  const host = { suspendedMs: 0 };
+  const startAgent = () =>
+    new CronReports({
+      clock: cluster.clock,
+      random,
+      logger,
+      rpc: { call },
+      stored,
+      suspendedMs: () => host.suspendedMs,
+    });
   let agent = startAgent();
   onTestFinished(() => agent.stop());
   const submit = (more: Partial<CronReport> = {}, delayMs = 0) =>
@@ -50,6 +59,7 @@ async function start() {
   return {
     cluster,
     network,
+    host,
     warnings,
     random,
     submit,
@@ -84,6 +94,18 @@ test('a job that ran during 100 s without a quorum is not late, and a job that d
   expect([statuses('backup'), statuses('silent'), keptCount()]).toEqual([['passing'], ['critical'], 0]);
   // The next run counts from the time of the report, not from its arrival.
   await cluster.settle(15_000);
+  expect(statuses('backup')).toEqual(['passing', 'critical']);
+});
+
+test('a kept report grows older while its host is suspended', async () => {
+  const { cluster, network, host, report, statuses } = await start();
+  await cluster.settle(40_000);
+  network.isDown = true;
+  expect(await report()).toBe('kept');
+  // The agent shares the clock of the servers, so the suspend only makes the report seem 30 s older.
+  host.suspendedMs = 30_000;
+  network.isDown = false;
+  await cluster.settle(60_000);
   expect(statuses('backup')).toEqual(['passing', 'critical']);
 });
 
