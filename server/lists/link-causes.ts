@@ -5,15 +5,21 @@ import type { Work } from '../../proto/slices/scheduler.ts';
 import { linkParentOf, serversLink } from '../fsm/problems/link-parents.ts';
 import { namesOf } from '../fsm/problems/servers.ts';
 import type { State } from '../fsm/state.ts';
+import { lastChangeWallMs } from '../fsm/tables/clock.ts';
 
 const serversLinkCheck = namesOf({ kind: 'remote', node: '', subject: '' }).check;
 
 /** Returns the site or `serversLink` whose failure has caused this problem, or null. */
 export function causingLinkOf(state: Readonly<State>, problem: Problem): string | null {
-  // A check that failed on a remote host before its link did is a failure of its own.
-  const mayBeBehindLink =
-    problem.status === 'failed' || state.catalog.node(problem.node)?.appliedAs === 'targets';
+  // A check that failed on a remote host or on a target before the link did is a failure of its own.
+  const mayBeBehindLink = problem.status === 'failed' || hasBegunAsStale(state, problem);
   return mayBeBehindLink ? linkParentOf(state, problem) : null;
+}
+
+/** Whether the newest failure of this check began when the check became stale. Only the check of a target becomes stale. */
+function hasBegunAsStale(state: Readonly<State>, problem: Problem): boolean {
+  const { node, check, status, sinceWallMs, reopenedWallMs = sinceWallMs } = problem;
+  return status === 'stale' && reopenedWallMs >= lastChangeWallMs(state, state.catalog.check(node, check));
 }
 
 /**

@@ -40,6 +40,24 @@ test('the hosts and targets behind a failed site count as problems only while th
   expect(await countedWith(false)).toEqual(['lisbon', 'lisbon-1', 'lisbon-2', 'printer']);
 });
 
+test('a target that was critical before its site failed is not silenced with the site', async () => {
+  const { cluster, system, run } = await startedWithPrinter();
+  system.devices.set('printer', false);
+  await run(20_000);
+  await callLeader(system, 'agent.maintenance', {
+    node: 'lisbon',
+    service: '',
+    enable: true,
+    reason: 'router',
+  });
+  cluster.link('lisbon').isUp = false;
+  await run(80_000);
+  const { problems } = await callLeader(system, 'problems.list', {});
+  expect(problems.filter(({ isExpected }) => !isExpected)).toMatchObject([
+    { node: 'printer', status: 'stale', causes: [] },
+  ]);
+});
+
 test.each(['site', 'servers'])(
   'a host that had failed alone does not keep its site failed after a failure of the link of the %s',
   async (link) => {
