@@ -74,11 +74,11 @@ export class RemoteLink implements ServerLink {
     this.#lost = { ms: ports.clock.nowMs(), wallMs: ports.clock.wallMs() };
   }
 
-  /** Connects without a delay, unless there is a connection. From then on, the link reconnects by itself. */
+  /** Connects without a delay, unless there is a connection that answers. From then on, the link reconnects by itself. */
   connectNow(): void {
-    if (this.#current !== undefined) return;
+    if (this.#current !== undefined && this.#current.pinger.health !== 'silent') return;
     this.#stopSearch();
-    this.#startSearch(0);
+    this.#startSearch(0, this.#current?.url);
   }
 
   /** Looks for a new connection until the current one answers. Call it when the current one is probably lost. */

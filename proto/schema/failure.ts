@@ -109,5 +109,11 @@ export const failureEvidence = gossipEvidence.extend({
     .number()
     .optional()
     .describe('Only for a remote host: the number of other hosts of its site that answered the servers.'),
+  AllRemoteLost: z
+    .boolean()
+    .optional()
+    .describe(
+      'Only for a remote host or a site: true if the servers had lost all remote agents at once, so that the fault was probably at their end.',
+    ),
 });
 export type FailureEvidence = z.infer<typeof failureEvidence>;

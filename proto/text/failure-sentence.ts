@@ -41,13 +41,26 @@ export function failureSentence(evidence: FailureEvidence): string {
   }
 }
 
-/** For example: `No server hears the remote agent. s1 last heard it at 2027-03-01T10:00:00Z. 11 other hosts of site lisbon answer.` */
-function remoteSentence({ LastContact, Server, Site, ReachedInSite }: FailureEvidence): string {
+/** Says why a remote host or a site is not to blame for its failure. */
+export const serversLinkSentence =
+  'The servers had lost all remote agents at once, so the fault was probably at their end.';
+
+/**
+ * For example: `No server hears the remote agent. s1 last heard it at 2027-03-01T10:00:00Z. 11 other hosts of site lisbon answered when
+ * this host was declared failed.` A problem shows this text until the host returns, so the text does not say how other hosts are now.
+ */
+function remoteSentence({
+  LastContact,
+  Server,
+  Site,
+  ReachedInSite,
+  AllRemoteLost,
+}: FailureEvidence): string {
   const contact = LastContact ? ` ${Server} last heard it at ${LastContact.replace(/\.\d+Z$/, 'Z')}.` : '';
   if (ReachedInSite === undefined) return `No server hears site ${Site}.${contact}`;
-  const others =
-    ReachedInSite > 1
-      ? `${ReachedInSite} other hosts of site ${Site} answer`
-      : `${ReachedInSite === 0 ? 'No' : '1'} other host of site ${Site} answers`;
-  return `No server hears the remote agent.${contact}${Site === '' ? '' : ` ${others}.`}`;
+  const silence = `No server hears the remote agent.${contact}`;
+  if (AllRemoteLost) return `${silence} ${serversLinkSentence}`;
+  if (Site === '') return silence;
+  const others = `${ReachedInSite || 'No'} other ${ReachedInSite > 1 ? 'hosts' : 'host'}`;
+  return `${silence} ${others} of site ${Site} answered when this host was declared failed.`;
 }

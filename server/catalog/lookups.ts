@@ -1,6 +1,7 @@
 /** The secondary indexes of the catalog. They are derived from its rows, so snapshots do not contain them. */
 import type { CheckRow, NodeRow, ServiceRow } from '../../proto/schema/catalog.ts';
 import { metaOf } from '../../proto/schema/consul-shapes.ts';
+import { SiteCounts } from './site-counts.ts';
 import { ValueIndex } from './value-index.ts';
 
 /**
@@ -13,6 +14,9 @@ export class Lookups {
   readonly nodeState = new ValueIndex();
   /** Remote hosts by their site. */
   readonly nodeSite = new ValueIndex();
+  readonly siteCounts = new SiteCounts();
+  /** Remote hosts by the link with which they have failed. */
+  readonly hostFailedWith = new ValueIndex();
   readonly nodeAddress = new ValueIndex();
   /** Nodes by their metadata entries, each encoded with `metaPair`. */
   readonly nodeMeta = new ValueIndex();
@@ -39,6 +43,8 @@ export class Lookups {
     this.nodeState.replace(name, before?.state, after?.state);
     if (before?.state !== after?.state) this.#namesByState = null;
     this.nodeSite.replace(name, before?.remote?.site || undefined, after?.remote?.site || undefined);
+    this.siteCounts.replace(before, after);
+    this.hostFailedWith.replace(name, before?.remote && before.failedWith, after?.remote && after.failedWith);
     this.nodeAddress.replace(name, before?.address, after?.address);
     if (before?.meta !== after?.meta)
       this.nodeMeta.replaceAll(name, metaPairs(before?.meta), metaPairs(after?.meta));

@@ -81,7 +81,10 @@ export function explainReturn(
   }
   // Find the gap during which the node was logged as gone. Later gaps belong to the same absence, because no leader saw the agent run
   // between them.
-  const first = overlapping.findLast(({ fromAgoMs }) => fromAgoMs >= startAgoMs);
+  // A remote agent that is stopped while it has no connection cannot say so, and is logged as failed during that stop.
+  const first = overlapping.findLast(
+    (gap) => gap.fromAgoMs >= (isOrderlyStop(gap) ? exitAgoMs - transitMs : startAgoMs),
+  );
   if (first === undefined || !isStartCredible(log, node, first, absence.goneWallMs, wallMs)) return null;
   if (absence.state === 'left' && first.state !== 'left') return null;
   const merged = overlapping.slice(overlapping.indexOf(first));
@@ -90,14 +93,30 @@ export function explainReturn(
       timeWithLeaderMs(log, wallMs - untilAgoMs, wallMs - untilAgoMs + ranForMs),
     )
     .reduce((sum, each) => sum + each);
-  if (ranUnseenMs > returnMs + remoteDelayMs(log, node)) return null;
+  if (ranUnseenMs > unseenMsMax(log, node, absence, merged)) return null;
   const whole = { ...first, untilAgoMs: merged.at(-1)!.untilAgoMs };
   const isReasonWrong =
     merged.some((gap) => contradicts(gap, first)) || hasHostOutlivedAgent(absence, first, wallMs);
   const evidence = evidenceOf(isReasonWrong ? { ...whole, reason: null, kill: null } : whole);
-  if (mayStateDurations(log, wallMs) && !wasHeardDuring(absence, first, wallMs)) return evidence;
+  const isWhole = first.fromAgoMs >= startAgoMs;
+  if (isWhole && mayStateDurations(log, wallMs) && !wasHeardDuring(absence, first, wallMs)) return evidence;
   const { AbsentMs: _, ...reason } = evidence;
   return reason.Absence === undefined ? null : reason;
+}
+
+function isOrderlyStop({ reason }: RunGap): boolean {
+  return reason === 'agent_restarted' || reason === 'host_rebooted';
+}
+
+/**
+ * For how long an agent may have run without being seen, if its `gaps` are to explain its absence. A remote host whose agent has run
+ * unheard for `remote.failed_after` would have failed without any gap. But a host that has booted may have waited for its router.
+ */
+function unseenMsMax(log: Log, node: string, absence: Absence, gaps: readonly RunGap[]): number {
+  const remote = log.catalog.node(node)?.remote;
+  if (remote !== undefined && absence.state === 'failed' && !gaps.some(({ hasBooted }) => hasBooted))
+    return remote.failedAfterMs;
+  return returnMs + remoteDelayMs(log, node);
 }
 
 /**

@@ -135,7 +135,7 @@ async function printFromLog(
     await io.print(formatEvidence(event.Evidence, io.display));
   // The output of a site's failure names its hosts.
   if (isFailureEvidence(failed.Evidence) && failed.Evidence.Site === node)
-    await io.print(`  ${stripControlChars(failed.Output)}\n`);
+    await io.print(`  ${stripControlChars((evidence.at(-1) ?? failed).Output)}\n`);
   if (!evidence.some(hasEvidence)) await io.print('  The event log has no evidence for it.\n');
   await printSince(since, io);
 }

@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { boundedName } from '../../../proto/schema/bounded.ts';
 import { isRemoteHost, isSite, type NodeRow, type RemoteRow } from '../../../proto/schema/catalog.ts';
+import { isExpectedToAnswer } from '../../catalog/site-counts.ts';
 import { applyNodeFailed, nodeFailedBody } from '../catalog/gossip-status.ts';
 import { failureFields } from '../catalog/node-event-fields.ts';
 import type { NodeExitsState } from '../catalog/node-exits.ts';
@@ -13,7 +14,7 @@ import { type ApplyResult, unchanged } from '../outcome.ts';
 import { nodeDependenciesKey } from '../problems/dependencies.ts';
 import { commandList, count, eventEvidence } from '../table.ts';
 import { putFailedWith, putSite, type SiteChange } from './rows.ts';
-import { hostsOfSite, isExpectedToAnswer } from './state.ts';
+import { hostsOfSite } from './state.ts';
 import { siteFailureText } from './texts.ts';
 
 export const linkFailedBody = z.object({
@@ -36,6 +37,7 @@ export function applyLinkFailed(change: SiteChange, { link, hosts }: LinkFailedB
     if (isSite(site)) failSite(change, site, link, failure.evidence);
     applyNodeFailed(change, failure);
     if (isSite(site) || link === 'servers') putFailedWith(change, catalog.node(row.name)!, link);
+    if (row.state === 'failed' && row.failedWith !== link) emitEvidence(change, row, failure.evidence);
   }
   return {};
 }
@@ -44,27 +46,21 @@ function failSite(change: SiteChange, site: NodeRow, link: LinkFailedBody['link'
   const { catalog, state } = change;
   const { name, life } = site;
   const failedWith = link === 'servers' ? link : undefined;
+  // A failed site changes only if the servers are reachable again, and the site is not.
+  if (site.state === 'failed' && (link === 'servers' || site.failedWith === undefined)) return;
+  const hosts = hostsOfSite(catalog, name).filter(isExpectedToAnswer);
+  const { ReachedInSite: _, ...Evidence } = failureFields(evidence, true).Evidence;
+  const fields = { Node: name, Output: siteFailureText(name, hosts, link), Evidence, Life: life };
+  const known = state.siteFailures.get(name);
   if (site.state === 'failed') {
-    // The servers are reachable again, and this site is not.
-    if (link === 'site' && site.failedWith !== undefined) putSite(change, site);
+    putSite(change, site);
+    change.emit({ Kind: 'node.evidence', ...fields, Ref: known?.offset ?? 0 });
     return;
   }
-  const hosts = hostsOfSite(catalog, name).filter(isExpectedToAnswer);
   const dependencies = sharedDependencies(hosts);
   const meta = { site: name, ...(dependencies !== '' && { [nodeDependenciesKey]: dependencies }) };
   putSite(change, { ...site, state: 'failed', meta }, failedWith);
-  const { ReachedInSite: _, ...Evidence } = failureFields(evidence, true).Evidence;
-  const offset = change.emit({
-    Kind: 'node.failed',
-    Node: name,
-    From: 'alive',
-    To: 'failed',
-    Cause: 'probe',
-    Output: siteFailureText(name, hosts),
-    Evidence,
-    Life: life,
-  });
-  const known = state.siteFailures.get(name);
+  const offset = change.emit({ Kind: 'node.failed', From: 'alive', To: 'failed', Cause: 'probe', ...fields });
   state.siteFailures.set(name, {
     // If the problem of the last failure is still open, it continues.
     offset: known?.returns ? known.offset : offset,
@@ -91,7 +87,12 @@ export function applyFailedAlone(
   const row = change.catalog.node(node);
   if (!isRemoteHost(row) || row.life !== life || row.failedWith === undefined) return unchanged;
   putFailedWith(change, row, undefined);
-  const Ref = change.state.nodeExits.get(node)?.offset ?? 0;
-  change.emit({ Kind: 'node.evidence', Node: node, ...failureFields(evidence, true), Ref, Life: life });
+  emitEvidence(change, row, evidence);
   return {};
+}
+
+/** Replaces the explanation of a host that has failed before. */
+function emitEvidence(change: Change<NodeExitsState>, { name, life }: RemoteRow, evidence: unknown): void {
+  const Ref = change.state.nodeExits.get(name)?.offset ?? 0;
+  change.emit({ Kind: 'node.evidence', Node: name, ...failureFields(evidence, true), Ref, Life: life });
 }

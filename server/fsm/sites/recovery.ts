@@ -3,10 +3,11 @@
  * their journals. So one notification can tell what happened.
  */
 import { z } from 'zod';
-import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
+import type { AbsenceEvidence, AbsenceReason } from '../../../proto/schema/absence.ts';
 import { boundedName } from '../../../proto/schema/bounded.ts';
 import { isRemoteHost, isSite, type RemoteRow } from '../../../proto/schema/catalog.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { serversLinkSentence } from '../../../proto/text/failure-sentence.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { end, momentOf } from '../problems/lifecycle.ts';
 import { rowsOf } from '../problems/state.ts';
@@ -28,11 +29,7 @@ export function onHostEvent(change: SiteChange, { Kind, Node, Evidence }: Health
 
 /** Ends the outage of the servers' link if all its hosts were removed or have become client agents, because none of them can end it now. */
 function endEmptyOutage({ catalog, state }: SiteChange): boolean {
-  if (!state.remoteOutage?.isOpen) return false;
-  for (const name of catalog.lookups.nodeState.nodes('failed').keys()) {
-    const row = catalog.node(name);
-    if (isRemoteHost(row) && row.failedWith === 'servers') return false;
-  }
+  if (!state.remoteOutage?.isOpen || catalog.lookups.hostFailedWith.count('servers') > 0) return false;
   state.remoteOutage = { isOpen: false, changedClusterMs: state.clusterMs };
   return true;
 }
@@ -74,7 +71,8 @@ function recoverLinks(change: SiteChange, host: RemoteRow, absence: AbsenceEvide
     From: 'failed',
     To: 'alive',
     Cause: 'join',
-    Output: `${host.name} answers again. ${siteRecoveryText(returns, awayCount(change, name))}`.trim(),
+    Output:
+      `${host.name} answers again. ${isOwnFailure ? siteRecoveryText(returns, awayCount(change, name)) : serversLinkSentence}`.trim(),
     Evidence:
       absence?.AbsentMs === undefined
         ? null
@@ -95,20 +93,28 @@ function silentMs({ catalog, state, wallMs }: SiteChange, site: string): number 
   return Math.max(0, Math.round(wallMs - lastWallMs));
 }
 
+const counterOf = {
+  unreachable: 'keptRunning',
+  host_crashed: 'lostPower',
+  host_rebooted: 'rebooted',
+  agent_killed: 'killed',
+  agent_restarted: 'stopped',
+  paused: 'paused',
+} as const satisfies Record<AbsenceReason, keyof Returns>;
+
 function withReturn(
   known: Returns | null,
   absence: AbsenceEvidence | undefined,
   nowClusterMs: number,
 ): Returns {
-  const returns = { keptRunning: 0, lostPower: 0, other: 0, ...known, lastClusterMs: nowClusterMs };
-  if (absence?.Absence === 'unreachable') returns.keptRunning += 1;
-  else if (absence?.Absence === 'host_crashed') returns.lostPower += 1;
-  else if (absence !== undefined) returns.other += 1;
+  const none = { keptRunning: 0, lostPower: 0, rebooted: 0, killed: 0, stopped: 0, paused: 0, unknown: 0 };
+  const returns = { ...none, ...known, lastClusterMs: nowClusterMs };
+  if (absence !== undefined) returns[absence.Absence ? counterOf[absence.Absence] : 'unknown'] += 1;
   return returns;
 }
 
 function awayCount({ catalog }: SiteChange, site: string): number {
-  return hostsOfSite(catalog, site).filter(({ failedWith }) => failedWith !== undefined).length;
+  return catalog.lookups.siteCounts.of(site).failedWithLink;
 }
 
 export const siteResolvedBody = z.object({ site: boundedName });

@@ -1,10 +1,10 @@
 /** Creates, changes and removes the catalog rows of sites. A site exists for as long as it has a host. */
-import { isRemoteHost, isSite, type NodeRow } from '../../../proto/schema/catalog.ts';
+import { isSite, type NodeRow } from '../../../proto/schema/catalog.ts';
 import type { NodeExitsState } from '../catalog/node-exits.ts';
 import { deleteNode, updateSerfHealth } from '../catalog/nodes.ts';
 import type { Change } from '../change.ts';
 import type { ProblemsState } from '../problems/state.ts';
-import { hostsOfSite, isExpectedToAnswer, type SitesState } from './state.ts';
+import { hostsOfSite, type SitesState } from './state.ts';
 
 export type SiteChange = Change<SitesState & ProblemsState & NodeExitsState>;
 
@@ -54,19 +54,17 @@ export function addSiteOf(change: Change, { remote, state, datacenter }: NodeRow
 export function removeUnusedSite(change: SiteChange, name: string): boolean {
   const { catalog, state } = change;
   const site = catalog.node(name);
-  if (!isSite(site)) return false;
-  for (const node of catalog.lookups.nodeSite.nodes(name).keys()) {
-    const host = catalog.node(node);
-    if (!isRemoteHost(host)) continue;
-    if (
-      site.state === 'failed'
-        ? isExpectedToAnswer(host)
-        : host.state !== 'left' || state.absentNodes.has(node)
-    )
-      return false;
-  }
+  if (!isSite(site) || isUsed(change, site)) return false;
   state.siteFailures.delete(name);
   deleteNode(change, site, 'leave');
   for (const host of hostsOfSite(catalog, name)) addSiteOf(change, host);
   return true;
+}
+
+function isUsed({ catalog: { lookups }, state }: SiteChange, site: NodeRow): boolean {
+  const { expectedToAnswer, notLeft } = lookups.siteCounts.of(site.name);
+  if (site.state === 'failed') return expectedToAnswer > 0;
+  if (notLeft > 0) return true;
+  for (const node of lookups.nodeSite.nodes(site.name).keys()) if (state.absentNodes.has(node)) return true;
+  return false;
 }

@@ -8,7 +8,16 @@ import type { Catalog } from '../../catalog/catalog.ts';
 import { count } from '../table.ts';
 
 /** Counts the hosts that had failed with their site and are back, by what their agents say about the absence. */
-const returns = z.object({ keptRunning: count, lostPower: count, other: count, lastClusterMs: z.number() });
+const returns = z.object({
+  keptRunning: count,
+  lostPower: count,
+  rebooted: count,
+  killed: count,
+  stopped: count,
+  paused: count,
+  unknown: count,
+  lastClusterMs: z.number(),
+});
 export type Returns = Readonly<z.infer<typeof returns>>;
 
 export const siteFailure = z.object({
@@ -38,9 +47,4 @@ export interface SitesState {
 export function hostsOfSite(catalog: Catalog, site: string): RemoteRow[] {
   const names = [...catalog.lookups.nodeSite.nodes(site).keys()].sort();
   return names.map((name) => catalog.node(name)).filter(isRemoteHost);
-}
-
-/** Whether the silence of this host says something about its link: the host does not sleep, was not shut down, and has not failed alone. */
-export function isExpectedToAnswer({ state, remote, failedWith }: RemoteRow): boolean {
-  return !remote.sleeps && (state === 'alive' || (state === 'failed' && failedWith !== undefined));
 }

@@ -22,7 +22,7 @@ export function failureCommands(
   hostsMax: number,
 ): CommandBody[] {
   const Witnesses = [...witnesses].sort();
-  const bodyOf = ({ row, contact, reachedInSite, isLastContactKnown }: Failure) => {
+  const bodyOf = ({ row, link, contact, reachedInSite, isLastContactKnown }: Failure) => {
     const evidence: FailureEvidence = {
       ...noEvidence,
       Reason: 'timeout',
@@ -31,6 +31,7 @@ export function failureCommands(
       Server: contact?.server ?? '',
       Site: row.remote.site,
       ReachedInSite: reachedInSite,
+      ...(link === 'servers' && { AllRemoteLost: true }),
     };
     const { kind: _, v: __, ...body } = failCommand(row, evidence);
     return { ...body, ...(contact && isLastContactKnown && { contactWallMs: contact.wallMs }) };

@@ -4,8 +4,8 @@
  * election changes no verdict. See `docs/concepts/sites.md`.
  */
 import { isRemoteHost, isSite, type RemoteRow } from '../../../proto/schema/catalog.ts';
+import { isExpectedToAnswer } from '../../catalog/site-counts.ts';
 import type { CommandBody } from '../../fsm/command.ts';
-import { hostsOfSite, isExpectedToAnswer } from '../../fsm/sites/state.ts';
 import type { State } from '../../fsm/state.ts';
 import { doubtAfterMs } from './remote-watch.ts';
 
@@ -108,7 +108,7 @@ export function recoveryCommands(view: LinkView): CommandBody[] {
     const isKnown = returns.keptRunning > 0 || returns.lostPower > 1;
     const isComplete =
       clusterMs - returns.lastClusterMs >= resolveAfter.quietMs &&
-      hostsOfSite(catalog, site).every(({ failedWith }) => failedWith === undefined);
+      catalog.lookups.siteCounts.of(site).failedWithLink === 0;
     if (isComplete || clusterMs - changedClusterMs >= resolveAfter[isKnown ? 'knownMs' : 'maxMs'])
       commands.push({ kind: 'site.resolved', v: 1, site });
   }
@@ -125,8 +125,10 @@ function hasFailedItself({ state }: LinkView, site: string): boolean {
   return isSite(row) && row.state === 'failed' && row.failedWith === undefined;
 }
 
+/** Returns the hosts that have failed with a link. */
 function failedHosts({ state: { catalog } }: LinkView): RemoteRow[] {
-  return [...catalog.lookups.nodeState.nodes('failed').keys()]
+  return ['site', 'servers']
+    .flatMap((link) => [...catalog.lookups.hostFailedWith.nodes(link).keys()])
     .map((name) => catalog.node(name))
     .filter(isRemoteHost);
 }
@@ -137,7 +139,7 @@ function notReturned(view: LinkView): RemoteRow[] {
   if (remoteOutage?.isOpen) return [];
   return failedHosts(view).filter((row) => {
     const { site, failedAfterMs } = row.remote;
-    if (row.failedWith === undefined || view.leadingMs < lostMs(row)) return false;
+    if (view.leadingMs < lostMs(row)) return false;
     const failure = siteFailures.get(site);
     if (failure?.returns || (row.failedWith === 'site' && hasFailedItself(view, site))) return false;
     const recoveredClusterMs = Math.max(

@@ -1,5 +1,5 @@
 /** The rules for sites and for the link of the servers. `test/sim/remote/sites.slow.test.ts` has the same stories with real agents. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { encode } from '../../../proto/codec.ts';
 import { recordsIn } from '../../../server/fsm/restore-snapshot.ts';
 import { viewState } from '../../../server/fsm/snapshot.ts';
@@ -80,7 +80,9 @@ test('a host that stays away is notified after its failed_after, also with a new
   await cluster.run(2);
   cluster.elect();
   await cluster.run(35);
-  expect(cluster.lastText()).toContain('2 other hosts of site lisbon answer');
+  expect(cluster.lastText()).toContain(
+    '2 other hosts of site lisbon answered when this host was declared failed.',
+  );
   expect(cluster.told()).toEqual(['ops firing lisbon-3']);
 });
 
@@ -211,6 +213,32 @@ test('the loss of three sites at once is notified for none of them and counts as
   await cluster.run(30);
   expect(cluster.told().sort()).toEqual(['ops firing porto', 'ops firing r1']);
   expect(cluster.uptime('porto').downMs).toBeGreaterThan(0);
+});
+
+test('no text blames a site for a failure of the link of the servers, until the site fails by itself', async () => {
+  const { cluster, hosts } = await withSite({});
+  cluster.cutOff(...hosts, ...(await cluster.add('porto', {})), ...(await cluster.add('r1')));
+  const outputOf = (node: string) => cluster.state.problems.get(node)?.get('')?.output;
+  await cluster.run(70);
+  for (const node of ['porto', 'porto-1', 'r1']) expect(outputOf(node)).toMatch(/probably at their end\.$/);
+  await cluster.connect(...hosts);
+  const recovery = cluster.fsm.log.find(({ Kind, Node }) => Kind === 'node.recovered' && Node === 'lisbon');
+  expect(recovery?.Output).toMatch(/probably at their end\.$/);
+  await cluster.run(85);
+  for (const node of ['porto-1', 'r1']) expect(outputOf(node)).not.toContain('their end');
+  expect(outputOf('porto')).toBe('Site porto does not answer. Its link or its host porto-1 has failed.');
+});
+
+test('the removal of a host reads no row of the other hosts of its site', async () => {
+  const { cluster, hosts } = await withSite(...Array.from({ length: 20 }, () => ({ sleeps: true })), {}, {});
+  cluster.cutOff(...hosts);
+  await cluster.run(70);
+  const node = vi.spyOn(cluster.state.catalog, 'node');
+  cluster.fsm.commit({ kind: 'node.retire', v: 1, node: 'lisbon-22', isLeaving: false, evenIfAlive: false });
+  expect(new Set(node.mock.calls.flat().filter((name) => hosts.includes(name)))).toEqual(
+    new Set(['lisbon-22']),
+  );
+  expect(cluster.states('lisbon')).toEqual(['failed']);
 });
 
 test('three sites are notified while a fourth answers', async () => {

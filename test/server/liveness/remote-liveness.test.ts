@@ -117,7 +117,7 @@ test('a silent host fails after failed_after, with its last contact and the host
   expect(harness.events).toMatchObject([
     { Kind: 'node.failed', Evidence: { LastContact, Server: 's2', Site: 'lisbon', ReachedInSite: 2 } },
   ]);
-  expect(harness.events[0]!.Output).toContain('2 other hosts of site lisbon answer.');
+  expect(harness.events[0]!.Output).toContain('2 other hosts of site lisbon answered');
   expect(harness.fsm.state.remoteSilentMs.size).toBe(0);
 });
 
