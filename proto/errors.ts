@@ -19,6 +19,11 @@ const errors = {
   RATE_LIMITED: { status: 429, text: 'too many writes for this node, token or cron job' },
   NODE_FULL: { status: 507, text: 'the node has reached its limit for services and checks' },
   BAD_REQUEST: { status: 400, text: 'Bad request' },
+  /** The request needs gossip, and the agent is a remote agent. */
+  NO_GOSSIP: {
+    status: 400,
+    text: 'a remote agent does not gossip: send this request to a server or a client agent',
+  },
   PERMISSION_DENIED: { status: 403, text: 'Permission denied' },
   /** No ACL token has this secret, or the token has expired. */
   TOKEN_UNKNOWN: { status: 403, text: 'ACL not found' },
@@ -48,6 +53,9 @@ const errors = {
 } as const;
 
 export type ErrorCode = keyof typeof errors;
+
+/** The header of an HTTP response that has the code of its error. */
+export const errorCodeHeader = 'X-Rollcall-Error';
 
 export const errorCodes = Object.keys(errors) as ErrorCode[];
 

@@ -4,7 +4,7 @@ import type { Agent } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { text as readText } from 'node:stream/consumers';
-import { messageOf } from '../../proto/errors.ts';
+import { type ErrorCode, errorCodeHeader, errorCodes, messageOf } from '../../proto/errors.ts';
 import type { TlsSettings } from '../../proto/schema/definitions.ts';
 import { parseAddress, urlHost } from '../../proto/text/address.ts';
 import { plainMessage } from '../../proto/text/plain-words.ts';
@@ -37,13 +37,16 @@ export type Query = Readonly<Record<string, string | readonly string[] | undefin
 /** A response with status 400 or higher. */
 export class HttpError extends Exit {
   readonly status: number;
+  /** Undefined if the response names no known code, as with an agent of version 1.0. */
+  readonly errorCode: ErrorCode | undefined;
   /** Lines of the response body; `message` has them in one line. */
   readonly lines: readonly string[];
 
-  constructor(status: number, body: string) {
+  constructor(status: number, body: string, errorCode?: unknown) {
     const text = body.trim() === '' ? `the agent returned HTTP status ${status}` : plainMessage(body.trim());
     super(exitFailed, stripControlChars(text));
     this.status = status;
+    this.errorCode = errorCodes.find((code) => code === errorCode);
     this.lines = text.split('\n').map(stripControlChars);
   }
 }
@@ -204,7 +207,11 @@ export class Api {
     });
     this.#wasFiltered ||= response.headers['x-consul-results-filtered-by-acls'] === 'true';
     if (response.statusCode < 400) return response;
-    throw new HttpError(response.statusCode, await readText(response.body));
+    throw new HttpError(
+      response.statusCode,
+      await readText(response.body),
+      response.headers[errorCodeHeader.toLowerCase()],
+    );
   }
 }
 

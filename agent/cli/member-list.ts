@@ -7,7 +7,6 @@ import { listedNamesMax } from '../../proto/schema/limits.ts';
 import type { ListedNode, RemoteHost } from '../../proto/schema/lists.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import type { ApiMember } from '../http/consul/row-schemas.ts';
-import { noGossipText } from '../http/require-gossip.ts';
 import { isLiveAgent } from '../text/problems.ts';
 import { type Api, HttpError } from './http-api.ts';
 
@@ -31,7 +30,7 @@ export async function unlessRemote<Answer>(request: Promise<Answer>): Promise<An
   try {
     return await request;
   } catch (error) {
-    if (error instanceof HttpError && error.message.includes(noGossipText)) return null;
+    if (error instanceof HttpError && error.errorCode === 'NO_GOSSIP') return null;
     throw error;
   }
 }

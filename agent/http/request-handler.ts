@@ -5,7 +5,7 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { countJson } from '../../proto/count-values.ts';
-import { ExpectedError, isExpected, retryAfterMsOf } from '../../proto/errors.ts';
+import { ExpectedError, errorCodeHeader, isExpected, retryAfterMsOf } from '../../proto/errors.ts';
 import type { BudgetedConnection, ConnectionBudget } from '../../proto/listeners/connection-budget.ts';
 import { sleep } from '../../proto/notifier.ts';
 import { QueryParameters } from '../../proto/text/query-parameters.ts';
@@ -301,7 +301,10 @@ function cleaned(rawPath: string): string {
 }
 
 function errorResponse(error: ExpectedError): ApiResponse {
-  const { status, message } = error;
+  const { code, status, message } = error;
   const seconds = Math.ceil((retryAfterMsOf(error) ?? 1_000) / 1_000);
-  return text(status, message, status === 429 ? { 'Retry-After': String(seconds) } : {});
+  return text(status, message, {
+    [errorCodeHeader]: code,
+    ...(status === 429 && { 'Retry-After': String(seconds) }),
+  });
 }

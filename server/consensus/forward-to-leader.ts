@@ -44,6 +44,7 @@ const meaning: Readonly<Record<ErrorCode, 'notWritten' | 'unknown' | 'rejected' 
   TOO_LARGE: 'final',
   STORE_FULL: 'final',
   BAD_REQUEST: 'final',
+  NO_GOSSIP: 'final',
   PERMISSION_DENIED: 'final',
   TOKEN_UNKNOWN: 'final',
   NOT_FOUND: 'final',

@@ -84,7 +84,8 @@ const storedResult: z.ZodType<StoredResult> = z.object({
     kind: z.string(),
     index: count,
     offset: count,
-    error: z.object({ code: z.enum(errorCodes), message: z.string() }).nullable(),
+    // No command fails with NO_GOSSIP, and version 1.0 could not read that code.
+    error: z.object({ code: z.enum(errorCodes).exclude(['NO_GOSSIP']), message: z.string() }).nullable(),
   }),
 });
 

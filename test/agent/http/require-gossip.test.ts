@@ -11,10 +11,11 @@ test('an agent without gossip refuses the routes that need it, and still describ
     'PUT /v1/agent/join/10.0.0.1',
   ]) {
     const [method, path] = route.split(' ');
-    const { status, text } = await api.request(path!, { method: method! });
-    expect([route, status, text]).toEqual([
+    const { status, text, header } = await api.request(path!, { method: method! });
+    expect([route, status, header('x-rollcall-error'), text]).toEqual([
       route,
       400,
+      'NO_GOSSIP',
       expect.stringContaining('a remote agent does not gossip'),
     ]);
   }

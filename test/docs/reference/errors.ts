@@ -22,6 +22,7 @@ const advice: Readonly<Record<ErrorCode, string>> = {
   NODE_FULL:
     'Remove services or checks of the node, or raise [its limit](node-limits.md). Nothing was registered.',
   BAD_REQUEST: 'Correct the field or parameter that the message names.',
+  NO_GOSSIP: 'Send the request to a server or a client agent.',
   PERMISSION_DENIED: 'Use a token with the right that the message names.',
   TOKEN_UNKNOWN: 'The token is wrong, deleted or expired. Use another one.',
   NOT_FOUND: 'Check the name or id. `/v1/agent/…` knows only the services and checks of that agent.',
@@ -62,6 +63,7 @@ export function errorsPage(): string {
     'Errors',
     `As in Consul, the response to a failed request has an HTTP status and a message in plain text. The table lists the default status and message of each
 error. The actual message is usually more specific, and some Consul-compatible endpoints respond with a different status.`,
+    'The response header `X-Rollcall-Error` contains the code. Some refusals, such as that of an unknown path, have no code.',
     'When an [event stream](event-log.md) fails, its last record has the field `Error.Code`, which contains one of the codes in the table.',
     table(['code', 'status', 'default message', 'what to do'], rows),
   );

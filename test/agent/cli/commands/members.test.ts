@@ -123,7 +123,7 @@ test('members says when the servers cannot name the remote hosts', async () => {
     0,
     expect.stringContaining('remote hosts are not listed'),
   ]);
-  const refusal = { status: 400, body: 'a remote agent does not gossip: send this request to a server' };
+  const refusal = { status: 400, body: 'any text', headers: { 'X-Rollcall-Error': 'NO_GOSSIP' } };
   const onRemote = await ask({ ...failing, 'GET /v1/agent/members': refusal }, ['members']);
   expect([onRemote.code, onRemote.error]).toEqual([1, expect.stringContaining('none has answered')]);
 });
