@@ -37,6 +37,8 @@ export function* findUnknownNames(
 class KnownNames {
   readonly #state: Readonly<State>;
   readonly #agents: readonly NodeRow[];
+  /** The metadata of the hosts, and the site that a host gets from a join token. Definitions often come before the hosts. */
+  readonly #metas: ReadonlyArray<Readonly<Record<string, string>>>;
   /** The check ids of the targets and cron jobs that are being applied, by the name of the target or job. */
   readonly #givenNodes = new Map<string, readonly string[]>();
   readonly #fleetCheckIds: string[] = [];
@@ -47,6 +49,12 @@ class KnownNames {
   constructor(state: Readonly<State>, { given, removed }: Plan, agents: readonly NodeRow[]) {
     this.#state = state;
     this.#agents = agents;
+    this.#metas = [
+      ...agents.map(({ meta }) => meta ?? {}),
+      ...[...state.joinTokens.values()].flatMap(({ site, isRevoked }) =>
+        site && !isRevoked ? { site } : [],
+      ),
+    ];
     this.#removedNodes = new Set(
       removed.filter(({ kind }) => kind !== 'fleet_checks').map(({ name }) => name),
     );
@@ -94,22 +102,22 @@ class KnownNames {
   }
 
   *#ofSelector(key: string, { node, meta }: Selector): Iterable<string | null> {
-    const ofPattern = (what: string, given: string, read: (host: NodeRow) => string | undefined) =>
+    const ofPattern = (what: string, given: string, read: () => string[]) =>
       this.#once([key, what, given], () => {
         const pattern = given.replace(/^!/, '');
-        const values = this.#agents.flatMap((host) => read(host) ?? []);
+        const values = read();
         if (values.some((value) => matchesGlob(pattern, value))) return null;
         return `${key}: no host has the ${what} "${pattern}": ${spellingAdvice(pattern, new Set(values))}`;
       });
-    for (const pattern of node) yield ofPattern('name', pattern, ({ name }) => name);
+    for (const pattern of node) yield ofPattern('name', pattern, () => this.#agents.map(({ name }) => name));
     for (const [name, patterns] of meta) {
       const unknownKey = this.#once([key, name], () => {
-        const keys = this.#agents.flatMap((host) => Object.keys(host.meta ?? {}));
+        const keys = this.#metas.flatMap((each) => Object.keys(each));
         return unlessKnown(`${key}: no host has the node_meta key`, name, keys);
       });
       yield unknownKey;
       if (unknownKey !== null) continue;
-      const read = (host: NodeRow) => (Object.hasOwn(host.meta ?? {}, name) ? host.meta![name] : undefined);
+      const read = () => this.#metas.flatMap((each) => (Object.hasOwn(each, name) ? each[name]! : []));
       for (const pattern of patterns) yield ofPattern(name, pattern, read);
     }
   }

@@ -90,9 +90,13 @@ export function reasonIn(output: string): string {
   return output.slice(0, Math.max(0, output.lastIndexOf('\n')));
 }
 
-/** Lists each agent's status, such as `web-1 critical, web-2 passing, web-3 no result yet`. */
+const statusTexts: Partial<Record<AgentView['status'], string>> = {
+  pending: 'no result yet',
+  failed: 'has failed',
+  left: 'has left',
+};
+
+/** Lists each agent's status, such as `web-1 critical, web-2 has failed, web-3 no result yet`. */
 export function summaryOf(views: readonly AgentView[]): string {
-  return views
-    .map(({ node, status }) => `${node} ${status === 'pending' ? 'no result yet' : status}`)
-    .join(', ');
+  return views.map(({ node, status }) => `${node} ${statusTexts[status] ?? status}`).join(', ');
 }

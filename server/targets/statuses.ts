@@ -245,7 +245,7 @@ export class TargetStatuses {
     const views = this.#views(row, id);
     let current = output;
     if (status === 'stale') {
-      if (views.length > 0 && views.every((view) => view.status === 'refused'))
+      if (views.length > 0 && views.every((view) => ['refused', 'failed', 'left'].includes(view.status)))
         current = uncheckedText(views);
     } else {
       const reasons = views.filter((view) => view.status === status).map((view) => view.output.trim());
@@ -335,7 +335,8 @@ export class TargetStatuses {
   #views(row: FleetRow, check: string): AgentView[] {
     const results = this.#results(row, check);
     return this.#agents(row).map((node, at) => {
-      const { status = 'pending', output = '' } = results[at] ?? {};
+      const state = this.#leader.state().catalog.node(node)?.state ?? 'left';
+      const { status = state === 'alive' ? 'pending' : state, output = '' } = results[at] ?? {};
       return { node, status, output };
     });
   }

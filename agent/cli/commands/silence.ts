@@ -4,6 +4,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import { tokenOptionsFor } from '../../../proto/acl/refusal-advice.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import type { AddedSilence, ApiSilence } from '../../http/notify/silences-schemas.ts';
+import { countText } from '../../text/problems.ts';
 import {
   apiOf,
   collect,
@@ -94,7 +95,7 @@ async function add(options: AddOptions, io: Io): Promise<void> {
     await (options.format === 'json'
       ? printJson(io, added)
       : io.print(
-          `Silence ${added.ID}${which} (${stateOf(added, io)}) applies to ${added.Nodes} nodes and ${added.Checks} checks.\n`,
+          `Silence ${added.ID}${which} (${stateOf(added, io)}) applies to ${countText(added.Nodes, 'node')} and ${countText(added.Checks, 'check')}.\n`,
         ));
   }
 }

@@ -88,7 +88,7 @@ async function catalogMetrics(rpc: Rpc): Promise<Metric[]> {
     ),
     gauge(
       'rollcall_remote_hosts',
-      'Number of hosts with a remote agent that have this state. The label site is empty for hosts without a site.',
+      'Number of hosts with a remote agent that have this state. Removed hosts are not counted. The label site is empty for hosts without a site.',
       remote.hosts.flatMap(([site, counts]) =>
         nodeStates.map((state) => ({ labels: { site, state }, value: counts[state] })),
       ),

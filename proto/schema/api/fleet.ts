@@ -30,7 +30,9 @@ export type ApiCronJob = JsonOf<typeof job>;
 
 const agent = z.object({
   Node: text,
-  Status: text.describe('As that of a check, or `refused` if the agent does not run it.'),
+  Status: text.describe(
+    'As that of a check, `refused` if the agent does not run it, or `failed` or `left` if the agent is gone.',
+  ),
   Output: text.describe('Of its newest failure, or of the run that made it passing.'),
 });
 

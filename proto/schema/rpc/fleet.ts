@@ -101,9 +101,12 @@ export interface HostList {
 
 /**
  * What one agent last reported for a check of a target (a node without an agent). The status is `pending` if the agent
- * has not reported a result.
+ * has not reported a result, and `failed` or `left` if the leader has no result because the agent is gone.
  */
-export type AgentView = Pick<TargetResult, 'status' | 'output'> & { readonly node: string };
+export interface AgentView extends Pick<TargetResult, 'output'> {
+  readonly node: string;
+  readonly status: TargetResult['status'] | 'failed' | 'left';
+}
 
 export const fleetRpc = {
   ...fleetOperations,

@@ -24,7 +24,7 @@ export const catalogMethods = defineMethods(catalogRpc, {
     handle: (_, { consensus }) => {
       const { catalog } = consensus.fsm.state;
       const { lookups } = catalog;
-      const remote = remoteCounts(catalog.nodes());
+      const remote = remoteCounts(catalog.nodes(), consensus.fsm.state.revokedNames);
       return { nodes: lookups.namesByState(), checks: lookups.checkStatus.counts(), remote };
     },
   },

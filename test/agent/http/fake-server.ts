@@ -182,7 +182,11 @@ export class FakeServer implements Rpc {
       case 'catalog.metrics': {
         const { catalog } = this.#fsm.state;
         const checks = catalog.lookups.checkStatus.counts();
-        return { nodes: catalog.lookups.namesByState(), checks, remote: remoteCounts(catalog.nodes()) };
+        return {
+          nodes: catalog.lookups.namesByState(),
+          checks,
+          remote: remoteCounts(catalog.nodes(), this.#fsm.state.revokedNames),
+        };
       }
       case 'catalog.versions': {
         const { state } = this.#fsm;

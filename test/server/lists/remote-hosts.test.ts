@@ -21,7 +21,9 @@ function cluster() {
     const hosts = hostsOf(harness.fsm.state, { ...query, ...selection }, fullAccess);
     return runAtOnce(listNodes(hosts, query)).Rows.map(({ Name, Remote }) => [Name, Remote?.Site]);
   };
-  return { harness, list };
+  const { state } = harness.fsm;
+  const counts = () => Object.fromEntries(remoteCounts(state.catalog.nodes(), state.revokedNames).hosts);
+  return { harness, list, counts };
 }
 
 test('the list of nodes selects remote hosts by their enrollment, and not by metadata', () => {
@@ -36,10 +38,22 @@ test('the list of nodes selects remote hosts by their enrollment, and not by met
 });
 
 test('the metrics count remote hosts by site and state', () => {
-  const { harness } = cluster();
+  const { harness, counts } = cluster();
   harness.commit({ kind: 'node.failed', v: 1, node: 'till-2', life: 1, evidence: null });
-  expect(Object.fromEntries(remoteCounts(harness.fsm.state.catalog.nodes()).hosts)).toEqual({
+  expect(counts()).toEqual({
     '': { alive: 1, failed: 0, left: 0 },
     lisbon: { alive: 1, failed: 1, left: 0 },
+  });
+});
+
+test('the metrics count a remote host that was stopped as left, and do not count a removed one', () => {
+  const { harness, counts } = cluster();
+  harness.commit({ kind: 'node.left', v: 1, node: 'till-1', life: 1, cause: 'leave' });
+  harness.commit({ kind: 'node.failed', v: 1, node: 'till-2', life: 1, evidence: null });
+  harness.commit({ kind: 'node.retire', v: 1, node: 'till-2', isLeaving: false });
+  expect(counts().lisbon).toEqual({
+    alive: 0,
+    failed: 0,
+    left: 1,
   });
 });

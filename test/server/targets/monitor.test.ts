@@ -179,3 +179,11 @@ test('a reason that differs in every run is written every 10 s', async () => {
   await run(55, 'critical', 'critical', 'critical');
   expect(harness.fsm.state.index - index).toBe(6);
 });
+
+test('a target whose agent has failed with its link says so, and not that the agent has no result yet', async () => {
+  const { run, harness } = await started(1);
+  const { catalog } = harness.fsm.state;
+  catalog.putNode({ ...catalog.node('probe-0')!, state: 'failed', failedWith: 'servers' });
+  expect(await run(90, 'away')).toBe('stale');
+  expect(catalog.check('printer', 'port')!.output).toContain('probe-0 has failed');
+});

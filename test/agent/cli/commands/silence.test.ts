@@ -15,10 +15,10 @@ const silence = {
 };
 
 test('silence add sends the patterns and says what they apply to', async () => {
-  const answers = { 'PUT /v1/silences': { body: { ...silence, Nodes: 0, Checks: 12 } } };
+  const answers = { 'PUT /v1/silences': { body: { ...silence, Nodes: 1, Checks: 12 } } };
   const words = ['--node', 'web-*', '--label', 'team=shop', '--for', '2h', '--reason', 'new kernel'];
   const { out, requests } = await ask(answers, ['silence', 'add', ...words, '--by', 'ann']);
-  expect(out).toBe('Silence 1a2b3c4d (until 2026-12-24 22:00Z) applies to 0 nodes and 12 checks.\n');
+  expect(out).toBe('Silence 1a2b3c4d (until 2026-12-24 22:00Z) applies to 1 node and 12 checks.\n');
   expect(JSON.parse(requests[0]!.body)).toEqual({
     Node: 'web-*',
     Labels: { team: 'shop' },
