@@ -191,6 +191,7 @@ export class LeaderTasks {
       chargeNode: (node, cost) => this.rateLimits.take({ kind: 'node', node }, cost),
       voters: () => leader.membership().voters,
       probe: (server, params, timeoutMs) => rpcOf(server).call('liveness.probe', params, { timeoutMs }),
+      testPorts: (server, params, timeoutMs) => rpcOf(server).call('node.testPorts', params, { timeoutMs }),
       contacts: (server, params, timeoutMs) => rpcOf(server).call('liveness.contacts', params, { timeoutMs }),
     };
     const hasLeader = () => this.#leaderTerm !== null;

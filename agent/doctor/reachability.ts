@@ -142,7 +142,7 @@ function consequenceOf(closed: ReadonlyArray<keyof OpenPorts>): string {
   if (closed.includes('rpc'))
     return 'Client agents cannot use this server, and it may be missing from the quorum.';
   if (closed.length === 2)
-    return 'Its checks are still recorded, but gossip will consider it failed while it runs, and it will have the warning _agent_reachability.';
+    return 'Its checks are still recorded, but it gets the warning _agent_reachability, and gossip may consider it failed while it runs.';
   return closed.includes('gossipUdp')
     ? 'It misses gossip, so it learns late of other members and may not answer a key rotation.'
     : 'Members cannot join through it, and a few lost packets are enough to make it seem failed.';

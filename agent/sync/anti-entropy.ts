@@ -121,6 +121,7 @@ export class AntiEntropy {
   #batchRecords = batchRecordsMax;
   readonly #stopping = new AbortController();
   #serviceRefusal = '';
+  #reachabilityWarning = '';
 
   constructor(ports: AntiEntropyPorts) {
     this.#ports = ports;
@@ -282,6 +283,7 @@ export class AntiEntropy {
         same,
         index,
         statuses = [],
+        reachabilityWarning = '',
       } = await rpc.call('journal.digest', {
         identity,
         journalId,
@@ -296,6 +298,7 @@ export class AntiEntropy {
         for (const check of statuses) this.#ports.onCatalogStatus?.(check);
       if (same) {
         this.#serviceRefusal = '';
+        this.#onReachabilityWarning(reachabilityWarning);
         this.#comparedAtWallMs = clock.wallMs();
         this.#differences = 0;
       }
@@ -358,6 +361,12 @@ export class AntiEntropy {
   #onServiceRefusal(text: string): void {
     if (text !== '' && text !== this.#serviceRefusal) this.#ports.logger.warn(text);
     this.#serviceRefusal = text;
+  }
+
+  /** The leader writes this warning. The agent logs it too, because a person who sets up the host looks at the log first. */
+  #onReachabilityWarning(text: string): void {
+    if (text !== '' && text !== this.#reachabilityWarning) this.#ports.logger.warn(text);
+    this.#reachabilityWarning = text;
   }
 
   #onSuccess(): void {

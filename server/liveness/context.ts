@@ -39,6 +39,12 @@ export interface LivenessContext
     params: RpcCalls['liveness.probe']['params'],
     timeoutMs: number,
   ): Promise<NodeProbe>;
+  /** Asks a server to connect to the ports of a host (`node.testPorts`). The server may be the leader itself. */
+  testPorts(
+    server: ServerId,
+    params: RpcCalls['node.testPorts']['params'],
+    timeoutMs: number,
+  ): Promise<RpcCalls['node.testPorts']['answer']>;
   /** Asks a server when it last heard some remote agents (`liveness.contacts`). The server may be the leader itself. */
   contacts(
     server: ServerId,

@@ -24,6 +24,7 @@ import { mayStateDurations } from '../fsm/unconfirmed-stop.ts';
 import type { GossipChange } from '../gossip-view.ts';
 import { admitName } from './admit.ts';
 import { ClientReports } from './client-reports.ts';
+import { ClosedPorts } from './closed-ports.ts';
 import type { LivenessContext } from './context.ts';
 import { type Facts, lastCallMs, needsOwnAgent } from './facts.ts';
 import { absenceCommand, explainReturn } from './gaps.ts';
@@ -55,6 +56,7 @@ export class Liveness {
   readonly #context: LivenessContext;
   readonly #signal: AbortSignal;
   readonly #sinceMs: number;
+  readonly #closedPorts: ClosedPorts;
   readonly #reachability: Reachability;
   readonly #pingRounds: PingRounds;
   readonly #clientReports: ClientReports;
@@ -73,7 +75,8 @@ export class Liveness {
     this.#context = context;
     this.#signal = signal;
     this.#sinceMs = clock.nowMs();
-    this.#reachability = new Reachability(context, signal);
+    this.#closedPorts = new ClosedPorts(context, signal);
+    this.#reachability = new Reachability(context, this.#closedPorts, signal);
     this.#pingRounds = new PingRounds(context, (node) => {
       this.#watch(node).hasMissedPing = true;
       this.#consider(node);
@@ -232,6 +235,7 @@ export class Liveness {
   }
 
   #consider(node: string): void {
+    this.#closedPorts.consider(node);
     const watch = this.#watch(node);
     if (watch.isWriting) return;
     watch.timer?.cancel();

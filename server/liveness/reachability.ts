@@ -1,6 +1,6 @@
 /**
  * Puts the warning `_agent_reachability` on hosts that some members can reach and others cannot, and removes the warning after a
- * repair. Such a host has not failed, but its network is partly broken.
+ * repair. Such a host has not failed, but its network is partly broken. A client agent to which no server can connect gets the warning too.
  */
 import { builtInChecks, builtInRow } from '../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
@@ -8,6 +8,7 @@ import { forEachSliced } from '../../proto/slices/lists.ts';
 import { runSliced } from '../../proto/slices/scheduler.ts';
 import { every } from '../../proto/tasks.ts';
 import { remoteAgentAdvice } from '../../proto/text/remote-advice.ts';
+import type { ClosedPorts } from './closed-ports.ts';
 import type { LivenessContext } from './context.ts';
 import { hostsToWarn, warningText } from './reachability-rules.ts';
 import { askServers, isAnswer } from './verify.ts';
@@ -29,6 +30,7 @@ const writesMax = 16;
 /** Maximum number of hosts that the servers ping every 2 s to find out whether their agents run. */
 const pingsMax = 64;
 const checkId = builtInChecks.reachability.id;
+const firewallAdvice = 'If a firewall blocks its gossip port, open that port for TCP and UDP.';
 
 interface BrokenPath {
   readonly pair: readonly [observer: string, node: string];
@@ -42,6 +44,7 @@ interface BrokenPath {
 
 export class Reachability {
   readonly #context: LivenessContext;
+  readonly #closedPorts: ClosedPorts;
   readonly #sinceMs: number;
   readonly #paths = new Map<string, BrokenPath>();
   /** For each node with a warning, the hosts that the warning names, one per line; '' if an earlier leader wrote the warning. */
@@ -49,9 +52,10 @@ export class Reachability {
   #updatedMs = 0;
 
   /** Runs until `signal` aborts at the end of the term. */
-  constructor(context: LivenessContext, signal: AbortSignal) {
+  constructor(context: LivenessContext, closedPorts: ClosedPorts, signal: AbortSignal) {
     const { clock } = context;
     this.#context = context;
+    this.#closedPorts = closedPorts;
     this.#sinceMs = clock.nowMs();
     void this.#findWarnings();
     void every({ clock, signal, intervalMs }, () => this.#update());
@@ -94,7 +98,10 @@ export class Reachability {
     const { clock, state } = this.#context;
     const findOn = (name: string) => {
       if (state().catalog.check(name, checkId) === undefined) this.#warned.delete(name);
-      else if (!this.#warned.has(name)) this.#warned.set(name, '');
+      else if (!this.#warned.has(name)) {
+        this.#warned.set(name, '');
+        this.#closedPorts.doubt(name);
+      }
     };
     return runSliced(clock, forEachSliced(state().catalog.names(), findOn));
   }
@@ -112,15 +119,21 @@ export class Reachability {
     // A report from before the last update keeps a warning, but does not start a warning: the network may have been repaired since.
     const reported = paths.filter(({ lastMs }) => lastMs >= this.#updatedMs);
     this.#updatedMs = nowMs;
-    const lasting = new Set(reported.filter(isProven).flatMap(({ pair }) => pair));
-    const pairs = paths.map(({ pair }) => pair);
+    const closed = this.#closedPorts.closed();
+    const lasting = new Set([...closed.keys(), ...reported.filter(isProven).flatMap(({ pair }) => pair)]);
+    // A closed port explains the failed pings from and to that host, so these pings put no warning on another host.
+    const pairs = paths.map(({ pair }) => pair).filter((pair) => !pair.some((host) => closed.has(host)));
     const observers = new Set(pairs.map(([observer]) => observer));
-    const wanted = hostsToWarn(pairs, (host) => this.#rank(host, observers.has(host)));
+    const wanted = new Map([
+      ...hostsToWarn(pairs, (host) => this.#rank(host, observers.has(host))),
+      ...closed,
+    ]);
     const changed = [...wanted].filter(
       ([node, others]) => lasting.has(node) && this.#isOutdated(node, others),
     );
     const ended = [...this.#warned.keys()].filter(
-      (node) => !wanted.has(node) && nowMs - this.#sinceMs >= takeOverMs,
+      (node) =>
+        !wanted.has(node) && !this.#closedPorts.isInDoubt(node) && nowMs - this.#sinceMs >= takeOverMs,
     );
     await Promise.all([
       ...changed.slice(0, writesMax).map(([node, others]) => this.#warn(node, others)),
@@ -187,7 +200,7 @@ export class Reachability {
     // No server can ping a host behind NAT. A server cannot become a remote agent, and so gets no such advice.
     const mayBeBehindNat = reaching.length === 0 && !this.#context.state().servers.has(row.id);
     const text = warningText(name, failing, this.#aliveRows(reaching.sort()));
-    const output = mayBeBehindNat ? `${text} ${remoteAgentAdvice}` : text;
+    const output = mayBeBehindNat ? `${text} ${firewallAdvice} ${remoteAgentAdvice}` : text;
     const check = builtInRow(builtInChecks.reachability, 'warning', output);
     const { id, address, datacenter, taggedAddresses, meta } = row;
     const node = { name, id, address, datacenter, taggedAddresses, meta, skipUpdate: true };

@@ -85,6 +85,8 @@ export const journalRpc = {
      * has applied the journal up to this revision, which means that the catalog may be newer than the agent's disk.
      */
     statuses?: readonly CatalogStatus[];
+    /** The output of the node's warning `_agent_reachability`, for the agent's log. Only set with `same`. */
+    reachabilityWarning?: string;
   }>(),
   /**
    * Sends all of the agent's services and checks, after `journal.digest` has found a difference. The leader corrects

@@ -141,8 +141,8 @@ export type PortTester = (target: PortTarget) => Promise<OpenPorts>;
 export const livenessRpc = {
   /**
    * Makes the server connect to the ports of the host of `node`. `rollcall enroll` and `rollcall doctor` use this,
-   * because a host cannot tell by itself whether a firewall or NAT blocks incoming connections. Rejects with BUSY while
-   * too many tests are running.
+   * because a host cannot tell by itself whether a firewall or NAT blocks incoming connections. The leader uses it to
+   * find such hosts. Rejects with BUSY while too many tests are running.
    */
   'node.testPorts': call(z.object({ node: name, target: portTarget })).returns<OpenPorts>(),
   /** An agent tells the leader which nodes have failed, have left or do not answer. The leader verifies that before it writes anything. */

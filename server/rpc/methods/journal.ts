@@ -84,9 +84,13 @@ export const journalMethods = defineMethods(journalRpc, {
         row.id === identity.nodeId &&
         hasHostFields(row, hostFieldsOf(consensus.fsm.state, identity)) &&
         digest === (await digestOf(context, catalog, identity, caller.owner));
-      if (same) context.leaderTasks()?.agentWatch.compared(identity.node);
+      if (same) {
+        context.leaderTasks()?.agentWatch.compared(identity.node);
+        const warning = catalog.check(identity.node, builtInChecks.reachability.id);
+        return { same, index, ...(warning && { reachabilityWarning: warning.output }) };
+      }
       const isOwnRow = row?.id === identity.nodeId && row.journalId === journalId;
-      if (same || !isOwnRow || row.revision < revision) return { same, index };
+      if (!isOwnRow || row.revision < revision) return { same, index };
       const statuses = catalog.checksOf(row.name).map(({ id, serviceId, status, output }) => ({
         id,
         serviceId,

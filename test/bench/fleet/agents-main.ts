@@ -6,6 +6,7 @@ import { loadConfig } from '../../../agent/config/load.ts';
 import { openHost } from '../../../agent/daemon/real-host.ts';
 import type { HttpContext } from '../../../agent/http/context.ts';
 import { makeLogger } from '../../../agent/logger.ts';
+import type { ServerContext } from '../../../agent/server-client/embedded-server.ts';
 import type { AgentHost } from '../../../agent/start/context.ts';
 import { messageOf } from '../../../proto/errors.ts';
 import { DataFolder } from '../../../proto/store/data-dir.ts';
@@ -30,6 +31,12 @@ const apis = new Map<string, HttpContext>();
 // It reads all processes of the machine, and there was no earlier run.
 shared.host.checkHost.sandbox.killOrphans = async () => {};
 
+/** The stand-in for gossip opens no port, so with the real test of ports every client agent would get a warning. */
+async function startServer(context: ServerContext) {
+  const testPorts = async () => ({ gossipTcp: true, gossipUdp: true, rpc: true });
+  return (await import('../../../agent/daemon/start-server.ts')).startServer(context, { testPorts });
+}
+
 async function start(config: AgentConfig, host: AgentHost, folder: DataFolder): Promise<void> {
   await startAgent({
     config,
@@ -47,7 +54,7 @@ async function start(config: AgentConfig, host: AgentHost, folder: DataFolder): 
         return config.server ? host.startHttp(context, address, options) : { address, stop: async () => {} };
       },
     },
-    startServer: config.server ? (await import('../../../agent/daemon/start-server.ts')).startServer : null,
+    startServer: config.server ? startServer : null,
     keys: config.encrypt === null ? [] : [config.encrypt],
     readConfig: async () => config,
     configSignature: async () => '',

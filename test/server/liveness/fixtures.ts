@@ -38,6 +38,7 @@ export function contextOf(clock: Clock, harness: FsmHarness, gossip = new FakeGo
     reportToLeader: async () => {},
     chargeNode() {},
     voters: () => ['s1', 's2', 's3'],
+    testPorts: async () => ({ gossipTcp: true, gossipUdp: true, rpc: true }),
     contacts: async (server) => ({ server, upMs: 0, contacts: [], leaving: [] }),
     probe: async (server, { node, nodeId }) => {
       const result = gossip.member(node)?.id === nodeId ? await gossip.ping(node) : 'timeout';

@@ -96,7 +96,6 @@ async function install(system: WholeSystem, host: SystemHost, options: Enrollmen
       initial: isFirst ? initialEnrollment(host, options) : null,
       issue: async ({ node }) => `certificate of ${node}`,
     }),
-    testPorts: async () => ({ gossipTcp: true, gossipUdp: true, rpc: true }),
     ...serverPorts(process),
   });
   const { publicKey } = enrollingHost(host);

@@ -281,6 +281,8 @@ export class SystemHost {
           ? (context) =>
               startServer(context, {
                 ...this.#ports.receivers.of(this, process),
+                // The real test opens real sockets.
+                testPorts: async () => ({ gossipTcp: true, gossipUdp: true, rpc: true }),
                 ...this.serverPorts(process),
               })
           : null,
