@@ -75,6 +75,22 @@ test.each([
   },
 );
 
+test.each([
+  ['web-1', 'cache', '', []],
+  ['web-1', 'cache', 'passing', ['unbroken chain']],
+  ['web-1', 'shop', 'passing', []],
+  ['web-1', 'shop', 'warning', ['unbroken chain']],
+  ['web-2', 'cache', '', ['unbroken chain']],
+])(
+  'a check goes with its service (%s deregisters %s, next From of a check of cache: "%s")',
+  (Node, Service, From, broken) => {
+    const ofCache = { Service: 'cache' };
+    const removal = event(2, '', '', { Kind: 'service.deregistered', Node, Service, Check: '' });
+    referenceLog.applied('a', [event(1, '', 'passing', ofCache), removal, event(3, From, 'stale', ofCache)]);
+    expect(rules()).toEqual(broken);
+  },
+);
+
 test('a subscriber receives all events and gaps in order', () => {
   referenceLog.applied(
     'a',
