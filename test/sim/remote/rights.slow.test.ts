@@ -77,6 +77,38 @@ test('26: a stolen host reads no other node, and registers only the services of 
   }
 });
 
+test('26: a stolen host gets the fleet checks of any metadata, but not those of another name or site', async () => {
+  const { cluster, system } = await started({ servers: 1, hosts: { r1: { site: 'lisbon' } } });
+  const check = { tcp: 'db:5432', interval: '5s' };
+  const selectors = {
+    'by-meta': { meta: { role: 'db' } },
+    'by-name': { node: ['db-*'], meta: { role: 'db' } },
+    'by-site': { meta: { site: 'porto', role: 'db' } },
+    'not-by-site': { meta: { site: '!*', role: 'db' } },
+  };
+  const fleet_checks = Object.entries(selectors).map(([id, select]) => ({ id, select, ...check }));
+  await apply(system, {
+    fleet_checks: [...fleet_checks, { id: 'by-service', service_id: 'db', ...check }],
+  });
+  const stolen = cluster.host('r1');
+  const connection = (await outcome(cluster, connectAs(cluster, stolen, 'remote'))) as RpcConnection;
+  const params = {
+    node: 'r1',
+    nodeId: stolen.api!.facts.nodeId,
+    meta: { role: 'db', site: 'porto' },
+    digest: '',
+  };
+  const answer = await outcome(
+    cluster,
+    connection.call('fleet.work', params, { token: tokenOf('r1', 'agent') }),
+  );
+  if (answer instanceof Error) throw answer;
+  expect(answer.work!.checks.map(({ definition }) => definition.id).sort()).toEqual([
+    'by-meta',
+    'by-service',
+  ]);
+});
+
 test('26: force-leave ends the connection of a stolen host, and it cannot return', async () => {
   const { cluster, system, observer, run } = await started({ hosts: { r1: {} } });
   system.onEnd = (host) => host.host.kill();
