@@ -14,7 +14,7 @@ import { type ApplyResult, unchanged } from '../outcome.ts';
 import { nodeDependenciesKey } from '../problems/dependencies.ts';
 import { commandList, count, eventEvidence } from '../table.ts';
 import { putFailedWith, putSite, type SiteChange } from './rows.ts';
-import { hostsOfSite } from './state.ts';
+import { hostsOfSite, missedRecovery } from './state.ts';
 import { siteFailureText } from './texts.ts';
 
 export const linkFailedBody = z.object({
@@ -61,11 +61,13 @@ function failSite(change: SiteChange, site: NodeRow, link: LinkFailedBody['link'
   const meta = { site: name, ...(dependencies !== '' && { [nodeDependenciesKey]: dependencies }) };
   putSite(change, { ...site, state: 'failed', meta }, failedWith);
   const offset = change.emit({ Kind: 'node.failed', From: 'alive', To: 'failed', Cause: 'probe', ...fields });
+  const missed = missedRecovery(state, name);
   state.siteFailures.set(name, {
     // If the problem of the last failure is still open, it continues.
     offset: known?.returns ? known.offset : offset,
     changedClusterMs: state.clusterMs,
     returns: null,
+    ...(missed && { missed }),
   });
 }
 

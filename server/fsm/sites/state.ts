@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { isRemoteHost, type RemoteRow } from '../../../proto/schema/catalog.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
+import { isSameData } from '../plain-data.ts';
 import { count } from '../table.ts';
 
 /** Counts the hosts that had failed with their site and are back, by what their agents say about the absence. */
@@ -20,6 +21,10 @@ const returns = z.object({
 });
 export type Returns = Readonly<z.infer<typeof returns>>;
 
+/** The hosts that did not return with a recovery of their site, and for how many recoveries in a row exactly these hosts were missing. */
+const missed = z.object({ hosts: z.array(z.string()).readonly(), times: count });
+type Missed = Readonly<z.infer<typeof missed>>;
+
 export const siteFailure = z.object({
   /** The offset of the site's `node.failed`. */
   offset: count,
@@ -27,6 +32,8 @@ export const siteFailure = z.object({
   changedClusterMs: z.number(),
   /** Set from the recovery of the site until its problem ends, because the other hosts need some seconds to report. */
   returns: returns.nullable(),
+  /** Set if hosts were still missing from the failure before. */
+  missed: missed.optional(),
 });
 export type SiteFailure = Readonly<z.infer<typeof siteFailure>>;
 
@@ -47,4 +54,15 @@ export interface SitesState {
 export function hostsOfSite(catalog: Catalog, site: string): RemoteRow[] {
   const names = [...catalog.lookups.nodeSite.nodes(site).keys()].sort();
   return names.map((name) => catalog.node(name)).filter(isRemoteHost);
+}
+
+/** For a site that is alive and about to fail again. Undefined if no host is missing from its last failure. */
+export function missedRecovery(
+  { catalog, siteFailures }: Pick<SitesState, 'siteFailures'> & { readonly catalog: Catalog },
+  site: string,
+): Missed | undefined {
+  const hosts = hostsOfSite(catalog, site).flatMap(({ name, failedWith }) => (failedWith ? name : []));
+  if (hosts.length === 0) return undefined;
+  const before = siteFailures.get(site)?.missed;
+  return { hosts, times: before && isSameData(before.hosts, hosts) ? before.times + 1 : 1 };
 }

@@ -33,12 +33,13 @@ export const sitesTable = defineTable({
   },
   restore({ state }: SiteChange, saved, { catalogBefore, isSameLog, shiftMs }) {
     // As in the catalog, sites that this cluster already knows keep their current state.
-    for (const [site, { offset, changedClusterMs, returns }] of saved.siteFailures) {
+    for (const [site, { offset, changedClusterMs, returns, missed }] of saved.siteFailures) {
       if (isSite(catalogBefore.node(site)) || !isSite(state.catalog.node(site))) continue;
       state.siteFailures.set(site, {
         offset: isSameLog ? offset : 0,
         changedClusterMs: changedClusterMs + shiftMs,
         returns: returns && { ...returns, lastClusterMs: returns.lastClusterMs + shiftMs },
+        ...(missed && { missed }),
       });
     }
   },

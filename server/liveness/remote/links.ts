@@ -6,6 +6,7 @@
 import { isRemoteHost, isSite, type RemoteRow } from '../../../proto/schema/catalog.ts';
 import { isExpectedToAnswer } from '../../catalog/site-counts.ts';
 import type { CommandBody } from '../../fsm/command.ts';
+import { missedRecovery } from '../../fsm/sites/state.ts';
 import type { State } from '../../fsm/state.ts';
 import { doubtAfterMs } from './remote-watch.ts';
 
@@ -37,6 +38,11 @@ export interface Verdict {
 
 /** The servers suspect their own link if they lose all remote agents of this many sites. A host without a site counts as one site. */
 const sitesMin = 3;
+/**
+ * Hosts have failed alone if exactly these hosts have missed this many recoveries of their site in a row. A link that returns only for a
+ * moment lets other hosts through each time.
+ */
+const missedRecoveriesMax = 3;
 /**
  * How long the problem of a site stays open after the recovery. It ends `quietMs` after the last host has returned, in which that host
  * sends its journal. If hosts are missing, it ends after `knownMs` if the cause is known by then, and otherwise after `maxMs`.
@@ -74,7 +80,26 @@ export function judge(view: LinkView, overdue: readonly RemoteRow[]): Verdict[] 
     else if (!view.state.remoteOutage?.isOpen && groups() < sitesMin) give(hasSite ? 'site' : null);
     else if (count(undefined, mayAnswer, 'may answer') === 0) give('servers');
   }
-  return [...verdicts, ...followers(view, verdicts)];
+  const alone = keptMissing(view, verdicts);
+  const names = new Set(alone.map(({ row }) => row.name));
+  const others = verdicts.filter(({ row }) => !names.has(row.name));
+  return [...alone, ...others, ...followers(view, others)];
+}
+
+/**
+ * Returns the hosts that have missed too many recoveries of a site that fails again with these `verdicts`. The time to return begins again
+ * with each recovery, so a bad link or a stolen host could otherwise hide a dead host forever.
+ */
+function keptMissing({ state }: LinkView, verdicts: readonly Verdict[]): Verdict[] {
+  const { catalog } = state;
+  const sites = new Set(verdicts.flatMap(({ row, link }) => (link === 'site' ? row.remote.site : [])));
+  return [...sites]
+    .filter((site) => catalog.node(site)?.state === 'alive')
+    .map((site) => missedRecovery(state, site))
+    .flatMap((missed) => (missed && missed.times >= missedRecoveriesMax ? missed.hosts : []))
+    .map((name) => catalog.node(name))
+    .filter(isRemoteHost)
+    .map((row) => ({ row, link: null, reachedInSite: 0 }));
 }
 
 /** Returns the other alive hosts that fail early, because their link has failed before or fails with these `verdicts`. */

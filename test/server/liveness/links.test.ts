@@ -86,6 +86,27 @@ test('a host that stays away is notified after its failed_after, also with a new
   expect(cluster.told()).toEqual(['ops firing lisbon-3']);
 });
 
+test.each([
+  [
+    [1, 1, 1],
+    ['ops firing lisbon-2', 'ops firing lisbon-3'],
+  ],
+  [[1, 2, 1, 2, 1], []],
+])(
+  'a link that keeps returning for a moment, and lets the hosts %j through, notifies %j',
+  async (numbers, told) => {
+    const { cluster, hosts } = await withSite({}, {}, {});
+    cluster.cutOff(...hosts);
+    await cluster.run(70);
+    for (const number of numbers) {
+      await cluster.connect(`lisbon-${number}`);
+      cluster.cutOff(`lisbon-${number}`);
+      await cluster.run(70);
+    }
+    expect(cluster.told().filter((line) => !line.endsWith(' lisbon'))).toEqual(told);
+  },
+);
+
 test('a link that returns only for a moment notifies no host', async () => {
   const { cluster, hosts } = await withSite({}, {}, {});
   cluster.cutOff(...hosts);

@@ -77,6 +77,35 @@ test('16: a site whose link fails for 80 s in every 4 minutes is flapping, and i
   expect(observer.told().at(-1)).toBe('flapping lisbon');
 });
 
+test.each([
+  ['15s', 1, 25],
+  ['60s', 12, 70],
+])(
+  'a host with failed_after %s that keeps answering for %d s and is silent for %d s does not hide a dead host of its site',
+  async (failed_after, upSeconds, downSeconds) => {
+    const hosts = {
+      dead: { site: 'lisbon' },
+      stolen: { site: 'lisbon', file: { remote: { failed_after } } },
+    };
+    const { cluster, observer, run } = await started({ servers: 1, hosts });
+    const link = cluster.link('lisbon');
+    cluster.host('dead').end('power');
+    link.isUp = false;
+    await run(70_000);
+    const toldAfter: boolean[] = [];
+    for (let count = 1; count <= 4; count++) {
+      link.isUp = true;
+      while (observer.logged(/^node\.recovered lisbon/).length < count) await run(1_000);
+      await run(upSeconds * 1_000);
+      link.isUp = false;
+      await run(downSeconds * 1_000);
+      toldAfter.push(observer.told().includes('firing dead'));
+    }
+    expect(toldAfter).toEqual([false, false, true, true]);
+    expect(observer.told().filter((line) => !line.endsWith(' lisbon'))).toEqual(['firing dead']);
+  },
+);
+
 const faultsOfServers: Record<string, (cluster: RemoteCluster) => () => void> = {
   'reverse proxy fails': ({ proxy }) => {
     proxy.host.kill();

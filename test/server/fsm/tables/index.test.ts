@@ -177,7 +177,12 @@ function filled(): FsmHarness {
     meta: { site: 'lisbon' },
     remote,
   });
-  harness.fsm.state.siteFailures.set('lisbon', { offset: 1, changedClusterMs: 1, returns: null });
+  harness.fsm.state.siteFailures.set('lisbon', {
+    offset: 1,
+    changedClusterMs: 1,
+    returns: null,
+    missed: { hosts: ['till-1'], times: 1 },
+  });
   Object.assign(harness.fsm.state, { remoteOutage: { isOpen: false, changedClusterMs: 1 } });
   // It would take 10,000 removed nodes.
   harness.fsm.state.tracks.node.forgottenRecordedMs = 1;
