@@ -52,17 +52,20 @@ test('a restart of the agent does not explain a longer failure of its link', asy
 test.each(['closed', 'silent'])(
   'agents whose connection is %s connect once more to say that they stop',
   async (how) => {
-    const { cluster, observer, run } = await started({ servers: 1, hosts: siteOf('lisbon', 6) });
+    // With a long `failed_after`, up to 20 s pass between the ordinary attempts to connect.
+    const options = { site: 'lisbon', file: { remote: { failed_after: '10m' } } };
+    const hosts = Object.fromEntries(Object.keys(siteOf('lisbon', 6)).map((name) => [name, options]));
+    const { cluster, observer, run } = await started({ servers: 1, hosts });
     if (how === 'closed') cluster.proxy.reload();
     else {
-      cluster.link('lisbon').isUp = false;
-      await run(25_000);
-      cluster.link('lisbon').changeAddress();
-      cluster.link('lisbon').isUp = true;
+      cluster.link('lisbon').forget();
+      cluster.proxy.status = 503;
+      await run(58_000);
+      cluster.proxy.status = null;
     }
     await run(100);
     for (const host of cluster.remotes) host.stop();
-    await run(70_000);
+    await run(10_000);
     expect(observer.logged(/^node\./).sort()).toEqual(cluster.remotes.map(({ name }) => `node.left ${name}`));
   },
 );
