@@ -81,7 +81,11 @@ export const gossipEvidence = z.object({
     .describe(
       'If `Reason` is `error`, the error message of the agent. If `Reason` is `replaced`, the node id of the agent that took the name. Otherwise empty.',
     ),
-  Address: z.string().describe("The address that was probed, or ''."),
+  Address: z
+    .string()
+    .describe(
+      "The address that was probed, or ''. For a remote host or a site, which have no address, the name of the node.",
+    ),
   DeclaredBy: z.string().describe("The agent that declared the failure in gossip, or ''."),
   Witnesses: z.array(z.string()).describe('Other agents or servers that could not reach the node.'),
   Gossip: gossipDetails

@@ -49,7 +49,8 @@ function failSite(change: SiteChange, site: NodeRow, link: LinkFailedBody['link'
   // A failed site changes only if the servers are reachable again, and the site is not.
   if (site.state === 'failed' && (link === 'servers' || site.failedWith === undefined)) return;
   const hosts = hostsOfSite(catalog, name).filter(isExpectedToAnswer);
-  const { ReachedInSite: _, ...Evidence } = failureFields(evidence, true).Evidence;
+  const { ReachedInSite: _, ...ofHost } = failureFields(evidence, true).Evidence;
+  const Evidence = { ...ofHost, Address: name };
   const fields = { Node: name, Output: siteFailureText(name, hosts, link), Evidence, Life: life };
   const known = state.siteFailures.get(name);
   if (site.state === 'failed') {

@@ -26,6 +26,8 @@ export function failureCommands(
     const evidence: FailureEvidence = {
       ...noEvidence,
       Reason: 'timeout',
+      // A client agent of 1.0 prints `s1 and s2 got no answer from ADDRESS.`
+      Address: row.name,
       Witnesses,
       LastContact: contact && new Date(contact.wallMs).toISOString(),
       Server: contact?.server ?? '',

@@ -153,6 +153,8 @@ step(
       expect(output, command).toMatch(/lisbon|till-1/);
       expect(output, command).not.toMatch(/undefined|NaN|Error|internal error/);
     }
+    for (const node of ['lisbon', 'till-1'])
+      expect((await web.attempt(`rollcall why ${node}`)).output).toContain(`got no answer from ${node}.`);
 
     await till1.boot();
     await expect.poll(() => webhook.heard).toEqual(['firing lisbon', 'resolved lisbon']);
