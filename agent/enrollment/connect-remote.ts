@@ -8,6 +8,8 @@ import {
 } from '../../proto/enrollment/exchange.ts';
 import { fingerprintOf } from '../../proto/enrollment/join-token.ts';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
+import type { Clock } from '../../proto/host.ts';
+import { hostClock } from '../../proto/host-clock.ts';
 import type { RemoteDialer } from '../../proto/remote/dialer.ts';
 import type { ByteStream } from '../../proto/rpc/byte-stream.ts';
 import { isGreeting } from './connect.ts';
@@ -28,17 +30,18 @@ export async function withRemoteServer<T>(
   credentials: Parameters<EnrollmentDialer['dialEnrollment']>[1],
   work: (stream: ByteStream, greeting: Greeting) => Promise<T>,
   signal?: AbortSignal,
+  clock = hostClock(),
 ): Promise<T> {
   const stream = await dialer.dialEnrollment(url, credentials, signal);
   const close = () => stream.destroy();
-  const timer = setTimeout(close, answerTimeoutMs);
+  const timer = clock.after(answerTimeoutMs, close);
   signal?.addEventListener('abort', close);
   try {
     const greeting = await readMessage(stream);
     if (!isGreeting(greeting, true)) throw new ExpectedError('PROTOCOL');
     return await work(stream, greeting);
   } finally {
-    clearTimeout(timer);
+    timer.cancel();
     signal?.removeEventListener('abort', close);
     close();
   }
@@ -53,6 +56,7 @@ export async function askToReadmit(
   url: string,
   { ca, cert, key, clusterId, secretHashes }: Credentials & Pick<RejoinRequest, 'clusterId' | 'secretHashes'>,
   signal?: AbortSignal,
+  clock?: Clock,
 ): Promise<ReadmitAnswer> {
   const ask = async (stream: ByteStream) => {
     sendMessage(stream, { rejoin: true, clusterId, secretHashes } satisfies RejoinRequest);
@@ -65,6 +69,7 @@ export async function askToReadmit(
       { ca, cert, key, caFingerprint: fingerprintOf(ca) },
       ask,
       signal,
+      clock,
     );
   } catch (error) {
     if (!isExpected(error)) throw error;

@@ -26,7 +26,7 @@ export function readmission(
         clusterId: folder.meta.clusterId ?? '',
         secretHashes: await readTokenHashes(context),
       };
-      const { outcome } = await askToReadmit(enrollmentDialer, url, own, signal);
+      const { outcome } = await askToReadmit(enrollmentDialer, url, own, signal, clock);
       if (outcome === 'enrolled') return;
       if (outcome === 'unavailable') throw refusal;
       nextMs = clock.nowMs() + intervalMs;

@@ -7,6 +7,7 @@ import { WebSocket } from 'ws';
 import { requestTunnel } from '../http-tunnel.ts';
 import type { ByteStream } from '../rpc/byte-stream.ts';
 import { formatAddress } from '../text/address.ts';
+import type { DialAttempt } from './dial.ts';
 import { failureOfConnect, failureOfError, failureOfUpgrade, otherCluster, type Route } from './failures.ts';
 import { type Credentials, connectTls, handshakeOf } from './inner-tls.ts';
 import type { Addresses, Names } from './names.ts';
@@ -27,13 +28,10 @@ export interface AttemptOptions {
   readonly names: Names;
 }
 
-export class Attempt {
-  /** Resolves when `stream` is set, or rejects with a `RemoteDialError`. Call `cancel` unless the stream is used. */
+export class Attempt implements DialAttempt {
   readonly connected: Promise<Attempt>;
   stream: ByteStream | undefined;
-  /** Whether the proxy has not reached the server yet, or has answered that it cannot. False once cancelled. */
   isHeldByProxy = false;
-  /** Rejects when `cancel` is called. */
   readonly cancelled: Promise<never>;
   readonly #url: string;
   readonly #route: Route;
@@ -81,7 +79,6 @@ export class Attempt {
     }
   }
 
-  /** Ends the attempt, or closes its stream. */
   cancel(): void {
     this.isHeldByProxy = false;
     this.#reject(Object.assign(new Error('cancelled'), { code: 'ABORT_ERR' }));

@@ -1,8 +1,10 @@
 /** Resolves the names of servers and proxies for each connection, and falls back to the addresses that last worked. */
 import type { LookupAddress } from 'node:dns';
 import { lookup } from 'node:dns/promises';
-import { setTimeout as pause } from 'node:timers/promises';
 import { LRUCache } from 'lru-cache';
+import type { Clock } from '../host.ts';
+import { hostClock } from '../host-clock.ts';
+import { sleep } from '../notifier.ts';
 import { sharePending } from '../share-pending.ts';
 
 export type Addresses = readonly LookupAddress[];
@@ -13,10 +15,12 @@ const patienceMs = 2_000;
 
 export class Names {
   readonly #lookup: Lookup;
+  readonly #clock: Clock;
   readonly #lastGood = new LRUCache<string, Addresses>({ max: 64 });
   readonly #turns = new LRUCache<string, number>({ max: 64 });
 
-  constructor(find: Lookup = (name) => lookup(name, { all: true })) {
+  constructor(find: Lookup = (name) => lookup(name, { all: true }), clock = hostClock()) {
+    this.#clock = clock;
     this.#lookup = sharePending(find);
   }
 
@@ -29,7 +33,7 @@ export class Names {
     const found = this.#lookup(name);
     const addresses = await (known === undefined
       ? found
-      : Promise.race([found.catch(() => known), pause(patienceMs, known, { ref: false })]));
+      : Promise.race([found.catch(() => known), sleep(this.#clock, patienceMs).then(() => known)]));
     const turn = this.#turns.get(name) ?? 0;
     this.#turns.set(name, turn + 1);
     const first = turn % addresses.length;
