@@ -10,6 +10,13 @@ import { publicKeyOf } from '../../agent/daemon/own-certificate.ts';
 import { validityOf } from '../../agent/enrollment/renewal.ts';
 import { issueNodeCertificate } from '../../agent/enrollment/x509.ts';
 import { formatJoinToken, parseJoinToken } from '../../proto/enrollment/join-token.ts';
+import { hostClock } from '../../proto/host-clock.ts';
+import { RemoteDialer } from '../../proto/remote/dialer.ts';
+import { makeRpcHost } from '../../proto/rpc/client.ts';
+import { handshake } from '../../proto/rpc/handshake/handshake.ts';
+import { tlsNetwork } from '../../proto/rpc/tls.ts';
+import { libfaketime } from '../peers.ts';
+import { SeededRandom } from '../sim/machine/random.ts';
 import { freePorts } from './agents.ts';
 import { type EnrolledHost, EnrolledHosts } from './enrolled-hosts.ts';
 
@@ -151,6 +158,37 @@ test('a host whose certificate expired months ago connects and renews it', async
   await expect
     .poll(() => validityOf(till.read('data/enrollment/cert.pem')).untilWallMs, patiently)
     .toBeGreaterThan(Date.now());
+});
+
+test('a host that boots with its clock in 1970 connects', async () => {
+  await till.agent!.stop();
+  await expect.poll(() => rowOf('till-1'), patiently).not.toMatchObject({ status: 'passing' });
+  till.start({
+    LD_PRELOAD: libfaketime,
+    FAKETIME: '@1970-01-02 00:00:00',
+    FAKETIME_DONT_FAKE_MONOTONIC: '1',
+    FAKETIME_FORCE_MONOTONIC_FIX: '0',
+  });
+  await expect.poll(() => rowOf('till-1'), patiently).toMatchObject({ status: 'passing' });
+  expect(till.log()).toMatch(/1970-01-0.*connected to server s1/);
+  await till.agent!.stop();
+  till.start();
+  await expect.poll(till.log, patiently).toContain('connected to server s1');
+});
+
+test('the remote port refuses the certificate of a server', async () => {
+  const [ca = '', cert, key] = ['ca', 'cert', 'key'].map((name) =>
+    server.read(`data/enrollment/${name}.pem`),
+  );
+  const stream = await new RemoteDialer(null).dial(url, { ca: `${ca}\n`, cert, key });
+  const host = makeRpcHost({
+    clock: hostClock(),
+    random: new SeededRandom('stranger'),
+    network: tlsNetwork(() => null),
+    identity: () => ({ kind: 'server', node: 's1', nodeId: crypto.randomUUID(), clusterId: '' }),
+    onBug: (error) => expect.unreachable(String(error)),
+  });
+  await expect(handshake(stream, 'caller', host)).rejects.toThrow('only the certificates of remote agents');
 });
 
 test('a client agent becomes a remote agent and a client agent again, and keeps its node', async () => {

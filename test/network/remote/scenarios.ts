@@ -21,6 +21,19 @@ async function addHost(it: Installation, host: string, failedAfter?: string): Pr
   return nat;
 }
 
+/** The output of `rollcall doctor` on a remote host, whatever its exit code. */
+async function doctor(
+  it: Installation,
+  host: string,
+  agent: 'running' | 'stopped' = 'running',
+): Promise<string> {
+  const flags = agent === 'running' ? [] : ['--config', `/run/${host}/etc`];
+  const output = await it.command(host, 'doctor', ...flags).catch(String);
+  it.report.log(output);
+  assert.equal(output.includes('Needs a running agent'), agent === 'stopped');
+  return output;
+}
+
 /** The host ends without a last packet, is recorded as failed in time, and recovers when it is back. */
 async function losePower(it: Installation, host: string, nat: Nat): Promise<void> {
   it.report.log('--- the host loses power');
@@ -167,9 +180,35 @@ function behind(proxy: ReverseProxy) {
   };
 }
 
+/** With the default `failed_after`, so the agent pings every 10 s. */
+async function timeLimit(it: Installation): Promise<void> {
+  const closeIdleAfter = (limit: string) =>
+    startReverseProxy(it, 'nginx', (text) => text.replace('location / {', `$& proxy_read_timeout ${limit};`));
+  await it.startServers(1, proxiedUrl);
+  await closeIdleAfter('30s');
+  await addHost(it, 'till', '60s');
+  await it.expectNothing('till', 'nginx closes connections after 30 s without data', () => pause(40_000));
+  assert.doesNotMatch(it.log('till'), /was closed/);
+  await it.expectNothing('till', 'nginx closes each connection before its first ping', async () => {
+    await it.stop('edge', 'SIGTERM');
+    await closeIdleAfter('4s');
+    const finding = async () => {
+      await pause(15_000);
+      return (
+        /connections were closed after about \ds.*Raise its limit/s.exec(await doctor(it, 'till')) ??
+        undefined
+      );
+    };
+    await until('the doctor reports the limit', finding, 120_000);
+  });
+}
+
 async function brokenReverseProxy(it: Installation): Promise<void> {
   await it.startServers(1, proxiedUrl);
-  await it.addNat('a');
+  for (const host of ['a', 'b']) await it.addNat(host);
+  await startReverseProxy(it, 'nginx');
+  await it.enroll('b');
+  await it.stop('edge', 'SIGTERM');
   const faults: [edit: (text: string) => string, expected: RegExp][] = [
     [
       (text) => text.replace(/.*Upgrade.*/, ''),
@@ -191,12 +230,18 @@ async function brokenReverseProxy(it: Installation): Promise<void> {
   for (const [edit, expected] of faults) {
     await startReverseProxy(it, 'nginx', edit);
     await assert.rejects(it.enroll('a', '--wait', '3s'), expected);
+    assert.match(await doctor(it, 'b', 'stopped'), expected);
+    it.startAgent('b');
+    const from = it.log('b').length;
+    await until('the log says why', async () => expected.exec(it.log('b').slice(from)) ?? undefined, 60_000);
+    assert.match(await doctor(it, 'b'), expected);
+    await it.stop('b');
     await it.stop('edge', 'SIGTERM');
   }
   await startReverseProxy(it, 'nginx');
   await it.enroll('a');
-  await it.startRemote('a');
-  for (const host of ['b', 'c']) await addHost(it, host);
+  for (const host of ['a', 'b']) await it.startRemote(host);
+  await addHost(it, 'c');
 
   it.report.log('--- the reverse proxy fails');
   const { notifications } = it.receivers;
@@ -257,11 +302,7 @@ async function squid(it: Installation): Promise<void> {
   );
   it.resolveTo('edge');
   await losePower(it, 'till', link);
-  outputs.push(
-    it.log('till'),
-    it.log('s1'),
-    await it.command('till', 'doctor', '--config', '/run/till/etc').catch(String),
-  );
+  outputs.push(it.log('till'), it.log('s1'), await doctor(it, 'till'), await doctor(it, 'till', 'stopped'));
   assert.deepEqual(
     outputs.filter((text) => text.includes(proxyPassword)),
     [],
@@ -326,6 +367,7 @@ export const scenarios: Readonly<Record<string, (it: Installation) => Promise<vo
   haproxy: behind('HAProxy'),
   traefik: behind('Traefik'),
   caddy: behind('Caddy'),
+  'time-limit': timeLimit,
   'broken-reverse-proxy': brokenReverseProxy,
   squid,
   crowd,
