@@ -1,12 +1,13 @@
 /** A simulated enrolled cluster with remote hosts and sites. The agents and servers are the real ones. See README.md. */
 import { hashSecret } from '../../../proto/acl/secret.ts';
-import type { PeerCertificate } from '../../../proto/rpc/byte-stream.ts';
 import { SimHost } from '../machine/host.ts';
 import type { VirtualProcess } from '../machine/process.ts';
 import { callLeader } from '../system/applying.ts';
 import { WholeSystem } from '../system/cluster.ts';
 import { enrolledConfig, enrollingHost, startEnrolled } from '../system/enrollment.ts';
 import type { SystemHost } from '../system/host.ts';
+import { installCredentials } from './credentials.ts';
+import { HttpProxy, proxySecrets } from './http-proxy.ts';
 import { Internet } from './internet.ts';
 import { Observer } from './observer.ts';
 import { remoteNetwork } from './remote-network.ts';
@@ -20,6 +21,8 @@ export interface RemoteHostOptions {
   readonly file?: { readonly remote?: object; readonly [key: string]: unknown };
   /** The patterns of `--service`. Default: none. */
   readonly services?: string[];
+  /** Whether the host connects through the HTTP proxy of its site, or through one of its own. Default: false. */
+  readonly usesHttpProxy?: boolean;
 }
 
 export interface RemoteClusterOptions {
@@ -36,7 +39,6 @@ export interface RemoteClusterOptions {
   readonly serverFile?: { readonly notify?: object; readonly [key: string]: unknown };
 }
 
-const certificateMs = 30 * 86_400_000;
 export const sharedName = 'rollcall.example.com';
 
 /** Returns the entries of `hosts` for a site whose hosts are called `PREFIX-1` and so on. */
@@ -55,6 +57,8 @@ export class RemoteCluster {
   readonly observer: Observer;
   /** They are not in `system.hosts`. Each has the program `shop`, which a check tests every 5 s. */
   readonly remotes: SystemHost[] = [];
+  /** By the name of the host that uses it. */
+  readonly httpProxies = new Map<string, HttpProxy>();
   readonly #options: RemoteClusterOptions;
   /** By the name of a host or a site. */
   readonly #uplinks = new Map<string, Uplink>();
@@ -98,7 +102,7 @@ export class RemoteCluster {
     const { hosts = {}, serverFile } = this.#options;
     const fileOf = (server: SystemHost) => ({
       ports: { remote: 8443 },
-      remote: { advertise_url: this.#urlOf(server) },
+      remote: { advertise_url: this.urlOf(server) },
       ...serverFile,
       notify: { routes: [{ receiver: 'ops' }], receivers: [webhook('ops')], ...serverFile?.notify },
     });
@@ -181,30 +185,29 @@ export class RemoteCluster {
   }
 
   /** Gives a host the configuration and the certificate of a remote agent with its name, and puts the host behind NAT. */
-  async install(host: SystemHost, { site = '', file }: RemoteHostOptions): Promise<void> {
+  async install(
+    host: SystemHost,
+    { site = '', file, services, usesHttpProxy }: RemoteHostOptions,
+  ): Promise<void> {
     const { system } = this;
     const { name } = host;
+    if (usesHttpProxy) this.httpProxies.set(name, this.#httpProxyOf(site || name));
     await this.configure(host, file);
     const forbidden = (what: string) => () => {
       system.violations.add('a remote agent only dials its URLs', `${name} ${what}`);
       return Promise.reject(new Error(`${name} ${what}`));
     };
     host.keys = [];
-    host.hostPorts = (process) => ({
-      remoteNetwork: { ...this.networkOf(host, process), listen: forbidden('opens a remote port') },
-      network: { dial: forbidden('dials an internal address'), listen: forbidden('opens a port') },
-      startGossip: forbidden('starts gossip'),
-    });
-    const certificate: PeerCertificate = {
-      publicKey: enrollingHost(host).publicKey,
-      isP256: true,
-      isVerified: true,
-      isServer: false,
-      enrolledAs: name,
-      remote: { site, issuedWallMs: system.clock.wallMs() },
-      validUntilWallMs: system.clock.wallMs() + certificateMs,
+    host.hostPorts = (process) => {
+      const network = this.networkOf(host, process);
+      return {
+        remoteNetwork: { ...network, listen: forbidden('opens a remote port') },
+        enrollmentDialer: network,
+        network: { dial: forbidden('dials an internal address'), listen: forbidden('opens a port') },
+        startGossip: forbidden('starts gossip'),
+      };
     };
-    system.tcp.certificates.set(host.host.site, certificate);
+    installCredentials(system, host, site, services);
     this.#uplinks.set(name, this.link(site || name));
     this.#sites.set(host, site);
     this.#followLog(host);
@@ -213,18 +216,24 @@ export class RemoteCluster {
 
   /** Replaces the further keys of the configuration file of a remote host. */
   async configure(host: SystemHost, file: RemoteHostOptions['file']): Promise<void> {
-    const urls = [...new Set(this.system.servers.map((server) => this.#urlOf(server)))];
-    const config = await enrolledConfig(host.name, { ...file, remote: { urls, ...file?.remote } });
+    const urls = [...new Set(this.system.servers.map((server) => this.urlOf(server)))];
+    const proxy = this.httpProxies.get(host.name)?.url;
+    const config = await enrolledConfig(host.name, {
+      ...file,
+      remote: { urls, ...(proxy && { proxy }), ...file?.remote },
+    });
     host.configure = () => config;
   }
 
   /** The network of a process on this host, with the certificate of the host. */
   networkOf({ host, name, isServer }: SystemHost, process: VirtualProcess) {
+    const proxy = this.httpProxies.get(name);
     return remoteNetwork({
       internet: this.internet,
       owner: { host, process },
       uplink: isServer ? null : this.link(name),
-      certificate: this.system.tcp.certificates.get(host.site) ?? null,
+      proxy: proxy === undefined ? null : new URL(proxy.url),
+      certificate: () => this.system.tcp.certificates.get(host.site) ?? null,
     });
   }
 
@@ -238,17 +247,35 @@ export class RemoteCluster {
     ]);
   }
 
-  #urlOf(server: SystemHost): string {
+  /** The HTTP proxy on the link with this name. The first call starts it. */
+  #httpProxyOf(link: string): HttpProxy {
+    const { system } = this;
+    const name = `proxy of ${link}`;
+    const running = [...this.httpProxies.values()].find(({ host }) => host.name === name);
+    if (running !== undefined) return running;
+    const proxy = new HttpProxy(
+      new SimHost(system, { name, site: system.newSite() }),
+      this.internet,
+      this.link(link),
+    );
+    proxy.start();
+    return proxy;
+  }
+
+  urlOf(server: SystemHost): string {
     return `https://${this.#options.isDirect ? `${server.name}.example.com` : sharedName}`;
   }
 
   #followLog(host: SystemHost): void {
     const { system } = this;
-    const note = (text: string) => system.note(`    ${host.name} logs: ${text}`);
-    const error = (text: string, fields?: object) => {
-      note(text);
-      if (text.startsWith('internal error')) system.noteBug(host.name, `${text} ${JSON.stringify(fields)}`);
+    const logAt = (level: string) => (text: string, fields?: object) => {
+      const line = `${text} ${JSON.stringify(fields)}`;
+      if (proxySecrets.some((secret) => line.includes(secret)))
+        system.violations.add('the password of a proxy is in no log', `${host.name} logs: ${line}`);
+      if (level !== 'debug') system.note(`    ${host.name} logs: ${text}`);
+      if (level === 'error' && text.startsWith('internal error')) system.noteBug(host.name, line);
     };
-    host.logger = { ...host.logger, info: note, warn: note, error };
+    const [debug, info, warn, error] = [logAt('debug'), logAt('info'), logAt('warn'), logAt('error')];
+    host.logger = { ...host.logger, debug, info, warn, error };
   }
 }

@@ -141,6 +141,17 @@ test('20: DNS is not up when the host boots', async () => {
   expect(observer.event('node.joined r1').seconds).toBeLessThan(12);
 });
 
+test.each([false, true])(
+  '20: DNS fails, and the connection breaks (HTTP proxy: %s)',
+  async (usesHttpProxy) => {
+    const { cluster } = await started({ servers: 1, hosts: { r1: { usesHttpProxy } } });
+    cluster.link('r1').hasDns = false;
+    cluster.proxy.reload();
+    expect(await secondsToReport(cluster)).toBeLessThan(15);
+    expect(cluster.observer.logged()).toEqual(['check.changed r1/shop critical']);
+  },
+);
+
 test('an agent uses the URLs that the servers send, and never forgets remote.urls', async () => {
   const file = { remote: { urls: ['https://s1.example.com'] } };
   const { cluster, observer, run } = await started({ isDirect: true, hosts: { r1: { file } } });
@@ -152,18 +163,6 @@ test('an agent uses the URLs that the servers send, and never forgets remote.url
   unreachable.add(s2!).add(s3!);
   await run(90_000);
   expect(observer.everything()).toEqual([]);
-});
-
-test('22: the log says which step failed, who answered and what to change, and not at each attempt', async () => {
-  const { cluster, system, run } = await started({ servers: 1, hosts: { r1: {} } });
-  cluster.proxy.status = 302;
-  cluster.proxy.reload();
-  await run(5 * minuteMs);
-  const logged = system.timeline.filter((line) =>
-    /r1 logs: .*upgrade failed: a proxy answered HTTP 302; repair/.test(line),
-  );
-  expect(logged.length).toEqual(between(1, 10));
-  expect(cluster.link('r1').dials).toEqual(between(30, 120));
 });
 
 test('23: no host fails on a link with a round trip of 800 ms and 5 % loss', () => useBadLink(10 * minuteMs));

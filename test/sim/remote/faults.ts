@@ -2,6 +2,9 @@
 import type { SeededRandom } from '../machine/random.ts';
 import type { SystemHost } from '../system/host.ts';
 import type { RemoteCluster } from './cluster.ts';
+import type { HttpProxy } from './http-proxy.ts';
+import type { SimProxy } from './proxy.ts';
+import { badAttempts, flood } from './strangers.ts';
 
 /** Relative frequency of each kind. */
 const shares = {
@@ -18,6 +21,10 @@ const shares = {
   breakProxy: 1,
   cutServersLink: 1,
   hideServer: 1,
+  breakHttpProxy: 2,
+  cutTunnels: 2,
+  breakDns: 1,
+  flood: 1,
 } as const;
 const kinds = (Object.keys(shares) as (keyof typeof shares)[]).flatMap((kind) =>
   Array.from({ length: shares[kind] }, () => kind),
@@ -32,7 +39,7 @@ export class RemoteFaults {
   readonly #failedAfterMs: number;
   readonly #onChange: () => void;
   /** The functions that end the current faults, by the thing that has the fault. */
-  readonly #repairs = new Map<object, () => void>();
+  readonly #repairs = new Map<object | string, () => void>();
 
   /** `onChange` is called after each fault and each repair. */
   constructor(cluster: RemoteCluster, failedAfterMs: number, onChange: () => void) {
@@ -131,26 +138,68 @@ export class RemoteFaults {
     });
   }
 
-  reloadProxy(): void {
-    if (!this.#cluster.proxy.host.running) return;
-    this.#cluster.proxy.reload();
-    this.#note('the proxy reloads');
+  reloadProxy(proxy: SimProxy = this.#cluster.proxy): void {
+    if (!proxy.host.running) return;
+    proxy.reload();
+    this.#note(`${proxy.host.name} reloads`);
   }
 
-  limitAge(): void {
-    const { proxy } = this.#cluster;
+  limitAge(proxy: SimProxy = this.#cluster.proxy): void {
     proxy.ageMsMax = this.#random.pick([null, 30_000, 60_000]);
-    this.#note(`the proxy cuts new connections after ${proxy.ageMsMax} ms`);
+    this.#note(`${proxy.host.name} cuts new connections after ${proxy.ageMsMax} ms`);
   }
 
-  breakProxy(): void {
-    const { proxy } = this.#cluster;
+  breakProxy(proxy: SimProxy = this.#cluster.proxy): void {
     const how = this.#random.pick(['hangs', 'is killed', 'loses power'] as const);
-    this.#hold(proxy, `the proxy ${how}`, () => {
+    this.#hold(proxy, `${proxy.host.name} ${how}`, () => {
       if (how === 'hangs') proxy.host.pause();
       else if (how === 'is killed') proxy.host.kill();
       else proxy.host.crash('all');
       return () => (how === 'hangs' ? proxy.host.resume() : proxy.start());
+    });
+  }
+
+  breakHttpProxy(): void {
+    const proxy = this.#pickHttpProxy();
+    const status = this.#random.pick([null, null, 403, 407, 503]);
+    if (proxy === null) return;
+    if (status === null) this.breakProxy(proxy);
+    else
+      this.#hold(proxy, `${proxy.host.name} closes its tunnels, and answers ${status}`, () => {
+        proxy.status = status;
+        proxy.reload();
+        return () => {
+          proxy.status = null;
+        };
+      });
+  }
+
+  cutTunnels(): void {
+    const proxy = this.#pickHttpProxy();
+    if (proxy !== null) this[this.#random.pick(['reloadProxy', 'limitAge'] as const)](proxy);
+  }
+
+  /** With several URLs, an agent has a last good address only for some servers, and nothing is promised. */
+  breakDns(): void {
+    const { name, link } = this.#pickLink();
+    const cluster = this.#cluster;
+    if (new Set(cluster.system.servers.map((server) => cluster.urlOf(server))).size > 1) return;
+    this.#hold(`DNS of ${name}`, `DNS fails for ${name}, and its NAT resets all connections`, () => {
+      link.hasDns = false;
+      link.forget('reset');
+      return () => {
+        link.hasDns = true;
+      };
+    });
+  }
+
+  flood(): void {
+    const cluster = this.#cluster;
+    const url = cluster.urlOf(this.#random.pick(cluster.system.servers));
+    this.#note(`strangers try to enroll at ${url}`);
+    void flood(cluster, url, badAttempts(20)).then((answers) => {
+      const granted = answers.find((answer) => answer.includes('"granted'));
+      if (granted !== undefined) cluster.system.violations.add('a stranger is refused', granted);
     });
   }
 
@@ -174,7 +223,7 @@ export class RemoteFaults {
   }
 
   /** Starts a fault unless `subject` has one. Many faults end near the moment of the verdict, and many last until `heal`. */
-  #hold(subject: object, text: string, begin: () => () => void): void {
+  #hold(subject: object | string, text: string, begin: () => () => void): void {
     if (this.#repairs.has(subject)) return;
     const random = this.#random;
     const end = begin();
@@ -210,6 +259,11 @@ export class RemoteFaults {
     const host = this.#random.pick(this.#cluster.remotes);
     const name = this.#cluster.siteOf(host) || host.name;
     return { name, link: this.#cluster.link(name) };
+  }
+
+  #pickHttpProxy(): HttpProxy | null {
+    const proxies = [...this.#cluster.httpProxies.values()];
+    return proxies.length === 0 ? null : this.#random.pick(proxies);
   }
 
   #canEnd({ up, host, api, history }: SystemHost): boolean {

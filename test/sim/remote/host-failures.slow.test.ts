@@ -162,19 +162,38 @@ test('24: a host that boots with its clock in 1970 connects', async () => {
     between(40, 46),
   );
   expect(observer.told()).toContain('firing r1/shop');
+  // By the clock of the host, no certificate is valid yet.
+  await run(5 * minuteMs);
+  expect(observer.logged(/_agent_certificate/)).toEqual([]);
 });
 
-test('24: a host that was off for 5 months connects', async () => {
-  const { cluster, system, run } = await started({ servers: 1, hosts });
-  const host = cluster.host('r1');
-  host.end('power');
+/** Lets `r1` be without power for that long, and starts it. */
+async function startAfter(days: number) {
+  const running = await started({ servers: 1, hosts });
+  const { cluster, system, run } = running;
+  cluster.host('r1').end('power');
   await run(70_000);
-  for (const each of [...system.hosts, ...cluster.remotes]) each.host.shiftWallClock(150 * dayMs);
-  cluster.host('s1').host.advanceMonotonicClock(150 * dayMs);
+  for (const each of [...system.hosts, ...cluster.remotes]) each.host.shiftWallClock(days * dayMs);
+  cluster.host('s1').host.advanceMonotonicClock(days * dayMs);
   await run(2 * minuteMs);
-  host.start();
+  cluster.host('r1').start();
   await run(30_000);
+  return running;
+}
+
+test('24: a host that was off for 5 months connects, and renews its expired certificate', async () => {
+  const { cluster, system } = await startAfter(150);
   expect(await cluster.catalog()).toMatchObject({ r1: 'alive', 'r1/shop': 'passing' });
+  const { untilWallMs } = cluster.host('r1').certificate!.validity();
+  expect((untilWallMs - system.clock.wallMs()) / dayMs).toEqual(between(179, 180));
+});
+
+test('24: a host whose certificate expired more than a year ago is refused, and is told to enroll', async () => {
+  const { cluster, system } = await startAfter(400);
+  expect((await cluster.catalog()).r1).not.toBe('alive');
+  expect(system.timeline).toContainEqual(
+    expect.stringMatching(/r1 logs: .*a year after their expiry.*rollcall enroll/),
+  );
 });
 
 test('25: of two copies of a virtual machine behind one NAT, the first keeps its node', async () => {

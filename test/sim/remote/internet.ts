@@ -1,4 +1,5 @@
 /** The network between remote hosts and the servers: names, public addresses and TCP connections. */
+import { isIP } from 'node:net';
 import type { Clock } from '../../../proto/host.ts';
 import type { SimHost } from '../machine/host.ts';
 import type { SeededRandom } from '../machine/random.ts';
@@ -9,6 +10,10 @@ import { Uplink } from './uplink.ts';
 const synRetryMs = 1_000;
 const synRetriesMax = 6;
 const lanDelayMs = 0.5;
+
+export function systemError(code: string): Error {
+  return Object.assign(new Error(code), { code });
+}
 
 export class Internet {
   /** DNS: the address of each name. */
@@ -34,6 +39,14 @@ export class Internet {
       this.#addresses += 1;
       return `198.18.${this.#addresses >> 8}.${this.#addresses & 0xff}`;
     });
+  }
+
+  /** Resolves with the address of a name, and rejects like `dns.lookup`. An address needs no DNS. */
+  async lookUp(name: string, uplink: Uplink | null): Promise<string> {
+    if (isIP(name) !== 0) return name;
+    const address = uplink?.hasDns === false ? undefined : this.names.get(name);
+    if (address === undefined) throw systemError('EAI_AGAIN');
+    return address;
   }
 
   /** A host has one such port. Returns the function that closes it. */
@@ -65,12 +78,12 @@ export class Internet {
       }
       await wait(2 * route.delayMs());
       const listener = this.#listeners.get(address);
-      if (listener === undefined) throw new Error('connection refused');
+      if (listener === undefined) throw systemError('ECONNREFUSED');
       const [near, far] = Socket.pair(this.#clock, client, listener, route);
       listener.process.after(0, () => listener.accept(far));
       return near;
     }
-    throw new Error('connection timed out');
+    throw systemError('ETIMEDOUT');
   }
 
   #route(client: Owner, uplink: Uplink | null, address: string): Route {

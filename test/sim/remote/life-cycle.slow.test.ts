@@ -26,6 +26,20 @@ test('28: remote hosts can enroll only after the upgrade is finalized, and clien
   expect((await answer).rows.nodes).toContainEqual(expect.objectContaining({ name: 'r1', state: 'alive' }));
 });
 
+test('28: the evidence of a failure has what a client agent of 1.0 prints, and the catalog has no address', async () => {
+  const { cluster, system, observer, run } = await started({ servers: 1, hosts: siteOf('lisbon', 2) });
+  cluster.link('lisbon').isUp = false;
+  await run(70_000);
+  for (const node of ['lisbon', 'lisbon-1', 'lisbon-2'])
+    expect(observer.event(`node.failed ${node}`).Evidence).toMatchObject({
+      Witnesses: ['s1'],
+      Address: node,
+    });
+  const params = { query: { of: 'nodes' }, mode: 'stale', maxStaleMs: null } as const;
+  const { nodes } = (await callLeader(system, 'catalog.query', params)).rows;
+  expect(nodes.filter(({ address }) => address !== '').map(({ name }) => name)).toEqual(['s1']);
+});
+
 test('remote agents return by themselves to a server that was restored from an older disk, and a dead one fails', async () => {
   const { cluster, observer, run } = await started({
     servers: 1,
@@ -49,6 +63,23 @@ test('remote agents return by themselves to a server that was restored from an o
     'lisbon-1': 'alive',
   });
   expect(observer.logged(/^node\.failed [rl]/)).toEqual(['node.failed r2']);
+});
+
+test('a host that the restored server lacks is enrolled again with its site, but not a host that was removed', async () => {
+  const { cluster, system, run } = await started({ servers: 1, hosts: { r1: {}, stolen: {} } });
+  const server = cluster.host('s1');
+  await callLeader(system, 'node.retire', { node: 'stolen', evenIfAlive: true });
+  await run(5_000);
+  const image = server.takeImage();
+  for (const host of await cluster.enroll(siteOf('lisbon', 2))) host.start();
+  await run(20_000);
+  server.restore(image);
+  cluster.host('lisbon-1').programs[0]!.isUp = false;
+  server.start();
+  await run(45_000);
+  const catalog = await cluster.catalog();
+  expect(catalog).toMatchObject({ lisbon: 'alive', 'lisbon-1/shop': 'critical', 'lisbon-2': 'alive' });
+  expect(catalog.stolen).not.toBe('alive');
 });
 
 test('a client agent that becomes a remote agent keeps its node and its history', async () => {

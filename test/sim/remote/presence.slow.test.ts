@@ -63,7 +63,7 @@ test('a client agent can become a remote agent without an orderly stop, and a cl
   await run(5_000);
   const applicant = { host: enrollingHost(host), joinSecretHash: hashSecret('client'), clusterId: '' };
   await callLeader(system, 'enrollment.enroll', applicant);
-  Object.assign(host, { configure, hostPorts });
+  Object.assign(host, { configure, hostPorts, certificate: undefined });
   system.tcp.certificates.set(host.host.site, certificate);
   host.start();
   await run(90_000);

@@ -1,12 +1,14 @@
 /** What a stolen remote host and a stranger can do. The numbers are those of the scenarios in README.md; `../liar` tries random lies. */
 import { expect, test } from 'vitest';
 import { connectRpc, makeRpcHost, type RpcConnection } from '../../../proto/rpc/client.ts';
+import { refusalsPerAddressMax } from '../../../server/enrollment/exchanges.ts';
 import { VirtualProcess } from '../machine/process.ts';
 import { apply, callLeader, targetOf } from '../system/applying.ts';
 import { gossipKey, tokenOf, tokenPurposes } from '../system/enrollment.ts';
 import type { SystemHost } from '../system/host.ts';
 import { type RemoteCluster, sharedName } from './cluster.ts';
 import { started } from './scenario.ts';
+import { badAttempts, flood } from './strangers.ts';
 
 /** Resolves with the result, or with the error. */
 async function outcome<T>(cluster: RemoteCluster, promise: Promise<T>): Promise<T | Error> {
@@ -138,4 +140,24 @@ test('27: each port refuses the certificates of the other, without a word about 
   );
   await run(70_000);
   expect(observer.everything()).toEqual([]);
+});
+
+test('27: a flood of wrong join tokens is refused, fills neither the log nor Raft, and keeps no host out', async () => {
+  const { cluster, system, observer, run } = await started({ hosts: { r1: {} } });
+  const url = `https://${sharedName}`;
+  const lastIndex = () => Number(system.leader!.api!.raftStatus()!.last_log_index);
+  const [before, { dials }] = [lastIndex(), cluster.link('r1')];
+  const answers = (await outcome(cluster, flood(cluster, url, badAttempts(300)))) as string[];
+  expect(new Set(answers.map((answer) => JSON.parse(answer).outcome))).toEqual(new Set(['refused']));
+  expect(answers.join()).not.toMatch(/\b[sr]\d\b|dc1/);
+  expect(lastIndex() - before).toBeLessThan(3);
+  const logged = system.timeline.filter((line) => line.includes('did not enroll stranger'));
+  expect(logged).toHaveLength(system.servers.length * refusalsPerAddressMax);
+  expect(observer.everything()).toEqual([]);
+  // Behind the reverse proxy, this host has the same address as the flood. Its secret is the one that `enroll` gave `r1`.
+  const valid = await outcome(cluster, flood(cluster, url, [{ secret: '{}', role: 'remote' }]));
+  expect(String(valid)).toContain('grantedRemote');
+  await run(70_000);
+  expect(observer.logged(/r1/)).toEqual([]);
+  expect(cluster.link('r1').dials).toBe(dials);
 });

@@ -49,11 +49,17 @@ export async function runRemoteSeed({ seed, minutes }: RemoteRunOptions): Promis
     { r1: {}, ...(random.chance(0.5) && { r2: {} }) },
     ...['lisbon', 'porto', 'faro'].slice(0, random.int(1, 4)).map((site) => siteOf(site, random.int(2, 5))),
   );
+  const withProxy = ['r1', 'lisbon', 'porto'].filter(() => random.chance(0.4));
+  const completed = (name: string, host: RemoteHostOptions) => ({
+    ...host,
+    file,
+    usesHttpProxy: withProxy.includes(host.site ?? name),
+  });
   const cluster = await RemoteCluster.create({
     seed,
     servers: random.pick([3, 3, 3, 5]),
     isDirect,
-    hosts: Object.fromEntries(Object.entries(hosts).map(([name, host]) => [name, { ...host, file }])),
+    hosts: Object.fromEntries(Object.entries(hosts).map(([name, host]) => [name, completed(name, host)])),
     serverFile: { notify: { routes: [{ receiver: 'ops', flapping: false }], outage: { min: 1_000 } } },
   });
   const { system } = cluster;

@@ -80,7 +80,10 @@ export class RemoteTruth {
     this.closed.set(isClosed, nowMs);
     for (const { host, name, living, silent, undisturbed } of this.hosts) {
       const link = this.#cluster.link(name);
-      const canSend = runs(host) && link.isUp && !isClosed;
+      // Without DNS, a process has an address only if it has connected before.
+      const hasAddress = link.hasDns || link.connectedProcesses.get(host.host) === host.host.starts;
+      const hasWayOut = link.isUp && (this.#cluster.httpProxies.get(name)?.works ?? true);
+      const canSend = runs(host) && hasAddress && hasWayOut && !isClosed;
       silent.set(!canSend, nowMs);
       living.set(canSend && reachesMajority, nowMs);
       undisturbed.set(canSend && isCalm && !isHidden && link.lossShare === 0, nowMs);

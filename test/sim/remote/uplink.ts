@@ -1,4 +1,5 @@
 /** The link of a site or of a single remote host to the internet, with its NAT router. No connection comes in through it. */
+import type { SimHost } from '../machine/host.ts';
 import type { SeededRandom } from '../machine/random.ts';
 import type { Route } from './socket.ts';
 
@@ -17,6 +18,8 @@ export class Uplink {
   bytes = 0;
   /** The number of connections that were attempted. */
   dials = 0;
+  /** For each host: `SimHost.starts` of the last process that has reached a server. */
+  readonly connectedProcesses = new Map<SimHost, number>();
   readonly #random: SeededRandom;
   readonly #newAddress: () => string;
   #address: string;

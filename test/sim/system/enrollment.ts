@@ -8,6 +8,7 @@ import { hashSecret } from '../../../proto/acl/secret.ts';
 import type { EnrollingHost } from '../../../proto/schema/rpc/enrollment.ts';
 import type { Authority } from '../../../server/enrollment/authority.ts';
 import { wallStartMs } from '../machine/clock.ts';
+import { certificateIssuedAt, certificateTtlMs } from './certificate.ts';
 import { configOf, type WholeSystem } from './cluster.ts';
 import type { SystemHost } from './host.ts';
 
@@ -92,9 +93,9 @@ async function install(system: WholeSystem, host: SystemHost, options: Enrollmen
       ca: rootCertificates[0]!,
       caKey: '',
       datacenter: config.datacenter,
-      certificateTtlMs: dayMs,
+      certificateTtlMs,
       initial: isFirst ? initialEnrollment(host, options) : null,
-      issue: async ({ node }) => `certificate of ${node}`,
+      issue: async () => certificateIssuedAt(process.wallMs()),
     }),
     ...serverPorts(process),
   });

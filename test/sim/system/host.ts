@@ -7,6 +7,7 @@ import { setMaxListeners } from 'node:events';
 import { type Agent, startAgent } from '../../../agent/agent.ts';
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
 import { type ServerHostPorts, startServer } from '../../../agent/daemon/start-server.ts';
+import type { OwnCertificate } from '../../../agent/enrollment/renewal.ts';
 import type { HttpContext } from '../../../agent/http/context.ts';
 import type { AgentLogger } from '../../../agent/logger.ts';
 import type { AgentHost } from '../../../agent/start/context.ts';
@@ -70,6 +71,8 @@ export class SystemHost {
   serverPorts: (process: VirtualProcess) => Partial<ServerHostPorts> = () => ({});
   /** Replaces ports of the agent at the next start. */
   hostPorts: (process: VirtualProcess) => Partial<AgentHost> = () => ({});
+  /** The certificate that the agent renews, from the next start on. Default: none. */
+  certificate: OwnCertificate | undefined;
   /** The logger at the next start. */
   logger: AgentLogger;
   /** The agent has ended because of an error, and the service manager will start it again. */
@@ -287,6 +290,7 @@ export class SystemHost {
               })
           : null,
         keys: this.keys,
+        certificate: this.certificate,
         readConfig: async () => this.#config(),
         configSignature: async () => '',
         onEnd: end,
