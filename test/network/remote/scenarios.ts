@@ -195,7 +195,7 @@ async function timeLimit(it: Installation): Promise<void> {
     const finding = async () => {
       await pause(15_000);
       return (
-        /connections were closed after about \ds.*Raise its limit/s.exec(await doctor(it, 'till')) ??
+        /connections were closed after about \d s.*Raise its limit/s.exec(await doctor(it, 'till')) ??
         undefined
       );
     };
