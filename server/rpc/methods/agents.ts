@@ -9,6 +9,7 @@ import { type ErrorCode, ExpectedError, isExpected } from '../../../proto/errors
 import type { RpcCalls } from '../../../proto/rpc.ts';
 import { targetCheckId } from '../../../proto/schema/constants.ts';
 import { agentRpc } from '../../../proto/schema/rpc/agents.ts';
+import type { AgentConnection } from '../../host.ts';
 import { verifyAgentsOf } from '../caller.ts';
 import { defineMethods, type MethodRequest } from '../method.ts';
 import { linkDelayMs } from '../slow-links.ts';
@@ -33,6 +34,8 @@ const agentTimeoutMs = 1_500;
  * agent's disk.
  */
 const workTimeoutMs = 60_000;
+/** Timeout for the ping before such work. It is generous, because a busy agent should still get the request. */
+const workPingTimeoutMs = 5_000;
 /** Timeout for a change of the gossip keys, which the agent saves before it answers. The command waits 30 s for all agents together. */
 const keyChangeTimeoutMs = 5_000;
 /** Extra timeout when the request goes through another server. */
@@ -130,7 +133,7 @@ export async function askAgent<M extends AgentMethod>(
     return firstOf(asked, params.node);
   }
   const { nodeId, agent } = await findAgent(params, context);
-  if (agent !== null) return agent.call(method, params, { timeoutMs });
+  if (agent !== null) return callAgent(agent, method, params, context);
   // If the node is a server, ask only that server, because its agent is connected to no other.
   const others = consensusOf(context).fsm.state.servers.has(nodeId) ? [nodeId] : context.otherServers();
   return firstOf(others.map(askServer), params.node);
@@ -144,16 +147,40 @@ export async function askConnectedAgent<M extends AgentMethod>(
   params: AgentParams<M>,
   context: MethodContext,
 ): Promise<RpcCalls[M]['answer']> {
-  const options = { timeoutMs: timeoutOf(method, params, context) };
   const remote = remoteRowOf(params, context);
   if (remote !== undefined) {
     const agents = verifyAgentsOf(context, { node: remote.name, nodeId: params.nodeId ?? remote.id });
-    const asked = agents.map(async (agent) => (await agent).call(method, params, options));
+    const asked = agents.map(async (agent) => callAgent(await agent, method, params, context));
     return firstOf(asked, params.node);
   }
   const { agent } = await findAgent(params, context);
   if (agent === null) throw noConnection(params.node);
-  return agent.call(method, params, options);
+  return callAgent(agent, method, params, context);
+}
+
+/**
+ * Calls a method on one connection. A request for work is sent only if the agent answers a ping first. Otherwise the request would wait in
+ * the connection of a paused or cut-off agent, and take effect when that agent returns, long after the caller has seen an error.
+ */
+async function callAgent<M extends AgentMethod>(
+  agent: AgentConnection,
+  method: M,
+  params: AgentParams<M>,
+  context: MethodContext,
+): Promise<RpcCalls[M]['answer']> {
+  const { node } = params;
+  if (isWork(method)) {
+    const timeoutMs = workPingTimeoutMs + delayOf(params, context);
+    // Any other error shows that the agent answers, or occurs again in the call below.
+    await agent.call('agent.ping', { node }, { timeoutMs }).catch((error: unknown) => {
+      if (isExpected(error, 'TIMEOUT')) throw noConnection(node);
+    });
+  }
+  return agent.call(method, params, { timeoutMs: timeoutOf(method, params, context) });
+}
+
+function isWork(method: AgentMethod): boolean {
+  return method === 'agent.run' || method === 'agent.maintenance';
 }
 
 /**
@@ -168,8 +195,11 @@ function remoteRowOf({ node }: AgentName, context: MethodContext) {
 function timeoutOf(method: AgentMethod, params: AgentName, context: MethodContext): number {
   if (method === 'agent.keyring' && 'operation' in params && params.operation !== 'list')
     return keyChangeTimeoutMs;
-  if (method === 'agent.run' || method === 'agent.maintenance') return workTimeoutMs;
-  return agentTimeoutMs + linkDelayMs(consensusOf(context).fsm.state.catalog.node(params.node));
+  return isWork(method) ? workTimeoutMs : agentTimeoutMs + delayOf(params, context);
+}
+
+function delayOf({ node }: AgentName, context: MethodContext): number {
+  return linkDelayMs(consensusOf(context).fsm.state.catalog.node(node));
 }
 
 /**

@@ -90,3 +90,21 @@ test.each(['site', 'servers'])(
     expect(observer.told()).toEqual(['resolved lisbon-1', 'firing lisbon']);
   },
 );
+
+test('maintenance of a host that does not answer is refused, and does not begin when the host returns', async () => {
+  const { cluster, system, run } = await started({ servers: 1, hosts: siteOf('lisbon', 2) });
+  const node = 'lisbon-1';
+  const enable = () =>
+    callLeader(system, 'agent.maintenance', { node, service: '', enable: true, reason: 'repair' });
+  const listed = async () => (await callLeader(system, 'maintenance.list', { node })).rows;
+  cluster.host(node).pause();
+  await run(5_000);
+  const refusal = await enable().catch((error: unknown) => error);
+  cluster.host(node).resume();
+  await run(30_000);
+  expect(await listed()).toEqual([]);
+  expect(refusal).toMatchObject({ message: `no server has a connection to the agent of ${node}` });
+  await enable();
+  await run(2_000);
+  expect(await listed()).toMatchObject([{ reason: 'repair' }]);
+});
