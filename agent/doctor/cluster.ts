@@ -149,8 +149,10 @@ export async function examineClock({ rpc, clock }: RunningAgent): Promise<Result
   const measured = await leaderClock(rpc, clock).measure(timeoutMs);
   if (measured === null) return [skipped('There is no leader to compare with.')];
   const { offsetMs, certainMs } = measured;
-  if (certainMs < offsetWarningMs)
+  if (Math.abs(offsetMs) < offsetWarningMs)
     return [passing(`The clock differs from the leader's by ${Math.abs(offsetMs).toFixed(0)} ms.`)];
+  // The time for which a request has waited for a connection looks like an offset.
+  if (certainMs < offsetWarningMs) return [skipped('The leader answered too slowly to compare the clocks.')];
   const message = `The clock is ${Math.abs(offsetMs / 1_000).toFixed(1)} s ${offsetMs < 0 ? 'behind' : 'ahead of'} the leader's.`;
   const advice = 'Turn on NTP on both hosts: timedatectl set-ntp true';
   return [(certainMs < offsetCriticalMs ? warning : critical)(message, advice)];

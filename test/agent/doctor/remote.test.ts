@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
+import { examineClock, type RunningAgent } from '../../../agent/doctor/cluster.ts';
 import { examineEnds } from '../../../agent/doctor/remote.ts';
+import { VirtualClock } from '../../sim/machine/clock.ts';
 
 /** Connections that have followed each other, with these ages in seconds. The last one has ended at 0. */
 function ended(...ages: number[]) {
@@ -19,4 +21,14 @@ test('connections that keep ending at the same age are reported, until that has 
 
 test('reloads of a proxy at different times are no finding', () => {
   expect(examineEnds(ended(20, 60, 61, 300, 45), 0)).toEqual([]);
+});
+
+test('the wait for a connection is not reported as a difference of the clocks', async () => {
+  const clock = new VirtualClock();
+  const call = async () => {
+    clock.runFor(5_000);
+    return { wallMs: clock.wallMs() };
+  };
+  const agent = { clock, rpc: { call } } as unknown as RunningAgent;
+  expect(await examineClock(agent)).toMatchObject([{ Status: 'skipped' }]);
 });
