@@ -18,6 +18,11 @@ const retestMs = 600_000;
 const testsMax = 16;
 /** The port counts as closed after this many tests in a row, each followed by an answer of the agent. A paused host fails a test too. */
 const failuresMin = 3;
+/**
+ * If the servers reach none of more than this many hosts, the fault is probably at the servers. The failed pings of gossip then decide
+ * which host gets a warning. With fewer hosts, a firewall on each of them is more likely.
+ */
+const allClosedMax = 10;
 /** Longer than a test, which takes up to 3 s. */
 const timeoutMs = 5_000;
 
@@ -36,6 +41,8 @@ export class ClosedPorts {
   readonly #queue = new Set<string>();
   /** The last test of each of the other hosts, oldest first. */
   readonly #tested = new Map<string, { readonly key: string; readonly atMs: number }>();
+  /** Whether a server has reached any host, in the previous and in the current interval. */
+  #hasReached = { before: false, now: false };
 
   /** Runs until `signal` aborts at the end of the term. */
   constructor(context: LivenessContext, signal: AbortSignal) {
@@ -78,6 +85,11 @@ export class ClosedPorts {
       this.#tested.delete(node);
     }
     const nodes = [this.#doubts.keys(), this.#queue].flatMap((names) => [...names].slice(0, testsMax));
+    // Another host shows whether the servers can connect at all.
+    const [other] = this.#tested.keys();
+    if (other !== undefined && [...this.#doubts.values()].some(({ failures }) => failures < failuresMin))
+      nodes.push(other);
+    this.#hasReached = { before: this.#hasReached.now, now: false };
     await Promise.all([...new Set(nodes)].map((node) => this.#test(node)));
   }
 
@@ -100,16 +112,26 @@ export class ClosedPorts {
     const servers: string[] = [];
     for (const ids of [own, voters().filter((id) => !own.includes(id))]) {
       const results = await Promise.all(ids.map((id) => this.#isOpen(id, row)));
-      if (results.includes(true)) return undefined;
+      if (results.includes(true)) {
+        this.#hasReached.now = true;
+        return undefined;
+      }
       servers.push(...ids.filter((_, at) => results[at] === false).flatMap((id) => nameOf(id) ?? []));
       if (servers.length === 0) return known?.failures ? known : undefined;
     }
     // A leader that is cut off from the host proves nothing by itself.
     if (2 * servers.length <= voters().length) return known;
     const failures = known?.failures ?? 0;
+    if (failures === failuresMin - 1 && this.#mayServersBeAtFault()) return known;
     const isCounted =
       failures >= failuresMin || (await askServers(this.#context, row, isAnswer)).answers.some(isAnswer);
     return { key: keyOf(row), failures: isCounted ? failures + 1 : 0, servers: servers.sort() };
+  }
+
+  /** Whether the servers reach no host at present, although there are more hosts to test or many hosts in doubt. */
+  #mayServersBeAtFault(): boolean {
+    if (this.#hasReached.before) return false;
+    return this.#tested.size + this.#queue.size > 0 || this.#doubts.size > allClosedMax;
   }
 
   /** Whether the server reaches the gossip port by TCP or by UDP; null if the server could not test that. */

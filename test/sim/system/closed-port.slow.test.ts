@@ -95,3 +95,18 @@ test('a host to which only the leader cannot connect gets no advice, and neither
   a1.end('power');
   expect(await warningsAfter(60_000)).toEqual([]);
 });
+
+test('a server that can no longer connect to any of many clients puts no warning on them', async () => {
+  const { system, closed, blindServers, warningsAfter, a1 } = await start(1, 11);
+  system.start();
+  await system.clock.settleFor(15_000);
+  blindServers.add('s1');
+  // The return of a host makes the leader test that host before the others.
+  a1.end('power');
+  await system.clock.settleFor(20_000);
+  a1.start();
+  expect(await warningsAfter(120_000)).toEqual([]);
+  blindServers.clear();
+  closed.add('a1');
+  expect(await warningsAfter(20_000)).toEqual([advice('check.added a1 s1 cannot reach a1')]);
+});
