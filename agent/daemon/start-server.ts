@@ -3,7 +3,6 @@
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
 import { keyToBase64 } from '../../proto/gossip/encryption.ts';
 import type { Endpoint } from '../../proto/host.ts';
-import { lazyImport } from '../../proto/lazy-import.ts';
 import { connectionsMax as socketsMax } from '../../proto/rpc/tcp.ts';
 import type { PortTester } from '../../proto/schema/rpc/liveness.ts';
 import { requireFreeSpace } from '../../proto/store/free-space.ts';
@@ -13,6 +12,7 @@ import { EnrollmentExchanges } from '../../server/enrollment/exchanges.ts';
 import type { NotifyPorts } from '../../server/notify/notify-task.ts';
 import { RpcTransport } from '../../server/rpc/transport.ts';
 import { Server } from '../../server/server.ts';
+import { testPorts } from '../doctor/test-ports.ts';
 import { outdatedServerAdvice } from '../enrollment/advice.ts';
 import { rightsFor } from '../fleet/address-rules.ts';
 import type { EmbeddedServer, ListeningServer, ServerContext } from '../server-client/embedded-server.ts';
@@ -25,7 +25,6 @@ import type { AddressRefusal } from './receiver-host.ts';
 const tickMs = 100;
 /** Longer than the 1.5 s after which other servers dial again; see `ServerConfig.singleVoterWaitMs`. */
 const singleVoterWaitMs = 2_000;
-const loadPortTest = lazyImport(() => import('../doctor/test-ports.ts'));
 
 /**
  * Imports the code of the notification receivers, including undici, on demand. A server that sends no
@@ -44,8 +43,7 @@ export interface ServerHostPorts extends Pick<NotifyPorts, 'makeReceiver' | 'pin
 function realPorts(context: ServerContext, refusalOf?: AddressRefusal): ServerHostPorts {
   return {
     loadAuthority,
-    testPorts: async (target) =>
-      (await loadPortTest()).testPorts(target, context.config, context.keyring().keys),
+    testPorts: (target) => testPorts(target, context.config, context.keyring().keys),
     async makeReceiver(config) {
       const { makeReceiver } = await import('../../server/notify/receivers/index.ts');
       return makeReceiver(config, await loadHost(context, refusalOf));
