@@ -7,7 +7,7 @@ import { joinNames } from '../../../proto/text/join-names.ts';
 import { shownCheckId, storedCheckId } from '../../../proto/text/plain-words.ts';
 import type { ApiLocalCheck, ApiCheck as CatalogCheck } from '../../http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
-import type { Api } from '../http-api.ts';
+import { type Api, HttpError } from '../http-api.ts';
 import { awaySentences, isOutdated, kindColumn, readAwayHosts, readFailedNodes } from '../listed-nodes.ts';
 import { anyEquals, requireNode, similarNames, unknownName, warnIfHidden } from '../names.ts';
 import { shortDuration, timeOrAge } from '../output/age.ts';
@@ -62,7 +62,7 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
   const api = apiOf(options, io);
   const path = options.local ? undefined : await selectionOfPath(api, name, options);
   if (path !== undefined) return show(undefined, { ...options, ...path }, io);
-  const found = await read(name, options, api);
+  const found = await (options.local ? readLocal(api, options, io) : read(name, options, api));
   const named =
     name === undefined
       ? found
@@ -155,12 +155,27 @@ function namesOf(check: ApiCheck): string[] {
 }
 
 /**
+ * Fetches the checks of the agent. Without a server, the agent can verify only the tokens that it has seen since its start, and its
+ * recovery token, which may not read services.
+ */
+async function readLocal(api: Api, options: Options, io: Io): Promise<readonly ApiCheck[]> {
+  const readWith = async (reader: Api) => Object.values(await reader.json('/v1/agent/checks'));
+  return readWith(api).catch(async (error: unknown) => {
+    if (!(error instanceof HttpError) || error.status < 500) throw error;
+    const checks = await readWith(apiOf(options, io, 'recovery'));
+    await io.printError(
+      'warning: the checks of services are left out, because no server can verify the token\n',
+    );
+    return checks;
+  });
+}
+
+/**
  * Fetches the checks, filtered by the servers as far as possible. The caller must filter by status again, because the
  * API uses Consul's statuses: a request for `critical` also returns checks that are stale or in maintenance.
  */
 async function read(name: string | undefined, options: Options, api: Api): Promise<readonly ApiCheck[]> {
-  const { local, node, service, status = 'any' } = options;
-  if (local) return Object.values(await api.json('/v1/agent/checks'));
+  const { node, service, status = 'any' } = options;
   const query = {
     output: 'live',
     stale: options.stale ? '' : undefined,

@@ -12,7 +12,7 @@ import { run } from '../../../../agent/cli/program.ts';
 import type { AgentConfig } from '../../../../agent/config/agent-config.ts';
 import { answerChallenge } from '../../../../agent/http/access/agent-proof.ts';
 import { startApi } from '../../http/harness.ts';
-import { rollcall, Terminal } from '../harness.ts';
+import { fakeAgent, rollcall, Terminal } from '../harness.ts';
 
 const tokens = { 'operator.token': 'secret-of-the-operator', 'recovery.token': 'secret-for-recovery' };
 const refusal = 'did not prove that it is the agent of this host';
@@ -155,4 +155,28 @@ test('commands ask for a restart of an agent that was started before its host wa
       /^rollcall: The agent still runs without its enrollment: restart/,
     );
   expect((await rollcall(['members', '--token', 'anonymous'], env)).code).toBe(0);
+});
+
+test('`checks --local` uses the recovery token if no server can verify the other token, and says what is missing', async () => {
+  const disk = {
+    Node: 'web',
+    CheckID: 'disk',
+    ServiceID: '',
+    Status: 'critical',
+    Output: 'is full',
+    Notes: '',
+  };
+  const agent = await fakeAgent(
+    ({ headers }) =>
+      JSON.stringify(headers).includes(tokens['recovery.token'])
+        ? { body: { disk } }
+        : { status: 500, body: 'No known Consul servers' },
+    () => tokens['recovery.token'],
+  );
+  const env = await userOf(Number(agent.address.split(':').at(-1)));
+  expect(await rollcall(['checks', '--local'], env)).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('is full'),
+    error: expect.stringContaining('the checks of services are left out'),
+  });
 });
