@@ -32,6 +32,10 @@ const urlLeadsToPort = 'that the URL leads to `ports.remote` of a server';
 const checkTheUrl = `check ${urlLeadsToPort}`;
 const passUpgrades =
   'let the proxy pass WebSockets: nginx needs `proxy_http_version 1.1` and `proxy_set_header` for Upgrade and Connection, and a Squid that inspects TLS needs `http_upgrade_request_protocols websocket allow all`';
+const timeoutCodes = ['ABORT_ERR', 'ETIMEDOUT'];
+/** The packets that open a TCP connection are small. Those of a TLS handshake are the first that have the full size. */
+const checkMtu =
+  'if so, the link may lose large packets because its MTU is too small (as with a VPN or PPPoE): try a lower MTU on this host (`ip link set dev INTERFACE mtu 1280`), or turn on MSS clamping on the router';
 const proxyPassword =
   'put the right user and password into the address of the proxy (`remote.proxy`, or `--proxy` of `rollcall enroll`)';
 
@@ -64,7 +68,8 @@ export function failureOfError(step: DialStep, error: unknown, { url, proxy }: R
       server,
       'check that this port speaks HTTPS, and that its reverse proxy has a certificate for this name',
     );
-  return failure(server, `check that the servers run, and ${urlLeadsToPort}`);
+  const checkServers = `check that the servers run, and ${urlLeadsToPort}`;
+  return failure(server, timeoutCodes.includes(code) ? `${checkServers}; ${checkMtu}` : checkServers);
 }
 
 /** Describes a refused CONNECT. The proxy has refused, whatever the status: tinyproxy answers a wrong password with 401. */

@@ -5,3 +5,8 @@ export const servicePatternRule = 'must be one service name or pattern, such as 
 
 /** The list of a remote host whose join token has none. */
 export const noService = ['!*'] as const;
+
+/** Returns a list of allowed services as commands print it. */
+export function servicesText(services: readonly string[]): string {
+  return services.join() === noService.join() ? 'no services' : services.join(' ');
+}

@@ -2,6 +2,7 @@
 import { Command } from 'commander';
 import type { ApiChangedHost } from '../../../proto/schema/api/allowed-services.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
+import { servicesText } from '../../../proto/text/service-pattern.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { collectServices } from '../enrollment/service-patterns.ts';
 import { parseJson, pathSegment } from '../http-api.ts';
@@ -36,7 +37,7 @@ async function list(options: SharedOptions, io: Io): Promise<void> {
   await printTable(
     io,
     ['Node', 'Services'],
-    hosts.map(({ Node, Services }) => [Node, Services.join(' ')]),
+    hosts.map(({ Node, Services }) => [Node, servicesText(Services)]),
   );
 }
 
@@ -45,7 +46,7 @@ async function set(node: string, service: string[], options: SharedOptions, io: 
   const answer = await api.put(`/v1/enrollment/services/${pathSegment(node)}`, { service });
   const host = parseJson<ApiChangedHost>(answer, api.base);
   if (options.format === 'json') return printJson(io, host);
-  await io.print(`${host.Node} may register: ${host.Services.join(' ')}\n`);
+  await io.print(`${host.Node} may register: ${servicesText(host.Services)}\n`);
   if (host.Removed.length > 0)
     await io.print(`Removed its instances of: ${stripControlChars(joinNames(host.Removed))}\n`);
 }

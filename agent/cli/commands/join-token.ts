@@ -12,6 +12,7 @@ import {
   roleText,
 } from '../../../proto/enrollment/join-token.ts';
 import type { ApiRevokedHosts } from '../../../proto/schema/api/join-tokens.ts';
+import { servicesText } from '../../../proto/text/service-pattern.ts';
 import type { CreatedJoinToken } from '../../http/enrollment/join-tokens-schemas.ts';
 import {
   apiOf,
@@ -120,7 +121,7 @@ async function list(options: SharedOptions, io: Io): Promise<void> {
         State,
         MaxUses === null ? `${Uses}` : `${Uses} of ${MaxUses}`,
         timeOf(Expires),
-        Services.join(' '),
+        servicesText(Services),
         Description,
         namesText(hosts.slice(0, shownHostsMax), HostCount),
       ];

@@ -56,7 +56,11 @@ function formatEvent(event: HealthEvent | LocalEvent, { display, isLive }: Event
     'Suppressed' in event && event.Suppressed ? `[${event.Suppressed}]` : '',
     'Omitted' in event && event.Omitted > 0 ? `(${event.Omitted} earlier changes omitted)` : '',
   ];
-  const output = stripControlChars(event.Output.trim().replaceAll(/\s*\n\s*/g, ' ⏎ '));
+  const output = stripControlChars(
+    outputOf(event)
+      .trim()
+      .replaceAll(/\s*\n\s*/g, ' ⏎ '),
+  );
   const lines: string[] = [];
   const add = (part: string, cut: typeof cutEnd) => {
     const last = lines.pop();
@@ -72,6 +76,14 @@ function formatEvent(event: HealthEvent | LocalEvent, { display, isLive }: Event
   else if (output !== '') add(cutEnd(output, outputCharactersMax), cutEnd);
   const text = lines.join('\n');
   return display.colors ? text.replace(/(?<=→ )\w+/, (status) => paintStatus(status)) : text;
+}
+
+/** The event `journal.lost` has no output, and its number is in the evidence. */
+function outputOf({ Kind, Cause, Output, Evidence }: HealthEvent | LocalEvent): string {
+  if (Kind !== 'journal.lost' || Evidence === null) return Output;
+  const { Count, Since } = Evidence as { Count: number; Since: string };
+  if (Cause === 'limit') return `Services and checks that were left out: ${Count}`;
+  return `${Count === 1 ? '1 change was' : `${Count} changes were`} lost since ${Since}.`;
 }
 
 function change({ From, To }: Pick<HealthEvent, 'From' | 'To'>): string {

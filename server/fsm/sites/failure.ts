@@ -69,6 +69,7 @@ function failSite(change: SiteChange, site: NodeRow, link: LinkFailedBody['link'
     changedClusterMs: state.clusterMs,
     returns: null,
     ...(missed && { missed }),
+    ...(known?.returns && known.lostChanges && { lostChanges: known.lostChanges }),
   });
 }
 

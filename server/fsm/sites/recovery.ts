@@ -13,7 +13,7 @@ import { end, momentOf } from '../problems/lifecycle.ts';
 import { rowsOf } from '../problems/state.ts';
 import { putFailedWith, putSite, type SiteChange } from './rows.ts';
 import { hostsOfSite, type Returns } from './state.ts';
-import { endedChecksText, siteRecoveryText } from './texts.ts';
+import { endedChecksText, lostChangesText, siteRecoveryText } from './texts.ts';
 
 /** Handles an event after which a remote host is no longer failed. Returns whether the table has changed. */
 export function onHostEvent(change: SiteChange, { Kind, Node, Evidence }: HealthEvent): boolean {
@@ -25,6 +25,16 @@ export function onHostEvent(change: SiteChange, { Kind, Node, Evidence }: Health
   // The absence of a host that had failed alone says nothing about its site.
   const absence = row.failedWith === undefined ? undefined : ((Evidence ?? {}) as AbsenceEvidence);
   return recoverLinks(change, row, absence);
+}
+
+/** Handles `journal.lost`, so that the recovery can say that its list of checks is incomplete. Returns whether the table has changed. */
+export function onLostChanges({ catalog, state }: SiteChange, { Node, Cause }: HealthEvent): boolean {
+  const site = catalog.node(Node)?.remote?.site ?? '';
+  const known = state.siteFailures.get(site);
+  if (Cause !== 'overflow' || known === undefined || known.lostChanges?.includes(Node)) return false;
+  if (known.returns === null && catalog.node(site)?.state !== 'failed') return false;
+  state.siteFailures.set(site, { ...known, lostChanges: [...(known.lostChanges ?? []), Node].sort() });
+  return true;
 }
 
 /** Ends the outage of the servers' link if all its hosts were removed or have become client agents, because none of them can end it now. */
@@ -135,6 +145,7 @@ export function applySiteResolved(
   const lines = [
     siteRecoveryText(known.returns, awayCount(change, site)),
     endedChecksText(endedChecks.sort()),
+    lostChangesText(known.lostChanges ?? []),
   ];
   const now = momentOf(change);
   const at = { ...now, wallMs: now.wallMs - Math.round(now.clusterMs - known.changedClusterMs) };

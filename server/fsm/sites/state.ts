@@ -34,6 +34,8 @@ export const siteFailure = z.object({
   returns: returns.nullable(),
   /** Set if hosts were still missing from the failure before. */
   missed: missed.optional(),
+  /** The hosts that have reported lost changes while the problem of the site was open. */
+  lostChanges: z.array(z.string()).readonly().optional(),
 });
 export type SiteFailure = Readonly<z.infer<typeof siteFailure>>;
 

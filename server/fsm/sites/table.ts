@@ -8,6 +8,7 @@ import {
   applySiteResolved,
   linkRecoveredBody,
   onHostEvent,
+  onLostChanges,
   siteResolvedBody,
 } from './recovery.ts';
 import { addSiteOf, removeUnusedSite, type SiteChange } from './rows.ts';
@@ -33,13 +34,13 @@ export const sitesTable = defineTable({
   },
   restore({ state }: SiteChange, saved, { catalogBefore, isSameLog, shiftMs }) {
     // As in the catalog, sites that this cluster already knows keep their current state.
-    for (const [site, { offset, changedClusterMs, returns, missed }] of saved.siteFailures) {
+    for (const [site, { offset, changedClusterMs, returns, ...rest }] of saved.siteFailures) {
       if (isSite(catalogBefore.node(site)) || !isSite(state.catalog.node(site))) continue;
       state.siteFailures.set(site, {
         offset: isSameLog ? offset : 0,
         changedClusterMs: changedClusterMs + shiftMs,
         returns: returns && { ...returns, lastClusterMs: returns.lastClusterMs + shiftMs },
-        ...(missed && { missed }),
+        ...rest,
       });
     }
   },
@@ -49,7 +50,8 @@ export const sitesTable = defineTable({
     'node.failedAlone': { level: 2, version: 1, schema: failedAloneBody, apply: applyFailedAlone },
     'site.resolved': { level: 2, version: 1, schema: siteResolvedBody, apply: applySiteResolved },
   },
-  onEvent: onHostEvent,
+  onEvent: (change: SiteChange, event) =>
+    event.Kind === 'journal.lost' ? onLostChanges(change, event) : onHostEvent(change, event),
   onCatalogChange(change: SiteChange, { nodeSettings, formerSites }) {
     const { catalog } = change;
     const retired = change.events.flatMap(({ Kind, Node }) => (Kind === 'node.retired' ? Node : []));

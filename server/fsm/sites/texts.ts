@@ -63,3 +63,9 @@ export function siteRecoveryText(returns: Returns, away: number): string {
 export function endedChecksText(checks: readonly string[]): string {
   return checks.length === 0 ? '' : `Checks that failed and recovered meanwhile: ${listOf(checks)}.`;
 }
+
+/** Returns '' if there are no hosts. */
+export function lostChangesText(hosts: readonly string[]): string {
+  if (hosts.length === 0) return '';
+  return `Changes of ${listOf(hosts)} were lost (event journal.lost), so checks may have failed that are not listed here.`;
+}

@@ -141,6 +141,8 @@ test.each([
     const dialer = new RemoteDialer(proxy && `127.0.0.1:${port}`);
     const { message } = await failureOf(dialer.dial(`${scheme}://127.0.0.1:${port}`, till, abort.signal));
     expect(message).toMatch(new RegExp(`${step} failed: .*no answer in time`));
+    // A proxy that does not answer the small CONNECT request is no sign of a wrong MTU.
+    expect(message.includes('MTU')).toBe(proxy === null);
     await expect.poll(() => isClosed, { interval: 5 }).toBe(true);
   },
 );

@@ -1,5 +1,7 @@
 /** Remote hosts with the leader's real verdicts, state machine and notifications, in virtual time. Only the servers' contacts are fake. */
+
 import { onTestFinished } from 'vitest';
+import type { JournalRecord } from '../../../proto/schema/journal.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import type { RunReport } from '../../../proto/schema/rpc/liveness.ts';
 import { readAvailability } from '../../../server/fsm/availability/read.ts';
@@ -114,9 +116,24 @@ export class LinkedHosts extends CoreHarness {
 
   /** Sends one status of a check in a batch of its own. */
   report(node: string, id: string, status: 'passing' | 'critical', agoSeconds = 0): void {
+    this.#deliver(node, {
+      kind: 'check.put',
+      check: checkOf(id, { status }),
+      ...this.#next(node, agoSeconds),
+    });
+  }
+
+  /** The agent reports that its journal has overflowed. */
+  reportLoss(node: string): void {
+    this.#deliver(node, { kind: 'lost', count: 7, sinceWallMs: this.fsm.wallMs, ...this.#next(node, 0) });
+  }
+
+  #next(node: string, agoSeconds: number) {
     const revision = this.state.catalog.node(node)!.revision + 1;
-    const observedAtWallMs = this.fsm.wallMs - agoSeconds * 1_000;
-    const record = { kind: 'check.put', revision, observedAtWallMs, check: checkOf(id, { status }) } as const;
+    return { revision, observedAtWallMs: this.fsm.wallMs - agoSeconds * 1_000 };
+  }
+
+  #deliver(node: string, record: JournalRecord): void {
     this.write({
       kind: 'journal',
       v: 1,

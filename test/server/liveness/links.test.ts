@@ -66,6 +66,18 @@ test('the recovery names the checks that failed and recovered meanwhile, and onl
   expect(cluster.told()).toEqual(['ops firing lisbon', 'ops resolved lisbon', 'ops firing lisbon-2/till']);
 });
 
+test('the recovery names the hosts that have lost changes in this outage', async () => {
+  const { cluster, hosts } = await withSite({}, {});
+  for (const host of hosts) {
+    cluster.cutOff(...hosts);
+    await cluster.run(200);
+    for (const each of hosts) await cluster.connect(each);
+    cluster.reportLoss(host);
+    await cluster.run(60);
+    expect(cluster.lastText()).toContain(`Changes of ${host} were lost`);
+  }
+});
+
 test('a host that stays away is notified after its failed_after, also with a new leader every 40 s', async () => {
   const { cluster, hosts } = await withSite({}, {}, {});
   cluster.powerOff(...hosts);

@@ -26,3 +26,15 @@ test.each([
   expect(error).toContain("'a,b'");
   expect(error).toContain(`For several services, write: ${example}`);
 });
+
+test.each(['join-token', 'allowed-services'])('`%s list` says "no services" in words', async (command) => {
+  const Services = ['!*'];
+  const token = { ID: 'a', Role: 'remote', State: 'valid', Uses: 0, MaxUses: 1, Description: '', Services };
+  const answers = {
+    'GET /v1/join-tokens': { body: [{ ...token, Expires: '2026-01-01T00:00:00Z', Hosts: [], HostCount: 0 }] },
+    'GET /v1/enrollment/services': { body: [{ Node: 'till-1', Services }] },
+  };
+  const { out } = await ask(answers, [command, 'list']);
+  expect(out).toContain('no services');
+  expect(out).not.toContain('!*');
+});

@@ -88,3 +88,12 @@ test('the keys of session.ended are not cut off', () => {
   const Output = `The session "${'x'.repeat(100)}" has ended because its node has failed. It held db/leader.`;
   expect(line({ Kind: 'session.ended', Node: 'web-1', Output })).toContain(`web-1  ${Output}`);
 });
+
+test.each([
+  ['overflow', 12, '(by overflow)  12 changes were lost since 2026-11-22T03:00:00.000Z.'],
+  ['overflow', 1, '(by overflow)  1 change was lost since'],
+  ['limit', 3, '(by limit)  Services and checks that were left out: 3'],
+] as const)('journal.lost by %s shows the count %i', (Cause, Count, text) => {
+  const Evidence = { Count, Since: '2026-11-22T03:00:00.000Z' };
+  expect(line({ Kind: 'journal.lost', Node: 'a', Cause, Evidence })).toContain(text);
+});
