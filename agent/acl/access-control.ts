@@ -1,6 +1,6 @@
 /**
  * Resolves ACL tokens to their permissions by asking the servers. An answer is cached for `acl.token_ttl`. While no
- * server can be reached, it is used for longer if `acl.down_policy` allows that.
+ * server can be reached, it is used for longer if `acl.down_policy` allows that, and `SavedRights` keeps it across a restart.
  */
 
 import { LRUCache } from 'lru-cache';
@@ -12,6 +12,7 @@ import type { Clock } from '../../proto/host.ts';
 import type { ResolvedToken, Rpc } from '../../proto/rpc.ts';
 import type { PolicyRule } from '../../proto/schema/acl.ts';
 import type { AclConfig, AclTokens } from '../config/agent-config.ts';
+import type { SavedRights } from './saved-rights.ts';
 
 /** Maximum number of cached tokens. The least recently used token is evicted first. */
 const knownMax = 10_000;
@@ -36,6 +37,8 @@ export interface AccessControlPorts {
   readonly isServer: boolean;
   /** Returns the agent's own tokens, which a reload may change. */
   tokens(): AclTokens;
+  /** The rights that survive a restart. A server has none. */
+  readonly savedRights?: SavedRights | undefined;
 }
 
 export class AccessControl {
@@ -80,27 +83,46 @@ export class AccessControl {
 
   /** Drops a token from the cache, so that the next request with this secret asks the servers. */
   forget(secret: string): void {
-    this.#known.delete(hashSecret(secret));
+    this.#drop(hashSecret(secret));
+  }
+
+  #drop(key: string): void {
+    this.#known.delete(key);
+    this.#ports.savedRights?.drop(key);
   }
 
   async #ask(secret: string, key: string, known: Known | undefined): Promise<Access> {
-    const { rpc, config, clock } = this.#ports;
+    const { rpc, config, clock, savedRights } = this.#ports;
     try {
       const found = await rpc.call('acl.resolve', { secret });
       const access = this.#compile(found, known?.access);
       const expiresMs = clock.nowMs() + (found.expiresInMs ?? Number.POSITIVE_INFINITY);
       this.#known.set(key, { access, endMs: clock.nowMs() + config.tokenTtlMs, expiresMs });
+      if (this.#writesLocally(access)) savedRights?.save(key, found);
+      else savedRights?.drop(key);
       return access;
     } catch (error) {
-      if (isExpected(error, 'TOKEN_UNKNOWN')) this.#known.delete(key);
+      if (isExpected(error, 'TOKEN_UNKNOWN')) this.#drop(key);
       // `acl.down_policy` only applies when the servers are unavailable, which shows as an error with status 500. Any
       // other error means that the servers have answered.
       if (!isExpected(error) || error.status !== 500) throw error;
       if (config.downPolicy === 'allow') return fullAccess;
-      const isUsable = config.downPolicy !== 'deny' && known !== undefined && known.expiresMs > clock.nowMs();
-      if (isUsable) return known.access;
+      if (config.downPolicy === 'deny') throw error;
+      if (known !== undefined && known.expiresMs > clock.nowMs()) return known.access;
+      const saved = savedRights?.find(key);
+      if (saved) return this.#compile(saved, undefined);
       throw error;
     }
+  }
+
+  /** Whether a token may change something that this agent can change without a server. */
+  #writesLocally(access: Access): boolean {
+    const { node } = this.#ports;
+    return (
+      access.allows('node:write', node) ||
+      access.allows('agent:write', node) ||
+      access.allowsAny('service:write')
+    );
   }
 
   #compile(

@@ -2,13 +2,11 @@
  * Starts the background tasks of a host that was enrolled with a join token. They renew the host's certificate, and
  * rejoin the cluster when the host is cut off.
  */
-import type { Admission, RejoinRequest } from '../../proto/enrollment/exchange.ts';
-import { readJson } from '../../proto/store/atomic-file.ts';
+import type { Admission } from '../../proto/enrollment/exchange.ts';
 import { startTask } from '../../proto/tasks.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { setupOf } from '../enrollment/advice.ts';
 import { askToRejoin, type Lockout } from '../enrollment/ask-to-rejoin.ts';
-import { filesIn } from '../enrollment/files.ts';
 import { type InvitationPorts, inviteClients, invitingServer } from '../enrollment/invitations.ts';
 import { Rejoin } from '../enrollment/rejoin.ts';
 import { keepRenewed, type RenewalPorts } from '../enrollment/renewal.ts';
@@ -19,6 +17,7 @@ import type { Cluster } from './cluster.ts';
 import type { AgentContext } from './context.ts';
 import { type GossipParts, knowsServer } from './gossip-parts.ts';
 import type { LocalParts } from './local.ts';
+import { readTokenHashes } from './token-hashes.ts';
 
 /** A restored server repeats its invitation. For this long, the repetitions do not make the agent ask more often than it does anyway. */
 const sameInvitationMs = 60_000;
@@ -138,15 +137,6 @@ export async function askServers(
     secretHashes: config.server ? undefined : await readTokenHashes(context),
   };
   return askToRejoin(addressesToAsk(current.config, known), enrolled, signal);
-}
-
-/** Returns undefined if the file is missing or damaged. The host then cannot be enrolled again without a join token. */
-export async function readTokenHashes({
-  config,
-  host,
-}: AgentContext): Promise<RejoinRequest['secretHashes']> {
-  const path = filesIn(config.enrollment!.directory).tokenHashes;
-  return (await readJson(host.disk, path).catch(() => undefined)) as RejoinRequest['secretHashes'];
 }
 
 function serversInGossip({ config }: AgentContext, { gossip }: GossipParts): string[] {

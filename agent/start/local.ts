@@ -5,6 +5,7 @@ import type { Rpc } from '../../proto/rpc.ts';
 import { startTask } from '../../proto/tasks.ts';
 import type { AccessControl } from '../acl/access-control.ts';
 import { AgentTokens } from '../acl/agent-tokens.ts';
+import { SavedRights } from '../acl/saved-rights.ts';
 import { withToken } from '../acl/with-token.ts';
 import { guardedCheckTypes } from '../fleet/address-rules.ts';
 import { FleetWork } from '../fleet/fleet-work.ts';
@@ -16,11 +17,14 @@ import { redactCheckOutput } from '../local/redact-output.ts';
 import { leaderClock } from '../server-client/clock-offset.ts';
 import { isOutage } from '../server-client/outage.ts';
 import type { AgentContext, AgentHost } from './context.ts';
+import { readTokenHashes } from './token-hashes.ts';
 
 export interface LocalParts {
   readonly local: LocalRuntime;
   /** The agent's own ACL tokens. Null if ACLs are off. */
   readonly agentTokens: AgentTokens | null;
+  /** The rights of tokens that survive a restart. Undefined if ACLs are off, and on a server. */
+  readonly savedRights: SavedRights | undefined;
   readonly fleet: FleetWork;
   /** The ports of the HTTP API. The set is empty until the listeners have started. */
   readonly apiPorts: Set<number>;
@@ -71,6 +75,15 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
           config.acl.keepsTokens ? local.store.value('acl-tokens') : null,
         );
   if (agentTokens !== null) context.secrets.add(() => agentTokens.setSecrets());
+  const savedRights =
+    config.acl === null || config.server
+      ? undefined
+      : new SavedRights({
+          clock,
+          stored: local.store.value('acl-rights'),
+          node: config.nodeName,
+          enrolled: config.enrollment === null ? undefined : await readTokenHashes(context),
+        });
   const fleet = await FleetWork.open({
     clock,
     random,
@@ -88,7 +101,7 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
     setFleetChecks: (checks) => local.services.setFleetChecks(checks),
   });
   running.onStop(() => fleet.stop());
-  return { local, agentTokens, fleet, apiPorts };
+  return { local, agentTokens, savedRights, fleet, apiPorts };
 }
 
 export function startChecks(

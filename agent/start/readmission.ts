@@ -3,7 +3,7 @@ import { ExpectedError } from '../../proto/errors.ts';
 import { explainRefusal, setupOf } from '../enrollment/advice.ts';
 import { askToReadmit } from '../enrollment/connect-remote.ts';
 import type { AgentContext } from './context.ts';
-import { readTokenHashes } from './enrolled-host.ts';
+import { readTokenHashes } from './token-hashes.ts';
 
 /** The shortest time between two requests, after one that the servers have answered. */
 const intervalMs = 60_000;

@@ -17,7 +17,7 @@ export interface ServerConnection {
 
 export function useServers(
   { config, host: { clock, random }, identity, logger, running }: AgentContext,
-  { local, agentTokens, fleet }: LocalParts,
+  { local, agentTokens, savedRights, fleet }: LocalParts,
   { rpc, link, server, compareIntervalMs, watchNodeId }: Cluster,
 ): ServerConnection {
   link?.onConnected(() => fleet.onConnected());
@@ -53,6 +53,7 @@ export function useServers(
           node: config.nodeName,
           isServer: server !== null,
           tokens: () => agentTokens.current(),
+          savedRights,
         });
   return { rpc, acl, sync };
 }

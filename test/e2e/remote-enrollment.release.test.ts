@@ -126,6 +126,26 @@ test('a host enrolls through a proxy, whose password stays private', async () =>
     expect(existsSync(join(till.home, 'data/enrollment', name))).toBe(false);
 });
 
+test('after a restart without a server, its own token and a token that it has verified still work', async () => {
+  const operator = server.read('etc/operator.token');
+  const put = async (path: string, token: string, body = '') => {
+    const request = { method: 'PUT', headers: { 'X-Consul-Token': token }, body };
+    return (await fetch(`http://127.0.0.1:${till.ports.http}/v1/agent/check/${path}`, request)).status;
+  };
+  expect(await put('register', operator, '{"Name":"backup","TTL":"1h"}')).toBe(200);
+  await server.agent!.stop();
+  await till.agent!.stop();
+  till.start();
+  await expect.poll(() => put('pass/backup', operator), patiently).toBe(200);
+  expect(await put('pass/backup', till.read('etc/admin.token'))).toBe(200);
+  expect(await put('pass/backup', 'stranger')).toBe(500);
+  expect(await till.runInProcess('maint', '--enable')).toMatch(/^0 /);
+  expect(await till.runInProcess('maint', '--disable')).toMatch(/^0 /);
+  expect(await put('deregister/backup', operator)).toBe(200);
+  await startServer();
+  await expect.poll(() => put('pass/backup', 'stranger'), patiently).toBe(403);
+});
+
 test('its own token reads only its node, and a better token reads all', async () => {
   const nodes = async (...token: [EnrolledHost?, string?]) =>
     (await get(till, '/v1/catalog/nodes', ...token)).map(({ Node }: { Node: string }) => Node);

@@ -3,6 +3,7 @@
  * `Formats`, so renaming a type or moving it changes nothing.
  */
 
+import type { SavedToken } from '../../agent/acl/saved-rights.ts';
 import type { SavedAddress } from '../../agent/address/choose-address.ts';
 import type { AclTokens } from '../../agent/config/agent-config.ts';
 import type { InvitationList } from '../../agent/enrollment/invitations.ts';
@@ -67,6 +68,7 @@ export interface Formats extends RaftCommands, RpcMethods {
   'file enrollment/token-hashes.json': NonNullable<exchange.RejoinRequest['secretHashes']>;
   'file journal/*.log': { header: JournalHeader; record: JournalRecord };
   'file last-leader.json': { logId: string; moment: LeaderMoment };
+  'file local/acl-rights.state.json': readonly SavedToken[];
   'file local/acl-tokens.state.json': Partial<AclTokens>;
   'file local/applied.state.json': StoredWork;
   'file local/checks.state.json': readonly SavedCheck[];

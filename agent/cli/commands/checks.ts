@@ -155,8 +155,8 @@ function namesOf(check: ApiCheck): string[] {
 }
 
 /**
- * Fetches the checks of the agent. Without a server, the agent can verify only the tokens that it has seen since its start, and its
- * recovery token, which may not read services.
+ * Fetches the checks of the agent. Without a server, the agent may be unable to verify the token, as with `acl.down_policy: deny`.
+ * It always accepts its recovery token, which may not read services.
  */
 async function readLocal(api: Api, options: Options, io: Io): Promise<readonly ApiCheck[]> {
   const readWith = async (reader: Api) => Object.values(await reader.json('/v1/agent/checks'));
