@@ -26,8 +26,13 @@ export type EventMeta = Pick<EventDraft, 'Cause'> &
  */
 export type OutputPolicy = 'ofStatus' | 'newest';
 
-/** Writes a check to the catalog without emitting an event. Returns true if the row changed. */
-export function writeCheck(change: Change, input: CheckInput, output: OutputPolicy = 'newest'): boolean {
+/** Writes a check to the catalog without emitting an event. A new status begins at `time`. Returns true if the row changed. */
+export function writeCheck(
+  change: Change,
+  input: CheckInput,
+  output: OutputPolicy = 'newest',
+  time = change.time,
+): boolean {
   const before = change.catalog.check(input.node, input.id);
   const hasTurned = before?.status !== input.status;
   const kept = before !== undefined && !hasTurned && output === 'ofStatus' ? before.output : input.output;
@@ -40,7 +45,7 @@ export function writeCheck(change: Change, input: CheckInput, output: OutputPoli
     notes: input.notes,
     status: input.status,
     output: kept,
-    lastChange: before === undefined || hasTurned ? change.time : before.lastChange,
+    lastChange: before === undefined || hasTurned ? time : before.lastChange,
     serviceId: input.serviceId,
     serviceName: input.serviceName,
     serviceTags: input.serviceTags,
@@ -63,7 +68,9 @@ function isSame(before: CheckRow, row: CheckRow): boolean {
 /** Writes a check, and emits an event if the check is new or its status changed. Returns true if the row changed. */
 export function putCheck(change: Change, input: CheckInput, meta: EventMeta, output: OutputPolicy): boolean {
   const before = change.catalog.check(input.node, input.id);
-  const isDifferent = writeCheck(change, input, output);
+  // A change may have waited in the journal. Other nodes than remote hosts get the time of the delivery, because 1.0.0 stores that time.
+  const observedAt = change.catalog.node(input.node)?.remote && meta.ObservedAt;
+  const isDifferent = writeCheck(change, input, output, observedAt || change.time);
   if (before === undefined || before.status !== input.status) {
     emitCheckEvent(
       change,

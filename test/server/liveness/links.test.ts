@@ -66,6 +66,15 @@ test('the recovery names the checks that failed and recovered meanwhile, and onl
   expect(cluster.told()).toEqual(['ops firing lisbon', 'ops resolved lisbon', 'ops firing lisbon-2/till']);
 });
 
+test('the status of a check on a remote host begins when the agent observed it', async () => {
+  const { cluster } = await withSite({});
+  cluster.report('lisbon-1', 'disk', 'passing');
+  await cluster.run(50);
+  const observedAt = new Date(cluster.fsm.wallMs - 40_000).toISOString();
+  cluster.report('lisbon-1', 'disk', 'critical', 40);
+  expect(cluster.state.catalog.check('lisbon-1', 'disk')?.lastChange).toBe(observedAt);
+});
+
 test('the recovery names the hosts that have lost changes in this outage', async () => {
   const { cluster, hosts } = await withSite({}, {});
   for (const host of hosts) {
