@@ -152,8 +152,9 @@ function behindLinkLines(problems: readonly ApiProblem[], kinds?: ReadonlyMap<st
  * the reason why nobody was notified.
  */
 function formatProblem(problem: ApiProblem, label: string, display: Display, kind?: NodeKind): string {
+  const again = problem.HealthySeconds === undefined ? '' : ', has since recovered and failed again';
   const lines = [
-    `${kind === undefined ? '' : `${nodeKindNames[kind]} `}${subjectOf(problem)}, began ${timeOrAge(problem.Since, display)}`,
+    `${kind === undefined ? '' : `${nodeKindNames[kind]} `}${subjectOf(problem)}, began ${timeOrAge(problem.Since, display)}${again}`,
     ...outputOf(problem)
       .trim()
       .split(/\r?\n/, outputLinesMax)

@@ -23,7 +23,7 @@ test('status counts hosts, targets, jobs and services, and has the summary and t
   expect(out).toMatch(
     /^Servers +1 of 1 alive: web-1 \(leader\)\nHosts +1: 1 critical\nTargets +none\nCron jobs 2: /m,
   );
-  expect(out).toMatch(/^critical +web-1\/backup, began .*\n +too old$/m);
+  expect(out).toMatch(/^critical +web-1\/backup, began [^,]*\n +too old$/m);
   expect(out).toContain(`Problems  ${(await run('problems')).out.split('\n')[0]}\n`);
   expect(JSON.parse((await run('status', '--format', 'json')).out)).toMatchObject({
     Leader: 'web-1',
@@ -31,6 +31,11 @@ test('status counts hosts, targets, jobs and services, and has the summary and t
     Services: { Total: 1 },
     ProblemCounts: { Open: 1 },
   });
+
+  await harness.request('PUT', '/v1/agent/check/pass/backup');
+  await poll('problems').not.toContain('web-1/backup');
+  await harness.request('PUT', '/v1/agent/check/fail/backup');
+  await poll('problems').toMatch(/web-1\/backup, began .*, has since recovered and failed again/);
 });
 
 const cluster = (Leader: string, ...states: string[]) => ({
