@@ -36,7 +36,8 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'check.removed': 'A check was removed.',
   'check.changed': 'The status of a check has changed. A new output alone is not an event.',
   'service.registered': 'A service was registered.',
-  'service.deregistered': 'A service was removed.',
+  'service.deregistered':
+    'A service was removed. Checks that it still had are removed with it, and get no `check.removed`.',
   'service.retired':
     'The servers have stopped counting the [deregistered instances of a service as failed](problems.md#failed-instances-that-are-deregistered), for example after `rollcall retire`.',
   'service.changed':
