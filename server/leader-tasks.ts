@@ -99,7 +99,6 @@ const tasks: readonly LeaderTask[] = [
   expireProblems,
   expireMaintenance,
   createInitialToken,
-  watchCronJobs,
   writeInitialEnrollment,
 ];
 
@@ -349,6 +348,7 @@ export class LeaderTasks {
       this.monitor = startLeaderMonitor(this.#leader, notify, cursors, signal);
       notify.start(signal, this.monitor.delivery);
       for (const task of tasks) void task(this.#leader, signal);
+      void watchCronJobs(this.#leader, signal, (row) => this.#remote?.heardAgoMs(row) ?? 0);
       void watchClock(this.#leader, this.#options.consensus, signal);
       if (!isAfterBoot) await this.#logElection(term, lostWallMs, signal);
     } catch (error) {

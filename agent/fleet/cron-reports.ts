@@ -49,6 +49,8 @@ export interface CronReportsPorts {
   readonly logger: Pick<Logger, 'warn'>;
   readonly rpc: Pick<Rpc, 'call'>;
   readonly stored: StoredValue<SavedCronReports>;
+  /** The node name of this agent, if it is a remote agent. */
+  readonly remoteHost?: string | undefined;
   /** Changes with each boot of the host. Default: unknown. */
   readonly bootId?: string | null | undefined;
   /** See `AgentHost.suspendedMs`. */
@@ -169,10 +171,14 @@ export class CronReports {
   }
 
   async #send(report: KeptReport, isDelayed: boolean): Promise<void> {
-    const { rpc } = this.#ports;
+    const { rpc, remoteHost } = this.#ports;
     const { receivedWallMs: _, received: __, token, ...params } = report;
     const ageMs = Math.round(this.#elapsedMs() - this.#receivedMs.get(report)!);
-    await rpc.call('cron.ping', { ...params, ageMs, isDelayed }, token === undefined ? {} : { token });
+    await rpc.call(
+      'cron.ping',
+      { ...params, ageMs, isDelayed, ...(remoteHost && { remoteHost }) },
+      token === undefined ? {} : { token },
+    );
     const hash = hashOf(credentialOf(report));
     if (this.#confirmed.has(hash)) return;
     this.#confirmed.add(hash);

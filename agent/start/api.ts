@@ -53,7 +53,17 @@ function httpContext(context: AgentContext, parts: Parts, cluster: Cluster, agen
   const { nodeName, datacenter } = config;
   const { clock, random, bootId, suspendedMs } = host;
   const stored = local.store.value<SavedCronReports>('cron-reports');
-  const cronReports = new CronReports({ clock, random, logger, rpc, stored, bootId, suspendedMs });
+  const remoteHost = config.remote ? nodeName : undefined;
+  const cronReports = new CronReports({
+    remoteHost,
+    clock,
+    random,
+    logger,
+    rpc,
+    stored,
+    bootId,
+    suspendedMs,
+  });
   running.onStop(() => cronReports.stop());
   const diagnose = sharePending(() =>
     cluster.diagnose({

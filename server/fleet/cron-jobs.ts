@@ -5,6 +5,7 @@
 import { ExpectedError } from '../../proto/errors.ts';
 import type { ParamsOf } from '../../proto/rpc.ts';
 import type { ApiCronJob } from '../../proto/schema/api/fleet.ts';
+import type { NodeRow } from '../../proto/schema/catalog.ts';
 import type { CronJob } from '../../proto/schema/definitions/fleet.ts';
 import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import { every } from '../../proto/tasks.ts';
@@ -20,6 +21,7 @@ import {
 } from '../fsm/fleet/cron-commands.ts';
 import { parsed, parsedOrNull, unreadableText } from '../fsm/fleet/definitions.ts';
 import { type CronRun, cronCheckId, type StartedRun } from '../fsm/fleet/state.ts';
+import { reportingNodeOf } from '../fsm/problems/link-parents.ts';
 import type { State } from '../fsm/state.ts';
 import { mayStateDurations, unconfirmedMs } from '../fsm/unconfirmed-stop.ts';
 import type { LeaderContext } from '../leader/context.ts';
@@ -45,6 +47,8 @@ const nextKeptReportMs = 10_000;
  * reports in that time, so the leader waits for their stored reports before it marks cron jobs as late.
  */
 const pauseMs = 3_000;
+/** How long a remote agent that answers again gets to deliver its stored reports. */
+const afterContactMs = 5_000;
 const intervalMs = 1_000;
 const jobsPerCommandMax = 500;
 /** The end of the year 9999, used as the next run of a schedule that has no further run. */
@@ -152,7 +156,7 @@ function reportedJob(state: Readonly<State>, secret: string, name: string | unde
  */
 export function pingCommand(
   state: Readonly<State>,
-  { signal, body, isPost, ageMs, job: name, ...given }: ParamsOf<'cron.ping'>,
+  { signal, body, isPost, ageMs, job: name, remoteHost: _, ...given }: ParamsOf<'cron.ping'>,
   nowWallMs: number,
 ): CronPing | null {
   const run = reportedJob(state, given.secret, name);
@@ -188,10 +192,14 @@ export function pingCommand(
   };
 }
 
-/** Computes the next run of new and changed cron jobs, and marks jobs that have missed their deadline as critical. */
+/**
+ * Computes the next run of new and changed cron jobs, and marks jobs that have missed their deadline as critical. For `heardAgoMs`, see
+ * `RemoteLiveness`.
+ */
 export function watchCronJobs(
   { clock, state, propose }: Pick<LeaderContext, 'clock' | 'state' | 'propose'>,
   signal: AbortSignal,
+  heardAgoMs: (row: NodeRow) => number = () => 0,
 ): Promise<void> {
   // Starts the wait for reports that agents have stored. The wait applies only to the cron jobs that exist
   // now, because no agent can have stored reports for a job that is created later.
@@ -199,14 +207,23 @@ export function watchCronJobs(
     untilMs: clock.nowMs() + keptReportsWaitMs,
     jobs: new Set(state().cronRuns.keys()),
   });
+  // The link of a job may have failed just before its deadline. So the job waits until its host or site has been heard since, or has failed.
+  const awaitedUntilMs = new Map<string, number>();
+  const awaitsLink = (job: string, overdueMs: number) => {
+    const node = reportingNodeOf(state(), job);
+    if (node?.state === 'alive' && heardAgoMs(node) > overdueMs)
+      awaitedUntilMs.set(job, clock.nowMs() + afterContactMs);
+    return awaitedUntilMs.has(job);
+  };
   let wait = beginWait();
   let lastRoundMs = clock.nowMs();
   return every({ clock, signal, intervalMs }, async () => {
     if (clock.nowMs() - lastRoundMs > intervalMs + pauseMs) wait = beginWait();
     if (clock.nowMs() >= wait.untilMs) wait.jobs.clear();
+    for (const [job, untilMs] of awaitedUntilMs) if (clock.nowMs() >= untilMs) awaitedUntilMs.delete(job);
     try {
       if (state().cronRuns.size === 0) return;
-      const jobs = await runSliced(clock, deadlines(state(), clock.wallMs(), wait.jobs));
+      const jobs = await runSliced(clock, deadlines(state(), clock.wallMs(), wait.jobs, awaitsLink));
       if (jobs.length > 0) await propose({ kind: 'cron.deadlines', v: 1, jobs });
     } finally {
       lastRoundMs = clock.nowMs();
@@ -222,6 +239,7 @@ function* deadlines(
   state: Readonly<State>,
   nowWallMs: number,
   excused: ReadonlySet<string>,
+  awaitsLink: (job: string, overdueMs: number) => boolean,
 ): Work<CronDeadline[]> {
   const mayBeLate = ({ name, expectedWallMs, started, catchingUpWallMs }: CronRun) =>
     !excused.has(name) &&
@@ -249,6 +267,8 @@ function* deadlines(
     const hasNewLateRun = run.started.some(({ isLate, atWallMs }) => !isLate && atWallMs <= lateUntilWallMs);
     const isCritical = state.catalog.check(name, cronCheckId)?.status === 'critical';
     if (!hasNewLateRun && (isCritical || expectedWallMs > lateUntilWallMs)) continue;
+    const dueWallMs = Math.min(expectedWallMs, ...run.started.map(({ atWallMs }) => atWallMs));
+    if (awaitsLink(name, lateUntilWallMs - dueWallMs)) continue;
     const output = job === null ? unreadableText(row) : lateText(run, job);
     jobs.push({ name, seen, output, lateUntilWallMs });
   }

@@ -2,6 +2,8 @@
 import type { RouteConfig } from '../../proto/schema/notify/settings.ts';
 import type { Problem, ProblemSubject } from '../../proto/schema/rpc/problems.ts';
 import { isExpectedToAnswer } from '../catalog/site-counts.ts';
+import { cronCheckId } from '../fsm/fleet/state.ts';
+import { reportingNodeOf } from '../fsm/problems/link-parents.ts';
 import { subjectOf } from '../fsm/problems/subject.ts';
 import { namedOf, plannedOf } from '../fsm/silences/planned-suppression.ts';
 import { hostsOfSite } from '../fsm/sites/state.ts';
@@ -16,12 +18,17 @@ export function hostSubjects({ catalog }: Readonly<State>, site: string): Proble
     .map(({ name }) => subjectOf(catalog, name));
 }
 
-/** Returns the services that have failed with the site, and the checks of the targets that only these hosts check. */
+/** Returns the services that have failed with the site, the checks of the targets that only these hosts check, and the cron jobs that report from the site. */
 function dependentSubjects(
-  { catalog, problems, agentTargets, targetAgents }: Readonly<State>,
+  state: Readonly<State>,
   site: Problem,
   hosts: ReadonlySet<string>,
 ): ProblemSubject[] {
+  const { catalog, problems, agentTargets, targetAgents, cronRuns } = state;
+  const jobs = [...cronRuns.keys()].filter((job) => {
+    const name = reportingNodeOf(state, job)?.name ?? '';
+    return name === site.node || hosts.has(name);
+  });
   const services = new Set([...hosts].flatMap((node) => catalog.servicesOf(node).map(({ name }) => name)));
   const targets = new Set([...hosts].flatMap((node) => [...(agentTargets.get(node) ?? [])]));
   return [
@@ -33,6 +40,7 @@ function dependentSubjects(
       .filter((target) => targetAgents.get(target)?.every((node) => hosts.has(node)))
       .sort()
       .flatMap((target) => catalog.checksOf(target).map(({ id }) => subjectOf(catalog, target, id))),
+    ...jobs.sort().map((job) => subjectOf(catalog, job, cronCheckId)),
   ];
 }
 

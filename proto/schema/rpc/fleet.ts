@@ -212,6 +212,8 @@ export const fleetRpc = {
        * first. Also true if the job has reached the agent late; `ageMs` then includes that delay.
        */
       isDelayed: z.boolean(),
+      /** The node name of the agent, if it is a remote agent. A late job is not notified while that host is failed. */
+      remoteHost: z.string().max(256).optional(),
     }),
   ).returns<Nothing>(),
 };

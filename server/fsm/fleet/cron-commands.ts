@@ -102,6 +102,10 @@ export const cronPingBody = z.union([
 ]);
 export type CronPing = z.infer<typeof cronPingBody>;
 
+/** A report that came through the agent of the remote host `host`. */
+export const cronRemotePingBody = z.object({ host: boundedName, ping: cronPingBody });
+type CronRemotePing = z.infer<typeof cronRemotePingBody>;
+
 type ReportId = Pick<CronPing, 'sender' | 'sequence'>;
 
 function isSameReport(one: ReportId, other: ReportId): boolean {
@@ -153,7 +157,36 @@ export function cronPingRefusal(state: FleetChange['state'], ping: CronPing, { w
   return isNewStart && startedAfter(run, ping, wallMs).length > startedMax ? tooManyStarts : null;
 }
 
+/** Returns `run` with the remote host of its newest report, or without one. */
+function withRemoteHost(
+  { catalog, index }: FleetChange,
+  run: CronRun,
+  remoteHost: string | undefined,
+): CronRun {
+  if (run.remoteHost === remoteHost) return run;
+  // The leader reviews what suppresses the problem of the job when the row of the job changes.
+  catalog.putNode({ ...catalog.node(run.name)!, modifyIndex: index });
+  const { remoteHost: _, ...kept } = run;
+  return remoteHost === undefined ? kept : { ...kept, remoteHost };
+}
+
+export function cronRemotePingRefusal(
+  state: FleetChange['state'],
+  { ping }: CronRemotePing,
+  time: CommandTime,
+) {
+  return cronPingRefusal(state, ping, time);
+}
+
 export function applyCronPing(change: FleetChange, ping: CronPing): ApplyResult {
+  return applyReport(change, ping, undefined);
+}
+
+export function applyCronRemotePing(change: FleetChange, { host, ping }: CronRemotePing): ApplyResult {
+  return applyReport(change, ping, host);
+}
+
+function applyReport(change: FleetChange, ping: CronPing, remoteHost: string | undefined): ApplyResult {
   const { state, catalog, wallMs } = change;
   const before = state.cronRuns.get(state.cronSecrets.get(ping.secret) ?? '');
   if (before === undefined) return unknownUrl;
@@ -162,15 +195,15 @@ export function applyCronPing(change: FleetChange, ping: CronPing): ApplyResult 
   const { sender, sequence, runId, atWallMs } = ping;
   const isOvertaken = hasLaterEnd(before, ping, wallMs);
   const endedRunId = ping.status === 'started' ? null : runId;
+  if (ping.status === 'started' && startedAfter(before, ping, wallMs).length > startedMax)
+    return tooManyStarts;
   const run: CronRun = {
-    ...before,
+    ...(isOvertaken ? before : withRemoteHost(change, before, remoteHost)),
     recent: [...before.recent, { sender, sequence, endedRunId }].slice(-recentMax),
     catchingUpWallMs: ping.isDelayed ? wallMs : null,
   };
   if (ping.status === 'started') {
-    const started = startedAfter(before, ping, wallMs);
-    if (started.length > startedMax) return tooManyStarts;
-    setCronRun(state, name, { ...run, started });
+    setCronRun(state, name, { ...run, started: startedAfter(before, ping, wallMs) });
     return {};
   }
   // The event of a report that waited in an agent shows when the job sent the report.

@@ -98,6 +98,8 @@ export const cronRun = z.object({
    * without delay.
    */
   catchingUpWallMs: z.number().nullable(),
+  /** The remote host through which the newest report came. Omitted if it came another way. */
+  remoteHost: z.string().optional(),
 });
 export type CronRun = Readonly<z.infer<typeof cronRun>>;
 

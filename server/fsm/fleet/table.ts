@@ -19,9 +19,12 @@ import {
   afterClockStep,
   applyCronDeadlines,
   applyCronPing,
+  applyCronRemotePing,
   cronDeadlinesBody,
   cronPingBody,
   cronPingRefusal,
+  cronRemotePingBody,
+  cronRemotePingRefusal,
 } from './cron-commands.ts';
 import { restoreFleet } from './restore.ts';
 import { cronRun, type FleetState, fleetRow, setAgents, setCronRun } from './state.ts';
@@ -85,6 +88,13 @@ export const fleetTable = defineTable({
       schema: cronPingBody,
       refusal: cronPingRefusal,
       apply: applyCronPing,
+    },
+    'cron.remotePing': {
+      level: 2,
+      version: 1,
+      schema: cronRemotePingBody,
+      refusal: cronRemotePingRefusal,
+      apply: applyCronRemotePing,
     },
     'cron.deadlines': { level: 1, version: 1, schema: cronDeadlinesBody, apply: applyCronDeadlines },
   },

@@ -9,7 +9,7 @@ import type { Catalog } from '../../catalog/catalog.ts';
 import type { CoreState } from '../core-state.ts';
 import { maintenanceReason } from '../silences/maintenance.ts';
 import type { Inputs } from './change-feed.ts';
-import { type LinkState, linkParentOf } from './link-parents.ts';
+import { isOnlyLate, type LinkState, linkParentOf, reportingNodeOf } from './link-parents.ts';
 import type { ProblemsState } from './state.ts';
 
 type DependencyState = Readonly<
@@ -67,7 +67,8 @@ export function causeOf(
 ): Cause | null {
   const { catalog } = state;
   // Fast path for the usual case of no dependencies, because this function is called for every open problem.
-  if (catalog.node(failure.node)?.state === 'alive' && !hasParent(catalog, failure)) return null;
+  const hasNoParent = !hasParent(catalog, failure) && reportingNodeOf(state, failure.node) === undefined;
+  if (catalog.node(failure.node)?.state === 'alive' && hasNoParent) return null;
   if (caches.get(state)?.index !== state.index)
     caches.set(state, { index: state.index, serviceFailures: new Map() });
   const seen = new Set([keyOf(failure)]);
@@ -77,7 +78,9 @@ export function causeOf(
     const link = isFollowed(each.node) ? linkParentOf(state, each, inputs) : null;
     if (link !== null)
       return [{ dependency: { node: link, service: '', check: '' }, causes: [{ node: link, check: '' }] }];
-    const dependencies = isFollowed(each.node) ? dependenciesOfFailure(catalog, each) : [];
+    const dependencies = isFollowed(each.node)
+      ? [...dependenciesOfFailure(catalog, each), ...dependenciesOfLateJob(state, each, inputs)]
+      : [];
     entriesByNode.set(each.node, (entriesByNode.get(each.node) ?? 0) + dependencies.length);
     return dependencies
       .map((dependency) => {
@@ -164,6 +167,14 @@ function dependenciesOfFailure(catalog: Catalog, { node, check }: Failure): read
   if (check !== '' && row?.external === false) names.push(node);
   const nodes = names.filter((name) => name !== '').map((name) => ({ node: name, service: '', check: '' }));
   return check === '' ? nodes : [...dependenciesOf(catalog.check(node, check)), ...nodes];
+}
+
+/** A late cron job depends on the remote host or site through which it reports, while that node is failed. */
+function dependenciesOfLateJob(state: DependencyState, { node }: Failure, inputs?: Inputs): Dependency[] {
+  const parent = reportingNodeOf(state, node);
+  if (parent === undefined || !isOnlyLate(state, node)) return [];
+  inputs?.nodeSettings.add(parent.name);
+  return parent.state === 'failed' ? [{ node: parent.name, service: '', check: '' }] : [];
 }
 
 /** Returns the failures that make the dependency count as down; [] while the dependency is up or unknown. */

@@ -3,11 +3,39 @@ import { isRemoteHost, isSite, type NodeRow } from '../../../proto/schema/catalo
 import type { CoreState } from '../core-state.ts';
 import type { Inputs } from './change-feed.ts';
 
-/** What these rules read of the tables of sites and of targets. */
+/** What these rules read of the tables of sites, targets and cron jobs. */
 export interface LinkState extends Pick<CoreState, 'catalog'> {
   readonly siteFailures: ReadonlyMap<string, { readonly returns: object | null }>;
   readonly remoteOutage: { readonly isOpen: boolean } | null;
   readonly targetAgents: ReadonlyMap<string, readonly string[]>;
+  readonly cronRuns: ReadonlyMap<string, JobRun>;
+}
+
+interface JobRun {
+  readonly remoteHost?: string | undefined;
+  readonly past: ReadonlyArray<{ readonly result: string }>;
+}
+
+/**
+ * Returns the node that the reports of a cron job need: the remote host of its newest report, or else the site in its metadata. A host
+ * becomes that node only with a report, and so only with the job's secret or a token for the job.
+ */
+export function reportingNodeOf(
+  { catalog, cronRuns }: Readonly<LinkState>,
+  job: string,
+): NodeRow | undefined {
+  const run = cronRuns.get(job);
+  if (run === undefined) return undefined;
+  const host = catalog.node(run.remoteHost ?? '');
+  if (isRemoteHost(host)) return host;
+  const site = catalog.node(catalog.node(job)?.meta?.site ?? '');
+  return isSite(site) ? site : undefined;
+}
+
+/** Whether a cron job is critical only because a report is missing, and not because it has reported a failure. */
+export function isOnlyLate({ cronRuns }: Readonly<LinkState>, job: string): boolean {
+  const results = cronRuns.get(job)?.past.map(({ result }) => result) ?? [];
+  return results.at(-1) === 'late' && results.findLast((result) => result !== 'late') !== 'failed';
 }
 
 /** Stands for the link of the servers where the name of a site is expected. No node has this name. */

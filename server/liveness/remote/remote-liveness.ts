@@ -98,6 +98,14 @@ export class RemoteLiveness implements Presence {
     return this.#watches.get(row.name)?.isInDoubt === false;
   }
 
+  /** For a remote host or a site: the time since the last known contact with it. 0 if it has no host that is alive in the catalog. */
+  heardAgoMs(row: NodeRow): number {
+    const nowMs = this.#nowMs();
+    const watches = isRemoteHost(row) ? [this.#watches.get(row.name)] : this.#watches.alive(row.name);
+    const agesMs = watches.flatMap((watch) => (watch?.row.state === 'alive' ? watch.heardAgoMs(nowMs) : []));
+    return agesMs.length === 0 ? 0 : agesMs.reduce((a, b) => Math.min(a, b));
+  }
+
   #nowMs(): number {
     const nowMs = this.#running.nowMs();
     const pausedMs = this.#context.clock.nowMs() - nowMs;

@@ -102,7 +102,7 @@ export class SilenceWatch {
         subject.node === '' ||
         isSite(state.catalog.node(subject.node)) ||
         changed.some((each) => covers(each, subject)) ||
-        (affectsParents && hasParent(state.catalog, subject))
+        (affectsParents && (hasParent(state.catalog, subject) || state.cronRuns.has(subject.node)))
       )
         keys.push(stored.key);
     }

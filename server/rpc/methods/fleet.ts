@@ -4,6 +4,7 @@
  */
 
 import { ExpectedError } from '../../../proto/errors.ts';
+import { isRemoteHost } from '../../../proto/schema/catalog.ts';
 import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { fleetRpc } from '../../../proto/schema/rpc/fleet.ts';
 import { mapSliced } from '../../../proto/slices/lists.ts';
@@ -206,8 +207,15 @@ export const fleetMethods = defineMethods(fleetRpc, {
       // cannot use up the allowance that a failure report needs.
       const isChange = ping.status !== 'started' && ping.status !== catalog.check(node, cronCheckId)?.status;
       const cost = isChange ? { events: 1, bytes: 0 } : costOf(ping, 0);
+      // Remote hosts exist only from command level 2.
+      const host = catalog.node(params.remoteHost ?? '');
       await leaderTasksOf(context).rateLimits.write({ kind: 'cron', node }, cost, () =>
-        proposeUnlessRefused(consensus, { kind: 'cron.ping', v: 1, ...ping }),
+        proposeUnlessRefused(
+          consensus,
+          isRemoteHost(host)
+            ? { kind: 'cron.remotePing', v: 1, host: host.name, ping }
+            : { kind: 'cron.ping', v: 1, ...ping },
+        ),
       );
       return {};
     },

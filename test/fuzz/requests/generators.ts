@@ -43,7 +43,7 @@ export const leaderCommands = [
   ...['outage.begin', 'outage.end', 'warning.begin', 'warning.end', 'warning.sent', 'session.expire'],
   ...['node.rateWarning', 'problems.expire', 'targets.assign', 'targets.status', 'cron.deadlines'],
   'cursor.waits',
-  ...['node.silent', 'link.failed', 'link.recovered', 'node.failedAlone', 'site.resolved'],
+  ...['node.silent', 'link.failed', 'link.recovered', 'node.failedAlone', 'site.resolved', 'cron.remotePing'],
   'maintenance.expire',
 ];
 
