@@ -9,6 +9,7 @@ import type { Member } from '../../../agent/gossip/membership.ts';
 import { nodeFlagsOfService } from '../service-flags.ts';
 import { temporaryFolder, until } from '../support/program.ts';
 import { AgentsProcess } from './agents-process.ts';
+import { LogCounts } from './log-counts.ts';
 import type { CheckChange, FromProcess, ToProcess } from './messages.ts';
 
 export interface FleetOptions {
@@ -21,7 +22,6 @@ export interface FleetOptions {
 }
 
 const gossipIntervalMs = 200;
-const logKindsMax = 200;
 
 export class Fleet {
   readonly folder = temporaryFolder();
@@ -29,8 +29,7 @@ export class Fleet {
   readonly clients: readonly AgentsProcess[];
   /** Of the servers' HTTP API. */
   readonly urls: readonly string[];
-  /** How often agents have logged each warning or error, without its numbers. The first of each kind is printed. */
-  readonly logged = new Map<string, number>();
+  readonly logged = new LogCounts();
   readonly #options: FleetOptions;
   readonly #key = randomBytes(32).toString('base64');
   readonly #members = new Map<string, Member>();
@@ -148,12 +147,7 @@ export class Fleet {
   #receive(name: string, message: FromProcess): void {
     if (message.kind === 'member') this.#announce(message.member);
     else if (message.kind === 'http-changed') this.#options.onHttpChange?.(message.change);
-    else if (message.kind === 'log') {
-      const text = message.line.slice(message.line.indexOf(' ') + 1).trim();
-      const kind =
-        this.logged.size < logKindsMax ? text.replace(/[\da-f]*\d[\da-f]*/g, 'N').slice(0, 100) : 'others';
-      if (!this.logged.has(kind)) console.log(`  log of ${name}: ${text}`);
-      this.logged.set(kind, (this.logged.get(kind) ?? 0) + 1);
-    }
+    else if (message.kind === 'log')
+      this.logged.add(name, message.line.slice(message.line.indexOf(' ') + 1).trim());
   }
 }

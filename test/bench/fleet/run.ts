@@ -1,162 +1,181 @@
 /**
- * Three servers and thousands of agents join, idle, change, lose the leader and lose a fifth of the hosts, while a subscriber and a
- * webhook count. Gossip is a stand-in; docs/performance.md says what else differs from production. The exit code is 1 if a count is wrong.
+ * Three real servers and 20,000 remote agents, with a subscriber and a webhook. Most agents are light (see `remote/light-agent.ts`), and
+ * the figures count only the servers. The exit code is 1 after a needless election, a false failure, or a lost or doubled event.
  *
  *     npm run bench:fleet -- [options]
  *
- *     --agents 5000  --minutes 2 (of changes)  --idle 60 (seconds)  --sample 60 (seconds between lines)
- *     --changes N          a second; default: one for every 100 agents
- *     --interval 60s       of the HTTP check of each agent
- *     --max-events 100000  `event_log.max_events`; with its default, the log would grow for five hours
- *     --port 16000         the first of six
+ *     --agents 20000
+ *     --real N             how many of them are real processes; default: one of 400
+ *     --phases idle,burst,steady,failover,restart   what follows the enrollment and the first join; see `remote/phases.ts`
+ *     --seconds 60         of the phases `idle` and `steady`
+ *     --burst-seconds 10   in which one check fails on every host
+ *     --scheme https       with `http`, the only TLS is that inside the WebSocket
+ *     --network 127.25     the first two bytes of all addresses
+ *     --prepared FOLDER    keeps the enrolled hosts there, and uses them in later runs
+ *     --profile FOLDER     writes a CPU profile of each server and phase, and prints the live heap
+ *     --heap-snapshot      with `--profile`, also writes a heap snapshot of the leader at the end
+ *     --program CHECKOUT   the built checkout whose servers and real agents run; default: this one
+ *     --compare CHECKOUT   first runs the benchmark of a built checkout of commit 0efe64a1, and prints ratios
  */
-import { setTimeout as pause } from 'node:timers/promises';
+import { mkdirSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { messageOf } from '../../../proto/errors.ts';
+import { root } from '../../docs/documents.ts';
 import { CountingWebhook } from '../../e2e/counting-webhook.ts';
 import { machineLine } from '../support/figures.ts';
-import { until } from '../support/program.ts';
-import { Changes, clientConfig, serviceNames } from './changes.ts';
-import { Fleet } from './fleet.ts';
-import { countFailedNodes, countNamed, countUnnamed } from './notified.ts';
-import { delaysText, Sampler } from './sampler.ts';
+import { temporaryFolder } from '../support/program.ts';
+import { CheckedService } from './client-host.ts';
+import { LogCounts } from './log-counts.ts';
+import { Agents } from './remote/agents.ts';
+import { type Figures, figureLine } from './remote/figures.ts';
+import { Phases } from './remote/phases.ts';
+import { prepare } from './remote/prepare.ts';
+import { Servers } from './remote/servers.ts';
+import { delaysText } from './sampler.ts';
 import { Subscriber } from './subscriber.ts';
 
+const laterPhases = ['idle', 'burst', 'steady', 'failover', 'restart'] as const;
+type Phase = 'join' | (typeof laterPhases)[number];
+
+const text = (value: string) => ({ type: 'string', default: value }) as const;
 const { values } = parseArgs({
   options: {
-    agents: { type: 'string', default: '5000' },
-    minutes: { type: 'string', default: '2' },
-    idle: { type: 'string', default: '60' },
-    sample: { type: 'string', default: '60' },
-    changes: { type: 'string' },
-    interval: { type: 'string', default: '60s' },
-    'max-events': { type: 'string', default: '100000' },
-    port: { type: 'string', default: '16000' },
+    agents: text('20000'),
+    real: { type: 'string' },
+    phases: text(laterPhases.join()),
+    seconds: text('60'),
+    'burst-seconds': text('10'),
+    scheme: text('https'),
+    network: text('127.25'),
+    prepared: { type: 'string' },
+    profile: { type: 'string' },
+    'heap-snapshot': { type: 'boolean' },
+    program: text(root),
+    compare: { type: 'string' },
   },
 });
-const agents = Number(values.agents);
-/** Agents that have started and have not joined yet. They share the cores with the servers. */
-const joiningMax = 250;
+const count = Number(values.agents);
+const real = Number(values.real ?? Math.ceil(count / 400));
+const chosen = values.phases.split(',').filter((name) => name !== '') as Phase[];
+if (chosen.some((name) => name === 'join' || !laterPhases.includes(name)))
+  throw new Error(`--phases takes some of ${laterPhases.join()}`);
+const { network, scheme, profile } = values;
 
+console.log(`${machineLine()}, ${JSON.stringify(values)}`);
+const others: Figures = {};
+
+const logs = new LogCounts();
 const webhook = new CountingWebhook();
 const subscriber = new Subscriber();
-const fleet = new Fleet({
-  port: Number(values.port),
-  serverConfig: {
-    event_log: { max_events: Number(values['max-events']) },
-    notify: { receivers: [{ name: 'counter', type: 'webhook', url: await webhook.start() }] },
-  },
-  clientConfig: clientConfig(values.interval),
-  onHttpChange: (change) => subscriber.expect(change),
+// The configuration files of the hosts have absolute paths, so prepared hosts always run in the same folder.
+const folder = values.prepared === undefined ? temporaryFolder() : resolve(values.prepared, 'running');
+const common = { folder, network, program: resolve(values.program, 'dist/agent/cli/main.js') };
+const servers = new Servers({
+  ...common,
+  scheme,
+  webhookUrl: await webhook.start(),
+  isInspected: profile !== undefined,
+  onLog: (line) => logs.add('a server', line),
 });
-const changes = new Changes(fleet, subscriber, agents);
-const sampler = new Sampler(fleet, subscriber);
-const results: string[] = [];
+const agents = new Agents({
+  ...common,
+  count,
+  real,
+  serviceUrl: await new CheckedService().listen(() => {}),
+  onLog: (line) => logs.add('an agent', line),
+});
+const settings = JSON.stringify({ count, real, network, scheme });
+const { emptyRssMiB, enrollCpuMs } = await prepare(servers, agents, {
+  folder,
+  settings,
+  copy: values.prepared,
+});
+const [seconds, burstSeconds] = [Number(values.seconds), Number(values['burst-seconds'])];
+const phases = new Phases({
+  servers,
+  agents,
+  subscriber,
+  webhook,
+  count,
+  real,
+  seconds,
+  burstSeconds,
+  emptyRssMiB,
+});
+const figures: Figures = { enrollMs: enrollCpuMs / count };
+let { term } = await servers.leader();
+let needlessElections = 0;
 
-const secondsSince = (startMs: number, endMs = performance.now()) =>
-  `${((endMs - startMs) / 1_000).toFixed(1)} s`;
-const waitFor = (what: string, isDone: () => boolean) =>
-  until(what, async () => isDone() || undefined, 120_000);
+function fail(line: string): void {
+  console.log(`WRONG: ${line}`);
+  process.exitCode = 1;
+}
 
-function report(text: string, isRight = true): void {
-  results.push(isRight ? text : `WRONG: ${text}`);
-  console.log(results.at(-1));
-  if (!isRight) process.exitCode = 1;
+/** Returns a function that saves the profiles. A server that was killed meanwhile has none. */
+async function startProfiles(name: Phase, into: string): Promise<() => Promise<void>> {
+  mkdirSync(into, { recursive: true });
+  const pids = servers.hosts.map(({ pid }) => pid);
+  for (const host of servers.hosts) await (await servers.inspector(host)).startProfile();
+  return async () => {
+    const leader = (await servers.leader()).host;
+    for (const host of servers.hosts.filter(({ pid }) => pids.includes(pid))) {
+      const inspector = await servers.inspector(host);
+      await inspector.saveProfile(`${into}/${name}-${host === leader ? 'leader' : host.name}.cpuprofile`);
+      console.log(`  live heap of ${host.name}: ${(await inspector.liveHeapMiB()).toFixed(1)} MiB`);
+    }
+  };
 }
 
 /** The run continues after an error. */
-async function phase(name: string, work: () => Promise<unknown>): Promise<void> {
-  const timer = setInterval(() => sampler.print(name), Number(values.sample) * 1_000);
-  await work().catch((error: unknown) => report(`${name}: ${messageOf(error)}`, false));
-  clearInterval(timer);
-  sampler.print(name);
-}
-
-async function join(): Promise<void> {
-  const startMs = performance.now();
-  for (let number = 0; number < agents; number++) {
-    await waitFor('more agents have joined', () => number - subscriber.joined.size < joiningMax);
-    fleet.addClient(number, serviceNames(number, agents));
-  }
-  await waitFor('all agents have joined', () => subscriber.joined.size === agents);
-  report(`${agents} agents started and joined in ${secondsSince(startMs)}`);
-}
-
-async function change(): Promise<void> {
-  await pause(Number(values.minutes) * 60_000);
-  report(`from the check to the subscriber: ${delaysText(subscriber.delaysMs)}`);
-}
-
-async function loseLeader(): Promise<void> {
-  const leader = await fleet.leader();
-  const first = subscriber.delaysMs.length;
-  await fleet.killServer(leader);
-  await pause(15_000);
-  const startMs = performance.now();
-  await fleet.restartServer(leader);
-  await waitFor('the server has returned', () => subscriber.recovered.has(leader.name));
-  report(
-    `leader killed: ${delaysText(subscriber.delaysMs.slice(first))}; it was back ${secondsSince(startMs)} after its start`,
+async function runPhase(name: Phase): Promise<void> {
+  console.log(`${name}:`);
+  const saveProfiles = profile === undefined ? undefined : await startProfiles(name, profile);
+  const cpuMs = () => [...servers.hosts, agents].map((each) => each.cpuMs());
+  const [startMs, beforeMs, first] = [performance.now(), cpuMs(), subscriber.delaysMs.length];
+  const found: Figures = await phases[name]().catch((error: unknown) => {
+    fail(`${name}: ${messageOf(error)}`);
+    return {};
+  });
+  const tookMs = performance.now() - startMs;
+  const percents = cpuMs().map((usedMs, at) => Math.round((100 * (usedMs - beforeMs[at]!)) / tookMs));
+  const leader = await servers.leader();
+  // After a kill, a vote may be split, so any number of terms counts as one election.
+  if (name !== 'failover' && name !== 'restart') needlessElections += leader.term - term;
+  term = leader.term;
+  console.log(
+    `  ${(tookMs / 1_000).toFixed(1)} s, CPU ${percents.slice(0, -1).join('/')} % (agents ${percents.at(-1)} %), RSS ${servers.rssMiB().join('/')} MiB (empty ${emptyRssMiB}), ${leader.host.name} leads in term ${term}, ${delaysText(subscriber.delaysMs.slice(first))}`,
   );
+  Object.assign(figures, found);
+  for (const [kind, value] of Object.entries(found))
+    console.log(`  ${figureLine(kind as keyof Figures, value)}`);
+  await saveProfiles?.();
 }
 
-/** What notifications of these kinds have said about the lasting failures. `isComplete` is false if one is certainly missing. */
-function notified(...kinds: string[]): { text: string; isComplete: boolean } {
-  const [named, unnamed] = [countNamed(webhook, changes.lasting, kinds), countUnnamed(webhook, kinds)];
-  const expected = changes.lasting.length;
-  const rest =
-    named < expected && unnamed > 0 ? `; not verified, because ${unnamed} checks were not named` : '';
-  return { text: `${named}, expected ${expected}${rest}`, isComplete: named + unnamed >= expected };
-}
-const fired = () => notified('firing', 'outage');
-const resolved = () => notified('resolved', 'partly_resolved');
-const lost = fleet.clients[0]!;
-const lostAtMs = () => lost.nodes.flatMap((node) => subscriber.failedAtMs.get(node) ?? []);
+subscriber
+  .follow(
+    servers.hosts.map(({ url }) => url),
+    servers.headers,
+  )
+  .catch((error: unknown) => fail(`subscriber: ${messageOf(error)}`));
+for (const name of ['join' as const, ...chosen]) await runPhase(name);
 
-async function loseHosts(): Promise<void> {
-  const startMs = performance.now();
-  await fleet.loseHosts(lost);
-  const byGossip = secondsSince(startMs);
-  await waitFor('all lost hosts have failed', () => lostAtMs().length === lost.nodes.length);
-  const [first, last] = [Math.min, Math.max].map((pick) => secondsSince(startMs, pick(...lostAtMs())));
-  report(
-    `${lost.nodes.length} hosts lost: all failed in gossip after ${byGossip}; node.failed after ${first} to ${last}`,
+console.log('\nResults');
+for (const [kind, value] of Object.entries(figures))
+  console.log(figureLine(kind as keyof Figures, value, others));
+const { events, gaps, outOfOrder, otherFailures, otherRecoveries } = subscriber.counts;
+const faults = {
+  'needless elections': needlessElections,
+  'failed hosts': [...subscriber.failedAtMs.keys()].filter((node) => node.startsWith('node-')).length,
+  'false or doubled failures of checks': otherFailures,
+  'doubled recoveries': otherRecoveries,
+  'lost changes': subscriber.missing,
+  [`gaps or wrong offsets in ${events} events`]: gaps + outOfOrder,
+};
+for (const [what, times] of Object.entries(faults)) (times === 0 ? console.log : fail)(`${what}: ${times}`);
+for (const line of logs.lines()) console.log(line);
+if (values['heap-snapshot'] && profile !== undefined)
+  await (await servers.inspector((await servers.leader()).host)).saveHeapSnapshot(
+    `${profile}/leader.heapsnapshot`,
   );
-  await waitFor('all lost hosts are notified', () => countFailedNodes(webhook) >= lost.nodes.length);
-  report(`the webhook knew of all after ${secondsSince(startMs)}`);
-}
-
-function reportCounts(): void {
-  const count = (what: string, found: number, right: number) =>
-    report(`${what}: ${found}, expected ${right}`, found === right);
-  const { events, gaps, outOfOrder, changesMade, changesReceived, otherFailures } = subscriber.counts;
-  count(`gaps or wrong offsets in ${events} events`, gaps + outOfOrder, 0);
-  count('changes received', changesReceived, changesMade);
-  count('other failures of checks', otherFailures, 0);
-  count('lost hosts with node.failed', lostAtMs().length, lost.nodes.length);
-  count('other nodes with node.failed (the leader)', subscriber.failedAtMs.size - lostAtMs().length, 1);
-  report(`lasting failures notified: ${fired().text}`, fired().isComplete);
-  report(`their recoveries notified: ${resolved().text}`, resolved().isComplete);
-  count('lost hosts notified', countFailedNodes(webhook), lost.nodes.length);
-  report(`${webhook.accepted.size} notifications, ${webhook.repeated.length} repeated with the same key`);
-  const { rssMiB, diskMiB, term } = sampler.peak;
-  report(`highest sample of a server: RSS ${rssMiB} MiB, disk ${diskMiB} MiB; last Raft term ${term}`);
-  for (const [kind, times] of fleet.logged) report(`logged ${times} times: ${kind}`);
-}
-
-console.log(`${machineLine()}, ${JSON.stringify(values)}`);
-await fleet.start();
-subscriber.follow(fleet.urls).catch((error: unknown) => report(`subscriber: ${messageOf(error)}`, false));
-await phase('join', join);
-await phase('idle', () => pause(Number(values.idle) * 1_000));
-await changes.during(Number(values.changes ?? agents / 100), async () => {
-  await phase('change', change);
-  await phase('lose the leader', loseLeader);
-});
-await phase('recover', () =>
-  waitFor('all changes have arrived', () => subscriber.missing === 0 && resolved().isComplete),
-);
-await phase('lose hosts', loseHosts);
-console.log(`\nResults\n${results.join('\n')}`);
-reportCounts();
 process.exit();

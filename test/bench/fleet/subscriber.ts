@@ -11,6 +11,8 @@ export class Subscriber {
     changesMade: 0,
     changesReceived: 0,
     otherFailures: 0,
+    /** Events that say that a TTL check passes again, although no such change is expected. */
+    otherRecoveries: 0,
   };
   /** From each change to its event, in the order of arrival. */
   readonly delaysMs: number[] = [];
@@ -34,15 +36,15 @@ export class Subscriber {
     this.counts.changesMade++;
   }
 
-  async follow(urls: readonly string[]): Promise<void> {
-    for await (const record of connect(urls).events({ after: 0 })) {
+  async follow(urls: readonly string[], headers: Readonly<Record<string, string>> = {}): Promise<void> {
+    for await (const record of connect(urls, { headers }).events({ after: 0 })) {
       // The message that announces a change may be read in the same turn of the event loop.
       if ('Offset' in record) setImmediate(() => this.#receive(record));
       else this.counts.gaps++;
     }
   }
 
-  #receive({ Offset, Kind, Node, Check, To, Output }: HealthEvent): void {
+  #receive({ Offset, Kind, Node, Check, From, To, Output }: HealthEvent): void {
     this.counts.events++;
     if (Offset !== this.#offset + 1) this.counts.outOfOrder++;
     this.#offset = Offset;
@@ -58,6 +60,8 @@ export class Subscriber {
       if (expected.length === 0) this.#expected.delete(key);
     } else if (['warning', 'critical', 'stale'].includes(To) && this.counts.otherFailures++ < 5) {
       console.log(`  not caused by the driver: ${key} is ${To}: ${Output}`);
+    } else if (Check.startsWith('ttl-') && From === 'critical' && To === 'passing') {
+      this.counts.otherRecoveries++;
     }
   }
 }

@@ -1,0 +1,43 @@
+/** A process with thousands of light agents. Its argument is the first two bytes of their source addresses, such as `127.25`. */
+import { Socket, type TcpSocketConnectOpts } from 'node:net';
+import type { Logger } from '../../../../proto/logger.ts';
+import type { CheckChange } from '../messages.ts';
+import { type EnrolledHost, enrollHost } from './enroll.ts';
+import { type LightAgent, startLightAgent } from './light-agent.ts';
+
+// The servers count connections by address, and the product has no setting for the source address.
+const connect = Socket.prototype.connect as (options: TcpSocketConnectOpts) => Socket;
+const byte = () => 1 + Math.floor(Math.random() * 250);
+Socket.prototype.connect = function (this: Socket, options: TcpSocketConnectOpts) {
+  return connect.call(this, {
+    ...options,
+    localAddress: `${process.argv[2]}.${100 + (byte() % 100)}.${byte()}`,
+  });
+} as Socket['connect'];
+
+const agents = new Map<string, LightAgent>();
+const log = (line: string) => void process.send!({ line });
+const logger: Logger = { debug: () => {}, info: () => {}, warn: log, error: log };
+
+const methods = {
+  enroll: ({ node, token }: { node: string; token: string }) => enrollHost(node, token),
+  start: async ({ host, services }: { host: EnrolledHost; services: readonly string[] }) =>
+    void agents.set(host.node, await startLightAgent(host, services, logger)),
+  change: async ({ node, check, status }: CheckChange) => agents.get(node)!.setStatus(check, status),
+  count: async (_: null) => {
+    const all = [...agents.values()];
+    return {
+      connected: all.filter((agent) => agent.isConnected()).length,
+      inSync: all.filter((agent) => agent.isInSync()).length,
+    };
+  },
+};
+export type DriverMethods = typeof methods;
+
+process.on('disconnect', () => process.exit(1));
+process.on(
+  'message',
+  async ({ id, method, params }: { id: number; method: keyof DriverMethods; params: never }) => {
+    process.send!({ id, answer: await methods[method](params) });
+  },
+);

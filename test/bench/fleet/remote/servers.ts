@@ -1,0 +1,109 @@
+/** Three real servers, set up with `rollcall init` and `rollcall enroll`, so with TLS, ACLs and gossip among them. */
+import { rssMiB } from '../../support/figures.ts';
+import { until } from '../../support/program.ts';
+import { Host, type HostOptions } from './host.ts';
+import { Inspector } from './inspector.ts';
+
+export interface ServersOptions extends HostOptions {
+  /** The first two bytes of the addresses, such as `127.25`. */
+  readonly network: string;
+  /** `http` leaves out the outer one of the two layers of TLS. */
+  readonly scheme: string;
+  readonly webhookUrl: string;
+  readonly isInspected: boolean;
+}
+
+const waitMs = 120_000;
+
+export class Servers {
+  readonly hosts: readonly [Host, Host, Host];
+  readonly #options: ServersOptions;
+  readonly #inspectors = new Map<Host, Inspector>();
+
+  constructor(options: ServersOptions) {
+    this.#options = options;
+    const host = (number: number) => new Host(`server-${number}`, `${options.network}.0.${number}`, options);
+    this.hosts = [host(1), host(2), host(3)];
+  }
+
+  get headers(): Record<string, string> {
+    return this.hosts[0].headers('etc/operator.token');
+  }
+
+  /** Resolves when all three vote. */
+  async setUp(): Promise<void> {
+    const [first, ...others] = this.hosts;
+    const [token] = /rollcall1-server-\S+/.exec(await first.setUp('init', '--bind', first.address))!;
+    this.start(first);
+    for (const host of others) {
+      await host.setUp('enroll', token, '--wait', '60s', '--bind', host.address);
+      this.start(host);
+    }
+    const allVote = async () => {
+      const { Servers: all } = await this.api<{ Servers: { Voter: boolean }[] }>(
+        '/v1/operator/raft/configuration',
+      );
+      return all.filter(({ Voter }) => Voter).length === this.hosts.length || undefined;
+    };
+    await until('all servers vote', allVote, waitMs);
+  }
+
+  start(host: Host): void {
+    const { scheme, webhookUrl, isInspected } = this.#options;
+    host.configure({
+      ports: { remote: 8_443 },
+      addresses: { remote: host.address },
+      remote: { advertise_url: `${scheme}://${host.address}:8443` },
+      event_log: { max_events: 100_000 },
+      notify: { receivers: [{ name: 'counter', type: 'webhook', url: webhookUrl }] },
+    });
+    host.start(isInspected ? [`--inspect=${host.address}:9229`] : []);
+  }
+
+  async stop(host: Host, signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
+    // Node.js does not exit while an inspector is connected.
+    this.#inspectors.get(host)?.close();
+    this.#inspectors.delete(host);
+    await host.stop(signal);
+  }
+
+  async inspector(host: Host): Promise<Inspector> {
+    const open = () => Inspector.open(`${host.address}:9229`);
+    if (!this.#inspectors.has(host))
+      this.#inspectors.set(host, await until('the inspector listens', open, waitMs));
+    return this.#inspectors.get(host)!;
+  }
+
+  /** Resolves when all servers that run are in the term of a leader. */
+  leader(): Promise<{ host: Host; term: number }> {
+    const find = async () => {
+      const running = this.hosts.filter(({ pid }) => pid !== null);
+      type Self = { Stats: { raft: { state: string; term: string } } };
+      const all = await Promise.all(
+        running.map(async (host) => ({ host, ...(await this.api<Self>('/v1/agent/self', host)).Stats.raft })),
+      );
+      const leader = all.find(({ state }) => state === 'Leader');
+      if (leader === undefined || all.some(({ term }) => term !== leader.term)) return undefined;
+      return { host: leader.host, term: Number(leader.term) };
+    };
+    return until('there is a leader', find, waitMs);
+  }
+
+  /** Of all three, since the start of the benchmark. */
+  cpuMs(): number {
+    return this.hosts.reduce((sum, host) => sum + host.cpuMs(), 0);
+  }
+
+  rssMiB(): number[] {
+    return this.hosts.map(({ pid }) => (pid === null ? 0 : Math.round(rssMiB(pid))));
+  }
+
+  /** Asks as the operator, with PUT if there is a body. */
+  async api<T>(path: string, host = this.hosts[0], body?: object): Promise<T> {
+    const write = body && { method: 'PUT', body: JSON.stringify(body) };
+    const options = { headers: this.headers, signal: AbortSignal.timeout(30_000), ...write };
+    const response = await fetch(host.url + path, options);
+    if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`);
+    return (await response.json()) as T;
+  }
+}
