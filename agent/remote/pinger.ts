@@ -3,7 +3,10 @@ import { isExpected } from '../../proto/errors.ts';
 import type { Clock, Timer } from '../../proto/host.ts';
 import type { ResultOf } from '../../proto/rpc.ts';
 
-/** `silent`: no data has arrived for two ping intervals. `noLeader`: two answers in a row had no leader. */
+/**
+ * `silent`: no data has arrived for two ping intervals. `noLeader`: two answers in a row had no leader, and the server has had none for a
+ * ping interval. After a shorter time an election is probably under way, which the handshakes of all agents would only delay.
+ */
 export type Health = 'good' | 'silent' | 'noLeader';
 
 export interface PingerPorts {
@@ -15,8 +18,10 @@ export interface PingerPorts {
   onChange(health: Health): void;
 }
 
-/** Most elections are over after this time, so they do not make all agents open a second connection. */
+/** The time between two pings while the server has no leader. Most elections are over after this time. */
 const electionMs = 2_500;
+/** The number of such pings in a row, so that a long outage does not multiply the traffic. */
+const quickPingsMax = 24;
 
 export class Pinger {
   readonly #ports: PingerPorts;
@@ -26,11 +31,11 @@ export class Pinger {
   #silenceTimer: Timer | undefined;
   #stopped = false;
 
-  /** `hasLeader` is the answer to the first ping, which has just arrived. */
-  constructor(ports: PingerPorts, hasLeader: boolean) {
+  /** `answer` is the answer to the first ping, which has just arrived. */
+  constructor(ports: PingerPorts, answer: ResultOf<'remote.ping'>) {
     this.#ports = ports;
     this.#pingIn(ports.intervalMs);
-    this.#onAnswer(hasLeader);
+    this.#onAnswer(answer);
   }
 
   get health(): Health {
@@ -56,7 +61,7 @@ export class Pinger {
     this.#pingTimer = clock.after(delayMs, () => {
       this.#pingIn(intervalMs);
       ping().then(
-        ({ hasLeader }) => this.#onAnswer(hasLeader),
+        (answer) => this.#onAnswer(answer),
         (error: unknown) => {
           if (!isExpected(error)) throw error;
         },
@@ -64,11 +69,14 @@ export class Pinger {
     });
   }
 
-  #onAnswer(hasLeader: boolean): void {
+  #onAnswer({ hasLeader, leaderlessMs = Number.POSITIVE_INFINITY }: ResultOf<'remote.ping'>): void {
     if (this.#stopped) return;
+    const { intervalMs } = this.#ports;
     this.#answersWithoutLeader = hasLeader ? 0 : this.#answersWithoutLeader + 1;
-    if (this.#answersWithoutLeader === 1) this.#pingIn(electionMs);
-    this.#set(this.#answersWithoutLeader > 1 ? 'noLeader' : 'good');
+    const isLost = this.#answersWithoutLeader > 1 && leaderlessMs >= intervalMs;
+    // A search goes on until the agent has learned of the new leader.
+    if (!hasLeader && this.#answersWithoutLeader <= quickPingsMax) this.#pingIn(electionMs);
+    this.#set(isLost ? 'noLeader' : 'good');
     this.#watchSilence();
   }
 

@@ -1,7 +1,7 @@
 /**
  * The one connection of a remote agent to the servers.
  *
- *     the connection is closed ─────────────▶ search, after a random delay
+ *     the connection is closed ─────────────▶ search after a random delay, or as soon as a call needs the connection
  *     it is silent, or has no leader ───────▶ search at once, and keep using it
  *     it works again, or a new one is better ▶ stop searching, and close the other one
  */
@@ -22,7 +22,7 @@ import type {
   RpcStreams,
   StreamMethod,
 } from '../../proto/rpc.ts';
-import { isRepeatable, noServersError } from '../server-client/retries.ts';
+import { isRepeatable, needsConnection, noServersError } from '../server-client/retries.ts';
 import type { LinkStatus, ServerLink } from '../server-client/server-link.ts';
 import type { LinkHistory } from './link-history.ts';
 import { type Health, Pinger } from './pinger.ts';
@@ -60,6 +60,12 @@ export class RemoteLink implements ServerLink {
   readonly #connected: Notifier;
   #current: Current | undefined;
   #search: AbortController | undefined;
+  /** See `SearchPorts.needed`. Set from the closing of a connection until a call needs a new one. */
+  #needed: AbortController | undefined;
+  /** When a call last did that, on the monotonic clock. */
+  #neededMs = Number.NEGATIVE_INFINITY;
+  /** The `spreadMs` of the last answer to a ping. */
+  #spreadMs = 0;
   /** When the last connection was lost, or the link was created. */
   #lost: { readonly ms: number; readonly wallMs: number };
   /** When the link last had a sign that the network is down, on the monotonic clock. */
@@ -120,6 +126,7 @@ export class RemoteLink implements ServerLink {
    * the monotonic clock. A connection that a proxy has closed, and that was replaced at the first attempt, does not count.
    */
   async lastOutageMs(): Promise<number> {
+    this.#hurry();
     await this.#ping(await this.#acquire(0));
     return this.#outageMs;
   }
@@ -132,6 +139,7 @@ export class RemoteLink implements ServerLink {
   ): Promise<RpcCalls[M]['answer']> {
     const timeoutMs = Math.round((options?.timeoutMs ?? callTimeoutMsDefault) + this.pingMs / 2);
     const send = async () => {
+      this.#hurry();
       const connection = await this.#acquire(currentReports.includes(method) ? 0 : timeoutMs);
       return connection.call(method, params, { ...options, timeoutMs });
     };
@@ -148,6 +156,7 @@ export class RemoteLink implements ServerLink {
     params: RpcStreams[M]['params'],
     options?: Pick<CallOptions, 'signal' | 'token'>,
   ): AsyncGenerator<RpcStreams[M]['item'], void, undefined> {
+    if (needsConnection(method)) this.#hurry();
     yield* (await this.#acquire(callTimeoutMsDefault)).stream(method, params, options);
   }
 
@@ -155,11 +164,20 @@ export class RemoteLink implements ServerLink {
     this.#current?.connection.send(method, params);
   }
 
+  /** Ends the delay after a closed connection. */
+  #hurry(): void {
+    if (this.#needed === undefined) return;
+    this.#needed.abort();
+    this.#needed = undefined;
+    this.#neededMs = this.#ports.clock.nowMs();
+  }
+
   /** Waits for a connection only while a quick return is likely, as after the reload of a proxy. */
   async #acquire(waitMsMax: number): Promise<RpcConnection> {
     const { clock, history } = this.#ports;
     const { signal } = this.#stopping;
-    const waitMs = Math.min(waitMsMax, this.#lost.ms + 2 * this.pingMs - clock.nowMs());
+    const sinceMs = Math.max(this.#lost.ms, this.#neededMs);
+    const waitMs = Math.min(waitMsMax, sinceMs + 2 * this.pingMs - clock.nowMs());
     if (this.#current === undefined && waitMs > 0 && history.lastFailure === null)
       await this.#connected.wait(waitMs, signal);
     if (signal.aborted) throw new ExpectedError('STOPPING');
@@ -179,6 +197,7 @@ export class RemoteLink implements ServerLink {
         { token: '', timeoutMs: 4 * this.pingMs },
       );
       if (answer.urls !== undefined) urls.replace(answer.urls);
+      this.#spreadMs = answer.spreadMs ?? 0;
       return answer;
     } finally {
       if (connection === this.#current?.connection && clock.nowMs() - sentMs > this.pingMs / 2)
@@ -198,27 +217,35 @@ export class RemoteLink implements ServerLink {
       this.#connected.notify();
     };
     const attempt = (url: string) => this.#attempt(url, signal);
-    void search({ clock, random, urls, delayMsMax: this.pingMs, attempt, onFailure }, firstMs, signal);
+    this.#needed = firstMs > 0 ? new AbortController() : undefined;
+    const needed = this.#needed?.signal;
+    void search(
+      { clock, random, urls, delayMsMax: this.pingMs, needed, attempt, onFailure },
+      firstMs,
+      signal,
+    );
   }
 
   #stopSearch(): void {
     this.#search?.abort();
     this.#search = undefined;
+    this.#needed = undefined;
   }
 
   async #attempt(url: string, signal: AbortSignal): Promise<void> {
     const connection = await this.#ports.connect(url, signal);
     try {
-      const { hasLeader } = await this.#ping(connection);
-      const isBetter = () => !signal.aborted && (hasLeader || this.#current?.pinger.health !== 'noLeader');
+      const answer = await this.#ping(connection);
+      const isBetter = () =>
+        !signal.aborted && (answer.hasLeader || this.#current?.pinger.health !== 'noLeader');
       if (isBetter()) await this.#ports.prepare(connection);
-      if (isBetter() && connection.usable) this.#use(url, connection, hasLeader);
+      if (isBetter() && connection.usable) this.#use(url, connection, answer);
     } finally {
       if (connection !== this.#current?.connection) void connection.close();
     }
   }
 
-  #use(url: string, connection: RpcConnection, hasLeader: boolean): void {
+  #use(url: string, connection: RpcConnection, answer: ResultOf<'remote.ping'>): void {
     const { clock, random, history } = this.#ports;
     this.#stopSearch();
     const before = this.#release();
@@ -234,7 +261,7 @@ export class RemoteLink implements ServerLink {
         ping: () => this.#ping(connection),
         onChange: (health) => this.#onHealth(url, connection, health),
       },
-      hasLeader,
+      answer,
     );
     const current = { url, connection, pinger, sinceMs: clock.nowMs() };
     this.#current = current;
@@ -245,14 +272,24 @@ export class RemoteLink implements ServerLink {
       const lostMs = isSilent ? connection.receivedMs : clock.nowMs();
       this.#lost = { ms: lostMs, wallMs: clock.wallMs() - (clock.nowMs() - lostMs) };
       history.noteEnded(url, lostMs - current.sinceMs, isSilent);
-      // A proxy that reloads closes the connections of all agents at once.
-      this.#startSearch(this.pingMs * random.unit(), url);
+      this.#startSearch(this.#idleMsMax(connection) * random.unit(), url);
     });
     // This ends the calls that wait on the old connection, and they are repeated on the new one.
     void before?.connection.close();
     history.noteWorking(connection.peer.node, url);
     this.#connected.notify();
     for (const listener of this.#listeners) listener();
+  }
+
+  /**
+   * The longest delay after a closed connection. A proxy that reloads or a server that stops closes the connections of many agents at
+   * once, and their handshakes must leave room for the agents that have something to report. The agent is back before it has been silent
+   * for half of `failed_after`, because the servers then begin to judge its site.
+   */
+  #idleMsMax({ receivedMs }: RpcConnection): number {
+    const { clock, failedAfterMs } = this.#ports;
+    const leftMs = receivedMs + (failedAfterMs - this.pingMs / 2) / 2 - clock.nowMs();
+    return Math.max(this.pingMs, Math.min(this.#spreadMs, leftMs));
   }
 
   #onHealth(url: string, connection: RpcConnection, health: Health): void {

@@ -8,6 +8,7 @@ import { type ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Clock, Random } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
 import { RemoteDialError } from '../../proto/remote/network.ts';
+import { onAbort } from '../../proto/tasks.ts';
 import type { ServerUrls } from './server-urls.ts';
 
 export interface SearchPorts {
@@ -16,6 +17,8 @@ export interface SearchPorts {
   readonly urls: Pick<ServerUrls, 'all' | 'next'>;
   /** The longest delay between the starts of two rounds. */
   readonly delayMsMax: number;
+  /** Aborts when a call needs the connection. That ends the first delay, and adds a few early rounds. Default: never. */
+  readonly needed?: AbortSignal | undefined;
   /** Makes one attempt. An attempt that succeeds aborts the signal of the search. */
   attempt(url: string): Promise<void>;
   onFailure(url: string, error: ExpectedError): void;
@@ -24,6 +27,8 @@ export interface SearchPorts {
 /** Extra attempts in one round after a reverse proxy has chosen a server that is down. */
 const retriesAtOnceMax = 3;
 const roundsMax = 16;
+/** The delays before the early rounds. An early round is left out while an attempt is in progress. */
+const earlyDelaysMs = [250, 500, 1_000];
 /**
  * For this many of the longest delays, a search has twice as many rounds. The host is then about to be failed, and behind a shared URL
  * each attempt may reach the broken server again: among thousands of agents, a few would miss the other servers seven times in a row.
@@ -31,18 +36,26 @@ const roundsMax = 16;
 const urgentDelays = 4;
 
 export async function search(ports: SearchPorts, firstMs: number, signal: AbortSignal): Promise<void> {
-  const { clock, random, delayMsMax } = ports;
+  const { clock, random, delayMsMax, needed } = ports;
   let rounds = 0;
+  const startRound = () => {
+    rounds += 1;
+    void runRound(ports, signal).finally(() => {
+      rounds -= 1;
+    });
+  };
+  const startEarlyRounds = async () => {
+    for (const delayMs of earlyDelaysMs) {
+      await sleep(clock, delayMs, signal);
+      if (rounds === 0) startRound();
+    }
+  };
+  if (needed !== undefined) onAbort(needed, () => void startEarlyRounds());
   // A search that begins with a delay follows a closed connection. Many agents then connect at once, and first need time.
   const urgentFromMs = clock.nowMs() + (firstMs > 0 ? 2 * delayMsMax : 0);
-  await sleep(clock, firstMs, signal);
+  await sleep(clock, firstMs, needed === undefined ? signal : AbortSignal.any([signal, needed]));
   while (!signal.aborted) {
-    if (rounds < roundsMax) {
-      rounds += 1;
-      void runRound(ports, signal).finally(() => {
-        rounds -= 1;
-      });
-    }
+    if (rounds < roundsMax) startRound();
     const urgentForMs = clock.nowMs() - urgentFromMs;
     const isUrgent = urgentForMs >= 0 && urgentForMs < urgentDelays * delayMsMax;
     await sleep(clock, (isUrgent ? delayMsMax / 2 : delayMsMax) * (0.1 + 0.9 * random.unit()), signal);

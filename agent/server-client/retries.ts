@@ -1,10 +1,18 @@
 /** What the links to the servers do with a call that has no connection, or has lost it. */
 import { ExpectedError } from '../../proto/errors.ts';
-import type { CallMethod, RpcCalls } from '../../proto/rpc.ts';
+import type { CallMethod, RpcCalls, StreamMethod } from '../../proto/rpc.ts';
 
 /** Creates the NO_SERVERS error. Its message begins with Consul's wording, which API clients recognise. `reason` may be ''. */
 export function noServersError(reason: string): ExpectedError {
   return new ExpectedError('NO_SERVERS', ['No known Consul servers', reason].filter(Boolean).join(': '));
+}
+
+/**
+ * Whether a stream is a reason to connect without a delay. Every agent opens `fleet.indexes` again as soon as its connection has closed,
+ * so that stream must wait, or else all agents of a server would connect at once.
+ */
+export function needsConnection(method: StreamMethod): boolean {
+  return method !== 'fleet.indexes';
 }
 
 /** Whether a call without a response may be sent to another server without taking effect twice. */

@@ -9,6 +9,10 @@ export const remoteRpc = {
    */
   'remote.ping': call(z.object({ urls: z.int() })).returns<{
     hasLeader: boolean;
+    /** Without a leader: the time since the server last had one, or since its start. */
+    leaderlessMs?: number;
+    /** In a large cluster: the time over which idle agents should spread their attempts if this connection closes. */
+    spreadMs?: number;
     urls?: readonly string[];
   }>(),
 };

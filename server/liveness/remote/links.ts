@@ -9,6 +9,7 @@ import type { CommandBody } from '../../fsm/command.ts';
 import { missedRecovery } from '../../fsm/sites/state.ts';
 import type { State } from '../../fsm/state.ts';
 import { doubtAfterMs } from './remote-watch.ts';
+import { allowedMs } from './rules.ts';
 
 /** What the leader knows about a remote host that is alive in the catalog. */
 export interface AliveHost {
@@ -24,6 +25,8 @@ export interface LinkView {
   readonly clusterMs: number;
   /** The time since the election or the last pause of the leader. */
   readonly leadingMs: number;
+  /** See `allowedMs`. Default: false. */
+  readonly isBusy?: boolean;
   /** Lists the remote hosts that are alive: all, or those of one site. */
   alive(site?: string): readonly AliveHost[];
 }
@@ -163,7 +166,7 @@ function notReturned(view: LinkView): RemoteRow[] {
   const { catalog, remoteOutage, siteFailures } = view.state;
   if (remoteOutage?.isOpen) return [];
   return failedHosts(view).filter((row) => {
-    const { site, failedAfterMs } = row.remote;
+    const { site } = row.remote;
     if (view.leadingMs < lostMs(row)) return false;
     const failure = siteFailures.get(site);
     if (failure?.returns || (row.failedWith === 'site' && hasFailedItself(view, site))) return false;
@@ -171,7 +174,7 @@ function notReturned(view: LinkView): RemoteRow[] {
       remoteOutage?.changedClusterMs ?? 0,
       catalog.node(site)?.state === 'alive' ? (failure?.changedClusterMs ?? 0) : 0,
     );
-    return view.clusterMs - recoveredClusterMs >= failedAfterMs;
+    return view.clusterMs - recoveredClusterMs >= allowedMs(row, view.isBusy ?? false);
   });
 }
 

@@ -19,6 +19,7 @@ import type { LivenessContext } from '../context.ts';
 import { exitMs } from '../facts.ts';
 import { wallMsOf } from '../observation.ts';
 import { type Failure, failureCommands, stopCommand } from './commands.ts';
+import { LateReturns } from './late-returns.ts';
 import { judge, type LinkView, recoveryCommands } from './links.ts';
 import { doubtAfterMs, type RemoteWatch } from './remote-watch.ts';
 import { RemoteReturns } from './returns.ts';
@@ -44,6 +45,7 @@ export class RemoteLiveness implements Presence {
   readonly #watches: RemoteWatches;
   readonly #survey: Survey;
   readonly #returns: RemoteReturns;
+  readonly #lateReturns = new LateReturns();
   /** The monotonic clock minus the running clock, which grows with each pause. */
   #pausedMs: number;
   /** When this leader was elected or last resumed after a pause, on the running clock. */
@@ -86,6 +88,7 @@ export class RemoteLiveness implements Presence {
     // After a refusal, the caller's own command fails with the reason.
     if (!isCurrent && identityRefusal(state, { identity }) === null)
       await this.#returns.write(identity, row?.id === identity.nodeId ? this.#leftAgoMs(row) : Infinity);
+    if (row?.failedWith === 'servers') this.#lateReturns.note(identity.node, this.#nowMs());
     this.#watches.update(identity.node);
   }
 
@@ -125,7 +128,10 @@ export class RemoteLiveness implements Presence {
       onContact: (server, { node, nodeId }, contact) => {
         const watch = this.#watches.get(node);
         if (watch?.row.id !== nodeId) return;
-        watch.noteReply(server, contact, this.#nowMs(), clock.nowMs());
+        const nowMs = this.#nowMs();
+        const isLate = watch.isInDoubt && watch.silentMs(nowMs) >= watch.row.remote.failedAfterMs / 2;
+        watch.noteReply(server, contact, nowMs, clock.nowMs());
+        if (isLate && !watch.isInDoubt) this.#lateReturns.note(node, nowMs);
         replies.set(node, [...(replies.get(node) ?? []), contact]);
         witnesses.add(server);
       },
@@ -133,6 +139,7 @@ export class RemoteLiveness implements Presence {
     });
     if (!isEnough || this.#signal.aborted) return;
     const nowMs = this.#nowMs();
+    const isBusy = this.#lateReturns.areMany(nowMs);
     const exits: CommandBody[] = [];
     const overdue: RemoteRow[] = [];
     const current = [...asked.keys()].filter((watch) => this.#watches.update(watch.row.name) === watch);
@@ -149,7 +156,7 @@ export class RemoteLiveness implements Presence {
       if (leave?.isOver === false) {
         watch.leftMs = nowMs - (leave.agoMs ?? Infinity);
         exits.push(stopCommand(row, leave.agoMs, nowMs, clock.wallMs()));
-      } else if (watch.isInDoubt && isOverdue(row, watch.silentMs(nowMs), nowMs - this.#resumedMs)) {
+      } else if (watch.isInDoubt && isOverdue(row, watch.silentMs(nowMs), nowMs - this.#resumedMs, isBusy)) {
         if (row.remote.sleeps) exits.push(leaveCommand(row, 'leave'));
         else overdue.push(row);
       }
@@ -206,6 +213,7 @@ export class RemoteLiveness implements Presence {
       state: state(),
       clusterMs: clusterMs(),
       leadingMs: nowMs - this.#resumedMs,
+      isBusy: this.#lateReturns.areMany(nowMs),
       alive: (site) =>
         this.#watches.alive(site).map((watch) => ({
           row: watch.row,

@@ -11,17 +11,21 @@ export function siteWindowMs({ remote }: RemoteRow): number {
   return Math.min(remote.failedAfterMs / 3, 10_000);
 }
 
+/** How long a host may be silent. `isBusy` says that the servers are busy accepting other agents; see `late-returns.ts`. */
+export function allowedMs({ remote }: RemoteRow, isBusy: boolean): number {
+  return (isBusy ? 3 : 1) * remote.failedAfterMs;
+}
+
 /**
  * Whether the time of a silent host is up. `leadingMs` is the time since the election or the last pause of the leader. The link of the
  * host may have returned while there was no leader, so the host then gets half of `failed_after` to connect. That extra time has a limit,
  * or else frequent elections would hide a dead host.
  */
-export function isOverdue(
-  { remote: { failedAfterMs } }: RemoteRow,
-  silentMs: number,
-  leadingMs: number,
-): boolean {
-  return silentMs >= (leadingMs >= failedAfterMs / 2 ? failedAfterMs : 1.5 * failedAfterMs);
+export function isOverdue(row: RemoteRow, silentMs: number, leadingMs: number, isBusy: boolean): boolean {
+  const { failedAfterMs } = row.remote;
+  return (
+    silentMs >= Math.max(allowedMs(row, isBusy), leadingMs >= failedAfterMs / 2 ? 0 : 1.5 * failedAfterMs)
+  );
 }
 
 /** Whether the leader writes the count of a silent host to Raft now. `savedMs` is the count that Raft has. */

@@ -4,6 +4,11 @@ import { hashOfUrls } from '../../../proto/remote/ping.ts';
 import { remoteRpc } from '../../../proto/schema/rpc/remote.ts';
 import { defineMethods } from '../method.ts';
 
+/** If one of three servers stops, each of the others then gets about 100 connections a second. */
+const spreadMsPerNode = 1.5;
+/** A shorter spread is not sent, because an agent spreads its attempts over a ping interval anyway. */
+const spreadMsMin = 5_000;
+
 export const remoteMethods = defineMethods(remoteRpc, {
   'remote.ping': {
     // The certificate is the proof, so a ping needs no token.
@@ -15,8 +20,15 @@ export const remoteMethods = defineMethods(remoteRpc, {
     idempotency: 'read',
     handle: (params, { context }) => {
       const urls = context.remoteUrls.current();
-      const hasLeader = (context.consensus()?.raftNode.softState.leader ?? null) !== null;
-      return { hasLeader, ...(hashOfUrls(urls) !== params.urls && { urls }) };
+      const { raftNode, fsm } = context.consensus() ?? {};
+      const hasLeader = (raftNode?.softState.leader ?? null) !== null;
+      const spreadMs = Math.round(spreadMsPerNode * (fsm?.state.catalog.nodeCount ?? 0));
+      return {
+        hasLeader,
+        ...(!hasLeader && raftNode && { leaderlessMs: Math.round(raftNode.lastContactMs) }),
+        ...(spreadMs >= spreadMsMin && { spreadMs }),
+        ...(hashOfUrls(urls) !== params.urls && { urls }),
+      };
     },
   },
 });

@@ -5,15 +5,19 @@ import { VirtualClock } from '../../sim/machine/clock.ts';
 function start() {
   const clock = new VirtualClock();
   const startMs = clock.nowMs();
-  const server = { answers: true, hasLeader: true, answeredMs: startMs };
+  const server = { answers: true, hasLeader: true, answeredMs: startMs, ledMs: startMs };
   const changes: string[] = [];
   const ping = () => {
     if (!server.answers) return new Promise<never>(() => {});
     server.answeredMs = clock.nowMs();
-    return Promise.resolve({ hasLeader: server.hasLeader });
+    if (server.hasLeader) server.ledMs = clock.nowMs();
+    return Promise.resolve({ hasLeader: server.hasLeader, leaderlessMs: clock.nowMs() - server.ledMs });
   };
   const onChange = (health: string) => changes.push(`${health} at ${(clock.nowMs() - startMs) / 1_000}`);
-  new Pinger({ clock, intervalMs: 10_000, receivedMs: () => server.answeredMs, ping, onChange }, true);
+  new Pinger(
+    { clock, intervalMs: 10_000, receivedMs: () => server.answeredMs, ping, onChange },
+    { hasLeader: true },
+  );
   return { clock, server, changes };
 }
 
@@ -37,4 +41,14 @@ test('a short election starts no search, but a server that stays without a leade
   server.hasLeader = false;
   await clock.settleFor(10_000);
   expect(changes).toEqual(['noLeader at 25']);
+});
+
+test('an election of 9 s starts no search, and a new leader ends a search before the next regular ping', async () => {
+  const { clock, server, changes } = start();
+  await clock.settleFor(9_000);
+  Object.assign(server, { hasLeader: false, ledMs: clock.nowMs() });
+  await clock.settleFor(12_000);
+  server.hasLeader = true;
+  await clock.settleFor(5_000);
+  expect(changes).toEqual(['noLeader at 20', 'good at 22.5']);
 });

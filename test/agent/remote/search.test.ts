@@ -6,7 +6,12 @@ import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
 
 /** Returns the attempts of a search that lasts this long and never succeeds. */
-async function attemptsOf(durationMs: number, sent: string[], attempt: (url: string) => Promise<void>) {
+async function attemptsOf(
+  durationMs: number,
+  sent: string[],
+  attempt: (url: string) => Promise<void>,
+  neededAfterMs?: number,
+) {
   const [clock, random, stop] = [new VirtualClock(), new SeededRandom('search'), new AbortController()];
   const urls = new ServerUrls(
     ['configured'],
@@ -18,7 +23,18 @@ async function attemptsOf(durationMs: number, sent: string[], attempt: (url: str
     attempts.push({ url, ms: clock.nowMs() });
     return attempt(url);
   };
-  void search({ clock, random, urls, delayMsMax: 10_000, attempt: noted, onFailure() {} }, 0, stop.signal);
+  const needed = new AbortController();
+  if (neededAfterMs !== undefined) clock.after(neededAfterMs, () => needed.abort());
+  const ports = {
+    clock,
+    random,
+    urls,
+    delayMsMax: 10_000,
+    needed: needed.signal,
+    attempt: noted,
+    onFailure() {},
+  };
+  void search(ports, neededAfterMs === undefined ? 0 : 30_000, stop.signal);
   await clock.settleFor(durationMs);
   stop.abort();
   return attempts;
@@ -56,4 +72,10 @@ test('a server that answers ends the round, and the next rounds try the other UR
   const attempts = await attemptsOf(20_000, ['a', 'b'], async () => {});
   expect(new Set(attempts.map(({ ms }) => ms)).size).toBe(attempts.length);
   expect(new Set(attempts.slice(0, 3).map(({ url }) => url)).size).toBe(3);
+});
+
+test('a call ends the first delay, and an attempt that fails is repeated soon, but not one that is in progress', async () => {
+  const failing = await attemptsOf(5_900, [], refuse(false), 5_000);
+  expect(failing.map(({ ms }) => ms - failing[0]!.ms)).toEqual([0, 250, 750]);
+  expect(await attemptsOf(5_900, [], () => new Promise(() => {}), 5_000)).toHaveLength(1);
 });

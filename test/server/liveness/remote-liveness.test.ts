@@ -140,6 +140,22 @@ test('a slow server keeps its hosts alive, and one server of three fails nobody'
   expect(harness.newEvents()).toEqual([]);
 });
 
+test.each([
+  { count: 960, perSecond: 12, seconds: 96, failed: 1 },
+  { count: 2_400, perSecond: 12, seconds: 180, failed: 1 + 2_400 - 179 * 12 },
+  { count: 50, perSecond: 1, seconds: 60, failed: 1 },
+])('while $count agents return, $perSecond a second, a dead host fails after $seconds s', async (row) => {
+  const nodes = Array.from({ length: row.count }, (_, n) => `r${n}`);
+  for (const node of ['dead', ...nodes]) connect(node);
+  servers.s2 = newServer();
+  lead();
+  const seconds = await secondsUntilGone('dead', () => {
+    for (const node of nodes.splice(0, row.perSecond)) servers.s2.heardUntilMs.set(node, Infinity);
+  });
+  expect(seconds).toBe(row.seconds);
+  expect(harness.newEvents().filter((line) => line.startsWith('node.failed'))).toHaveLength(row.failed);
+});
+
 test('a server that keeps restarting does not hide a dead host', async () => {
   connect('r1');
   lead();

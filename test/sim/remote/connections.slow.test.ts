@@ -79,6 +79,22 @@ test.each([true, false])('7: the servers restart one by one (direct: %s)', async
   expect(observer.everything().filter((line) => ofRemoteHosts.test(line))).toEqual([]);
 });
 
+test.each([true, false])(
+  '7: the leader is killed, and its hosts report at once (direct: %s)',
+  async (isDirect) => {
+    const { cluster, system, observer, run } = await started({ hosts: siteOf('lisbon', 12), isDirect });
+    for (const host of cluster.hostsOf('lisbon')) host.programs[0]!.isUp = false;
+    system.leader!.end('kill');
+    await run(20_000);
+    const delays = cluster.hostsOf('lisbon').map(({ name }) => {
+      const { seconds, ObservedAt } = observer.event(`check.changed ${name}/shop critical`);
+      return seconds - observer.secondsAt(ObservedAt);
+    });
+    // A new connection takes ten round trips of 150 ms, and each 502 of the proxy three more.
+    expect(Math.max(...delays)).toBeLessThan(4);
+  },
+);
+
 test('7: the only server is off for 10 minutes', async () => {
   const { cluster, observer, run } = await started({ servers: 1, hosts: { ...hosts, r2: {}, r3: {} } });
   cluster.host('s1').end('power');
