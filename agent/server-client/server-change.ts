@@ -41,11 +41,12 @@ const drainMs = 10_000;
  */
 const lagEntriesMax = 250;
 /**
- * Extra random delay before the agent searches for a server with a leader, or moves to balance the load, in
- * milliseconds per member above `smallCluster`. With 5,000 members, that is up to 10 s and 24 s. The delay spreads the
- * load, because all agents notice an election, a slow server or a new server at the same time.
+ * Extra random delay before an idle agent replaces a lost connection, before the agent searches for a server with a
+ * leader, or before it moves to balance the load, in milliseconds per member above `smallCluster`. With 5,000 members,
+ * that is up to 10 s, 10 s and 24 s. The delay spreads the load, because all agents notice a stopped server, an election,
+ * a slow server or a new server at the same time.
  */
-const spreadMsPerMember = { search: 2, rebalance: 5 };
+const spreadMsPerMember = { reconnect: 2, search: 2, rebalance: 5 };
 const smallCluster = 200;
 
 export type ServerConnection = Rpc & Pick<RpcConnection, 'usable' | 'peer' | 'onUnusable' | 'close'>;
@@ -123,7 +124,7 @@ export class ServerChange<Server> {
     const { clock, random, current } = this.#host;
     if (current() === undefined || this.#rebalanceTimer !== undefined) return;
     const waitMs = this.#rebalanceBackoff.nextMs();
-    const spreadMs = waitMs + this.#spreadMs('rebalance');
+    const spreadMs = waitMs + this.spreadMs('rebalance');
     this.#rebalanceTimer = clock.after(waitMs + spreadMs * random.unit(), () => {
       this.#rebalanceTimer = undefined;
       void this.#rebalance();
@@ -135,7 +136,8 @@ export class ServerChange<Server> {
     this.#watchTimer?.cancel();
   }
 
-  #spreadMs(of: keyof typeof spreadMsPerMember): number {
+  /** Returns the longest extra delay; see `spreadMsPerMember`. */
+  spreadMs(of: keyof typeof spreadMsPerMember): number {
     return Math.max(0, this.#host.memberCount() - smallCluster) * spreadMsPerMember[of];
   }
 
@@ -151,7 +153,7 @@ export class ServerChange<Server> {
 
   async #search(from: ServerConnection, noLeader: 'suspected' | 'reported'): Promise<void> {
     const { clock, current, others, random, signal } = this.#host;
-    const spreadMs = this.#spreadMs('search');
+    const spreadMs = this.spreadMs('search');
     if (spreadMs > 0) await sleep(clock, spreadMs * random.unit(), signal);
     const isCertain = noLeader === 'reported' && spreadMs === 0;
     const isNeeded = async () => isCertain || (await statusWithLeader(from)) === undefined;

@@ -21,7 +21,7 @@ import type {
 } from '../../proto/rpc.ts';
 import { Backoff } from '../../proto/tasks.ts';
 import { formatAddress } from '../../proto/text/address.ts';
-import { isRepeatable, noServersError } from './retries.ts';
+import { isRepeatable, needsConnection, noServersError } from './retries.ts';
 import { ServerChange, type ServerConnection } from './server-change.ts';
 import type { LinkStatus, ServerLink } from './server-link.ts';
 import { StandbyConnections } from './standby-connections.ts';
@@ -107,6 +107,8 @@ export class ServerPool implements ServerLink {
   #disconnectedSinceWallMs: number | null;
   #lastFailure = '';
   #lostId = '';
+  /** After a lost connection: until when only a call makes the agent connect, on the monotonic clock. */
+  #idleUntilMs = Number.NEGATIVE_INFINITY;
   /** Number of reachable servers at the last change of the gossip members. */
   #reachableCount: number;
 
@@ -188,7 +190,7 @@ export class ServerPool implements ServerLink {
       current.isReachable ||= isReachable;
       this.#rebalanceLater();
     }
-    if (this.#current === undefined && servers.length > 0) {
+    if (this.#current === undefined && servers.length > 0 && this.#idleMs() === 0) {
       this.#backoff.reset();
       this.#failedAtMs = Number.NEGATIVE_INFINITY;
       this.#connect();
@@ -239,6 +241,7 @@ export class ServerPool implements ServerLink {
     params: RpcStreams[M]['params'],
     options?: Pick<CallOptions, 'signal' | 'token'>,
   ): AsyncGenerator<RpcStreams[M]['item'], void, undefined> {
+    if (!needsConnection(method) && this.#idleMs() > 0) throw this.#noServers();
     const connection = await this.#acquire();
     const isSnapshot = method.startsWith('snapshot.');
     if (isSnapshot) this.#snapshotStreams += 1;
@@ -310,6 +313,7 @@ export class ServerPool implements ServerLink {
 
   async #runRound(): Promise<ServerConnection> {
     this.#retry?.cancel();
+    this.#idleUntilMs = Number.NEGATIVE_INFINITY;
     // At startup, also use the servers saved from the agent's last run, because gossip has had no time to find a server
     // yet.
     const servers = this.#isFirstRound ? this.#candidates() : this.#ports.servers();
@@ -385,6 +389,7 @@ export class ServerPool implements ServerLink {
     const current = { server: { nodeId, name: node, address: server.address }, connection, isReachable };
     this.#current = current;
     this.#backoff.reset();
+    this.#idleUntilMs = Number.NEGATIVE_INFINITY;
     this.#disconnectedSinceWallMs = null;
     this.#lastFailure = '';
     connection.onUnusable(() => this.#onLost(current));
@@ -401,14 +406,21 @@ export class ServerPool implements ServerLink {
     if (this.#current !== current) return;
     this.#current = undefined;
     this.#lostId = current.connection.peer.nodeId;
-    this.#disconnectedSinceWallMs = this.#ports.clock.wallMs();
+    const { clock, random } = this.#ports;
+    this.#disconnectedSinceWallMs = clock.wallMs();
+    const spreadMs = this.#change.spreadMs('reconnect');
+    if (spreadMs > 0) this.#idleUntilMs = clock.nowMs() + spreadMs * random.unit();
     this.#retryLater();
+  }
+
+  #idleMs(): number {
+    return Math.max(0, this.#idleUntilMs - this.#ports.clock.nowMs());
   }
 
   #retryLater(): void {
     if (this.#abort.signal.aborted) return;
     this.#retry?.cancel();
-    this.#retry = this.#ports.clock.after(this.#backoff.nextMs(), () => this.#connect());
+    this.#retry = this.#ports.clock.after(this.#idleMs() + this.#backoff.nextMs(), () => this.#connect());
   }
 
   /** The servers to which a connected agent may change, in the order in which to try them. */

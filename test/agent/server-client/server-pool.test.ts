@@ -263,3 +263,33 @@ test('an enrolled agent tries the saved addresses although gossip has all server
   await clock.settleFor(1_000);
   expect(tried).toEqual(['s1', pool.status().used?.name]);
 });
+
+test('in a large cluster, idle agents replace a lost connection over 10 s, and an agent with a call at once', async () => {
+  const clock = new VirtualClock();
+  const servers = new FakeServers();
+  const pools = Array.from(
+    { length: 100 },
+    (_, seed) =>
+      new ServerPool({
+        clock,
+        random: new SeededRandom(seed),
+        connect: (address) => servers.connect(address),
+        servers: () => servers.known('s1', 's2'),
+        assignedServer: () => 's1',
+        memberCount: () => 5_000,
+        savedServers: () => [],
+      }),
+  );
+  for (const pool of pools) await pool.call('status', {});
+  servers.kill('s1');
+  for (const pool of pools) {
+    pool.serversChanged();
+    void fails(pool.stream('fleet.indexes', { node: 'n', nodeId: 'id' }).next());
+  }
+  for (const pool of pools.slice(0, 10)) await pool.call('status', {});
+  expect(servers.connections.get('s2')).toHaveLength(10);
+  await clock.settleFor(2_000);
+  expect(servers.connections.get('s2')!.length).toBeLessThan(40);
+  await clock.settleFor(8_000);
+  expect(servers.connections.get('s2')).toHaveLength(100);
+});
