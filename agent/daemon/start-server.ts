@@ -3,7 +3,7 @@
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
 import { keyToBase64 } from '../../proto/gossip/encryption.ts';
 import type { Endpoint } from '../../proto/host.ts';
-import { connectionsMax as socketsMax } from '../../proto/rpc/tcp.ts';
+import { connectionLimit } from '../../proto/listeners/connection-limit.ts';
 import type { PortTester } from '../../proto/schema/rpc/liveness.ts';
 import { requireFreeSpace } from '../../proto/store/free-space.ts';
 import { outdatedKey } from '../../server/consensus/history-rules.ts';
@@ -142,7 +142,7 @@ export async function startServer(
           network: context.network,
           bind,
           advertisedHost: config.advertise.host,
-          socketsMax,
+          connectionLimit,
           enrollment,
           checkCertificate: (node, certificate, isRemote) =>
             checkCertificate(

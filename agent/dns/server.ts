@@ -12,6 +12,7 @@ import {
   type OnRefused,
   reportTo,
 } from '../../proto/listeners/connection-budget.ts';
+import { connectionLimit } from '../../proto/listeners/connection-limit.ts';
 import { loadSafely } from '../../proto/open-files.ts';
 import { sendTo } from '../../proto/sockets.ts';
 import { udpSocketFor } from '../gossip-runtime/udp-socket.ts';
@@ -20,7 +21,7 @@ import type { DnsContext, Responder } from './responder.ts';
 import { MessageReader, withLength } from './tcp-messages.ts';
 
 /** Limits for all TCP connections together, because DNS has no authentication. */
-const limits = { connectionsMax: 512, bytesMax: 8 * 1024 * 1024 };
+const limits = { connectionsMax: connectionLimit.reserved(512), bytesMax: 8 * 1024 * 1024 };
 /** Estimated memory use of a waiting query, in addition to its own bytes. */
 const queryOverheadBytes = 128;
 /** Maximum size of the UDP send queue. While it is this full, further answers are dropped. */

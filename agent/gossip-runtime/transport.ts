@@ -12,6 +12,7 @@ import {
   reportTo,
   sourceOf,
 } from '../../proto/listeners/connection-budget.ts';
+import { connectionLimit } from '../../proto/listeners/connection-limit.ts';
 import { freeBuffer } from '../../proto/listeners/free-buffer.ts';
 import { connectTo, sendTo } from '../../proto/sockets.ts';
 import { formatAddress } from '../../proto/text/address.ts';
@@ -26,7 +27,10 @@ const receiveBufferBytes = 2 * 1024 * 1024;
  * Limits for all incoming gossip streams together. A stream must be buffered completely before it can be authenticated,
  * so the byte limit must leave room for the largest valid stream.
  */
-const incomingLimits = { connectionsMax: 512, bytesMax: streamLimits.bytesMax + 4 * 1024 * 1024 };
+const incomingLimits = {
+  connectionsMax: connectionLimit.reserved(512),
+  bytesMax: streamLimits.bytesMax + 4 * 1024 * 1024,
+};
 /** Maximum total size of the replies on open streams. A small request can ask for the whole member list and never read it. */
 const replyBytesMax = 128 * 1024 * 1024;
 /** The part of `replyBytesMax` that one address may use, so that one member cannot keep the others from joining. */

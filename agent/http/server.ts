@@ -5,8 +5,8 @@ import type { AddressInfo, Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Endpoint } from '../../proto/host.ts';
 import { ConnectionBudget, type OnRefused, reportTo } from '../../proto/listeners/connection-budget.ts';
+import { connectionLimit } from '../../proto/listeners/connection-limit.ts';
 import { nodeHttp } from '../../proto/node-http.ts';
-import { openFilesMax } from '../../proto/open-files.ts';
 import { KeyWrites } from '../../proto/slices/key-writes.ts';
 import { TableReader } from '../reads/table-reader.ts';
 import { limitConnections } from './access/blocked-requests.ts';
@@ -21,16 +21,10 @@ import { rejectRequest } from './response.ts';
 
 const headerBytesMax = 16 * 1024;
 /**
- * File descriptors kept free for checks and files, even when the HTTP API and server RPC are both at their limits.
- * Server RPC may use 40% of all descriptors.
- */
-const reservedFiles = Math.min(1_024, openFilesMax() * 0.2);
-const connectionsMax = Math.min(32_768, Math.floor(openFilesMax() * 0.6 - reservedFiles));
-/**
  * Maximum number of unauthenticated connections per listener. Up to three quarters of them (1,152) may come from one
  * address, such as a reverse proxy.
  */
-const unauthenticatedMax = Math.min(1_536, connectionsMax / 2);
+const unauthenticatedMax = Math.min(1_536, connectionLimit.max('http') / 2);
 const unauthenticatedBytesMax = 16 * 1024 * 1024;
 /** Time in which a client must send the headers of a request. `body-timeout.ts` limits the time for the body. */
 const headersTimeoutMs = 15_000;
@@ -89,12 +83,15 @@ export async function startHttp(
     https === undefined
       ? nodeHttp.createServer(options)
       : (await import('./https.ts')).createHttpsServer(options, https, budget);
-  server.maxConnections = connectionsMax;
   // Limit the number of headers, because each needs more memory than its bytes. Keeping one extra header lets the
   // handler see that a request has too many.
   server.maxHeadersCount = headersMax + 1;
   limitConnections(server, () => context.config(), report);
-  server.prependListener('connection', (socket: Socket) => budget.add(socket));
+  server.prependListener('connection', (socket: Socket) => {
+    const budgeted = budget.add(socket);
+    if (!connectionLimit.admit('http', socket))
+      budgeted.evict(`the HTTP ports have reached their limit of ${connectionLimit.max('http')} connections`);
+  });
   const active = new ActiveRequests();
   const handler = new RequestHandler(context, active, budget, restrictions);
   server.on('connection', () => handler.burst.accepted());

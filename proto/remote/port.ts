@@ -16,10 +16,11 @@ import { fingerprintOf } from '../enrollment/join-token.ts';
 import { messageOf } from '../errors.ts';
 import type { Endpoint } from '../host.ts';
 import { type BudgetedConnection, ConnectionBudget } from '../listeners/connection-budget.ts';
+import { connectionLimit } from '../listeners/connection-limit.ts';
 import type { StreamServer } from '../rpc/byte-stream.ts';
 import { remoteHandshakeTimeoutMs } from '../rpc/handshake/handshake.ts';
 import { HandshakeError } from '../rpc/handshake/handshake-error.ts';
-import { connectionsMax, listenTcp } from '../rpc/tcp.ts';
+import { listenTcp, type OnSocket } from '../rpc/tcp.ts';
 import { acceptHttp, refuseUpgrade } from './http-listener.ts';
 import { type Acceptor, acceptTls, innerTlsVersion } from './inner-tls.ts';
 import type { RemotePortEvents } from './network.ts';
@@ -41,7 +42,7 @@ export interface PortCertificates {
  * server, and closing it then would only waste the work that was done.
  */
 const limits = {
-  connectionsMax: Math.min(4_096, connectionsMax / 4),
+  connectionsMax: Math.min(4_096, connectionLimit.max('remote') / 3),
   bytesMax: 16 * 1024 * 1024,
   tlsGraceMs: 15_000,
 };
@@ -51,12 +52,18 @@ export async function listenRemote(
   at: Endpoint,
   certificates: PortCertificates,
   events: RemotePortEvents,
+  limit = connectionLimit,
 ): Promise<StreamServer> {
   const port = new RemotePort(certificates, events);
   const accept = acceptHttp(certificates.outer, events, (request, head, budgeted) =>
     port.upgrade(request, head, budgeted),
   );
-  const server = await listenTcp(at, accept, events.onRejected);
+  // A full port closes a connection before any handshake, so that the agent or its reverse proxy tries another server.
+  const admit: OnSocket = (socket, budgeted) => {
+    if (limit.admit('remote', socket)) accept(socket, budgeted);
+    else budgeted.evict(`the port has reached its limit of ${limit.max('remote')} connections`);
+  };
+  const server = await listenTcp(at, admit, events.onRejected);
   return {
     address: server.address,
     close() {

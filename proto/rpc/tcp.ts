@@ -3,7 +3,7 @@ import net from 'node:net';
 import { ExpectedError } from '../errors.ts';
 import type { Endpoint } from '../host.ts';
 import { type BudgetedConnection, ConnectionBudget } from '../listeners/connection-budget.ts';
-import { openFilesMax } from '../open-files.ts';
+import { connectionLimit } from '../listeners/connection-limit.ts';
 import { connectTo } from '../sockets.ts';
 import type {
   ByteStream,
@@ -49,15 +49,10 @@ export function dialTcp(to: Endpoint, signal?: AbortSignal): Promise<net.Socket>
 }
 
 /**
- * Maximum number of accepted RPC connections: 40% of the file descriptors, because the HTTP API, checks and files need
- * descriptors too.
- */
-export const connectionsMax = Math.floor(openFilesMax() * 0.4);
-/**
  * Limits for connections that have not finished the handshake. They must allow for a restart of the server, after which
  * all its agents reconnect at once.
  */
-const limits = { connectionsMax: Math.min(1_024, connectionsMax / 2), bytesMax: 16 * 1024 * 1024 };
+const limits = { connectionsMax: connectionLimit.reserved(1_024), bytesMax: 16 * 1024 * 1024 };
 
 export type OnSocket = (socket: net.Socket, budgeted: BudgetedConnection) => void;
 
@@ -68,7 +63,6 @@ export function listenTcp(at: Endpoint, onSocket: OnSocket, onRejected: OnReject
   );
   return new Promise((resolve, reject) => {
     const server = net.createServer({ noDelay: true }, (socket) => onSocket(socket, budget.add(socket)));
-    server.maxConnections = connectionsMax;
     server.once('error', reject);
     server.listen({ host: at.host, port: at.port }, () => {
       server.off('error', reject);

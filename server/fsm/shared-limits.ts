@@ -61,7 +61,7 @@ export const sharedLimits = {
   // Each enrolled node also uses three ACL tokens, which count toward the limit `tokens`.
   enrolled_nodes: {
     what: 'enrolled nodes',
-    max: 25_000,
+    max: 30_000,
     advice: 'remove hosts that are gone with `rollcall force-leave`',
   },
   silences: {
@@ -82,7 +82,7 @@ export const sharedLimits = {
   connections: {
     what: 'RPC connections',
     advice:
-      'stop a host that opens many, add servers, or raise the limit of open files if it is below 41,000',
+      'stop a host that opens many, add servers, or raise the limit of open files if it is below 65,536',
   },
   streams: {
     what: 'streams of one RPC connection',
@@ -95,6 +95,11 @@ export const limitNames = Object.keys(sharedLimits) as LimitName[];
 
 export function isLimitName(name: string): name is LimitName {
   return Object.hasOwn(sharedLimits, name);
+}
+
+/** Returns the limit of enrolled nodes at the cluster's command level. Servers of version 1.0 refuse more than 25,000. */
+export function enrolledNodesMax({ level }: { readonly level: number }): number {
+  return level === 1 ? 25_000 : sharedLimits.enrolled_nodes.max;
 }
 
 /**

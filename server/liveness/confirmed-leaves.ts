@@ -11,6 +11,7 @@ import type { Disk } from '../../proto/host.ts';
 import { isRemoteHost, type NodeRow } from '../../proto/schema/catalog.ts';
 import { every } from '../../proto/tasks.ts';
 import { isEnrolledAgent, isEnrolledHost, verifiedAddress } from '../enrollment/verified-address.ts';
+import { sharedLimits } from '../fsm/shared-limits.ts';
 import type { LivenessContext } from './context.ts';
 
 interface Ports extends Pick<LivenessContext, 'clock' | 'gossip' | 'state'> {
@@ -19,8 +20,8 @@ interface Ports extends Pick<LivenessContext, 'clock' | 'gossip' | 'state'> {
   hasLeader(): boolean;
 }
 
-/** With more confirmed leaves, or more starts, the oldest is dropped. */
-const leavesMax = 10_000;
+/** With more confirmed leaves, or more starts, the oldest is dropped. All enrolled hosts may stop at the same time. */
+const leavesMax = sharedLimits.enrolled_nodes.max;
 /** Maximum number of pings in progress. A leader needs the rest of gossip's limit for direct pings to verify failures. */
 const pingsMax = { withLeader: 15, withoutLeader: 200 };
 const recheckMs = 5_000;

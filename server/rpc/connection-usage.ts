@@ -1,4 +1,5 @@
 /** Measures how close this server's RPC listener is to its limits, so that the leader can warn at 80 %. */
+import type { ConnectionLimit, Port } from '../../proto/listeners/connection-limit.ts';
 import type { RpcConnection } from '../../proto/rpc/connection.ts';
 import { streamsServedMax } from '../../proto/rpc/dispatcher.ts';
 import type { ServerUsages } from '../../proto/schema/rpc/self-monitoring.ts';
@@ -10,10 +11,15 @@ import { quoted } from '../self-monitoring/limit-usage.ts';
  */
 export function connectionUsages(
   connections: ReadonlySet<RpcConnection>,
-  connectionsMax: number,
+  limit: Pick<ConnectionLimit, 'max'>,
 ): ServerUsages {
-  const newPort = () => ({ used: 0, byAddress: new Map<string, number>(), largest: { user: '', amount: 0 } });
-  const [rpcPort, remotePort] = [newPort(), newPort()];
+  const newPort = (port: Port) => ({
+    used: 0,
+    max: limit.max(port),
+    byAddress: new Map<string, number>(),
+    largest: { user: '', amount: 0 },
+  });
+  const [rpcPort, remotePort] = [newPort('rpc'), newPort('remote')];
   let ofStreams = { user: '', amount: 0 };
   for (const { remote, peer, servedStreams } of connections) {
     const port = peer.isRemote ? remotePort : rpcPort;
@@ -24,9 +30,10 @@ export function connectionUsages(
     if (servedStreams > ofStreams.amount)
       ofStreams = { user: `the ${peer.kind} ${quoted(peer.node)} at ${remote.host}`, amount: servedStreams };
   }
-  const { used, largest } = remotePort.used > rpcPort.used ? remotePort : rpcPort;
+  const { used, max, largest } =
+    remotePort.used / remotePort.max > rpcPort.used / rpcPort.max ? remotePort : rpcPort;
   return {
-    connections: { used, max: connectionsMax, largest },
+    connections: { used, max, largest },
     streams: { used: ofStreams.amount, max: streamsServedMax, largest: ofStreams },
   };
 }

@@ -6,11 +6,12 @@
 
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Endpoint } from '../../proto/host.ts';
+import type { ConnectionLimit } from '../../proto/listeners/connection-limit.ts';
 import type { RemoteNetwork } from '../../proto/remote/network.ts';
 import type { ByteStream, StreamServer } from '../../proto/rpc/byte-stream.ts';
 import type { RpcHost } from '../../proto/rpc/client.ts';
 import { RpcConnection } from '../../proto/rpc/connection.ts';
-import { type HandshakeResult, handshake, rejectCaller } from '../../proto/rpc/handshake/handshake.ts';
+import { type HandshakeResult, handshake } from '../../proto/rpc/handshake/handshake.ts';
 import {
   HandshakeError,
   type HandshakeErrorReason,
@@ -18,12 +19,6 @@ import {
 } from '../../proto/rpc/handshake/handshake-error.ts';
 import { RequestMemory } from '../../proto/rpc/request-memory.ts';
 import { HostConnections } from './host-connections.ts';
-
-/**
- * Maximum number of connections on each port. It must be high enough for one connection from every agent of a large cluster. The remote
- * port has its own count, so that remote agents cannot keep out servers and client agents.
- */
-export const connectionsMax = 16_384;
 
 export interface RejectedConnection {
   readonly remote: Endpoint;
@@ -38,8 +33,8 @@ export interface RejectedConnection {
 
 export interface ListenerOptions {
   readonly at: Endpoint;
-  /** The limit of each port. Default: `connectionsMax`. */
-  readonly connectionsMax?: number;
+  /** Limits the client agents on the RPC port. The remote port counts its own sockets. Default: no limit. */
+  readonly limit?: ConnectionLimit;
   readonly onConnection?: (connection: RpcConnection) => void;
   /**
    * Called with each connection of a host that wants to enroll, and responsible for closing it. By default, such
@@ -60,8 +55,6 @@ export class RpcListener {
     handshakeErrorReasons.map((reason) => [reason, 0]),
   );
   #accepted = 0;
-  /** How many of the connections came to the remote port. */
-  #remoteCount = 0;
   readonly #servers: StreamServer[] = [];
   #stopping = false;
 
@@ -123,14 +116,12 @@ export class RpcListener {
   }
 
   async #accept(stream: ByteStream): Promise<void> {
-    const count = stream.isRemote ? this.#remoteCount : this.#connections.size - this.#remoteCount;
-    if (count >= (this.#options.connectionsMax ?? connectionsMax)) {
-      this.#reject(stream);
-      return;
-    }
     this.#handshakes.add(stream);
     try {
-      const result = await handshake(stream, 'listener', this.#host);
+      const result = await handshake(stream, 'listener', {
+        ...this.#host,
+        hasRoomForAgent: () => stream.isRemote || (this.#options.limit?.hasRoom('rpc') ?? true),
+      });
       stream.budgeted?.release();
       this.#add(
         result.peer.kind === 'server'
@@ -170,20 +161,14 @@ export class RpcListener {
     return connection;
   }
 
-  #reject(stream: ByteStream): void {
-    const error = new HandshakeError('too_many_connections', 'BUSY', 'too many connections');
-    stream.receive({ onData: () => {}, onDrain: () => {}, onClose: () => {} });
-    rejectCaller(stream, error);
-    this.#countRejected(stream, error);
-  }
-
   #add(connection: RpcConnection, stream: ByteStream): void {
     this.#accepted += 1;
     this.#connections.add(connection);
-    if (stream.isRemote) this.#remoteCount += 1;
+    const limit = stream.isRemote ? undefined : this.#options.limit;
+    limit?.add('rpc');
     void connection.closed.then((reason) => {
       this.#connections.delete(connection);
-      if (stream.isRemote) this.#remoteCount -= 1;
+      limit?.remove('rpc');
       if (reason instanceof HandshakeError) this.#countRejected(stream, reason, connection.peer.node);
     });
     if (this.#stopping) void connection.close();

@@ -3,6 +3,7 @@
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Endpoint } from '../../proto/host.ts';
 import { type OnRefused, sourceOf } from '../../proto/listeners/connection-budget.ts';
+import { ConnectionLimit } from '../../proto/listeners/connection-limit.ts';
 import type { RemoteNetwork } from '../../proto/remote/network.ts';
 import { type Handlers, makeRpcHost, type RpcConnection, type RpcHost } from '../../proto/rpc/client.ts';
 import type { Rpc, RpcPeer } from '../../proto/rpc.ts';
@@ -13,7 +14,7 @@ import type { AgentConnection, ServerTransport, TransportHost } from '../host.ts
 import { withValidAnswers } from './agent-connection.ts';
 import { connectionUsages } from './connection-usage.ts';
 import { LastContacts } from './last-contacts.ts';
-import { connectionsMax, RpcListener } from './listener.ts';
+import { RpcListener } from './listener.ts';
 import { PeerConnections } from './peer-connections.ts';
 
 /** Open RPC requests may finish within this time when the server stops. */
@@ -26,8 +27,8 @@ export interface RpcTransportOptions
   readonly onRemoteRefused?: OnRefused | undefined;
   readonly bind: Endpoint;
   readonly advertisedHost: string;
-  /** How many sockets the network accepts, which depends on the limit of open files. Default: any number. */
-  readonly socketsMax?: number;
+  /** Default: that of a process with any number of open files. */
+  readonly connectionLimit?: ConnectionLimit;
   /** Methods of the agent in this process. */
   readonly agentHandlers: Handlers;
   /** Handles hosts that enroll. By default, hosts cannot enroll at this server. */
@@ -45,7 +46,7 @@ export class RpcTransport implements ServerTransport {
   readonly #identity: () => RpcPeer;
   readonly #listener: RpcListener;
   readonly #advertised: string;
-  readonly #connectionsMax: number;
+  readonly #limit: ConnectionLimit;
   readonly #enrollment: EnrollmentExchanges | undefined;
   #listening: Promise<Endpoint> | null = null;
 
@@ -53,7 +54,7 @@ export class RpcTransport implements ServerTransport {
     const { clock, random, onRefused, onRemoteRefused = onRefused, network, enrollment } = options;
     this.#enrollment = enrollment;
     this.#advertised = options.advertisedHost;
-    this.#connectionsMax = Math.min(connectionsMax, options.socketsMax ?? connectionsMax);
+    this.#limit = options.connectionLimit ?? new ConnectionLimit(Number.MAX_SAFE_INTEGER);
     const rpcHost = makeRpcHost({
       clock,
       random,
@@ -79,6 +80,7 @@ export class RpcTransport implements ServerTransport {
     this.peerConnections = new PeerConnections(rpcHost, track);
     this.#listener = new RpcListener(rpcHost, {
       at: options.bind,
+      limit: this.#limit,
       onEnrollment: enrollment && ((stream) => void enrollment.accept(stream)),
       onConnection: (connection) => {
         track(connection);
@@ -116,7 +118,7 @@ export class RpcTransport implements ServerTransport {
   }
 
   usages(): ServerUsages {
-    return connectionUsages(this.#listener.connections, this.#connectionsMax);
+    return connectionUsages(this.#listener.connections, this.#limit);
   }
 
   announceCluster(clusterId: string): void {

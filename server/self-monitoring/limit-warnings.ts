@@ -2,7 +2,7 @@
 import type { ServerId } from '../../proto/raft.ts';
 import { serverLimitNames } from '../../proto/schema/rpc/self-monitoring.ts';
 import type { Work } from '../../proto/slices/scheduler.ts';
-import { type LimitName, type SharedLimit, sharedLimits } from '../fsm/shared-limits.ts';
+import { enrolledNodesMax, type LimitName, type SharedLimit, sharedLimits } from '../fsm/shared-limits.ts';
 import type { WarningDraft } from '../fsm/tables/server-warnings.ts';
 import type { LeaderContext } from '../leader/context.ts';
 import { draftOf } from './find-warnings.ts';
@@ -29,7 +29,7 @@ export function* findLimitWarnings(
   const usages = usagesOf(leader.state(), leader.clock.wallMs());
   for (const [name, usage] of Object.entries(usages) as Array<[StateLimitName, Usage]>) {
     const { isOpen, ...draft } = draftOf(leader, name, '', leader.id);
-    const max = name === 'store' ? leader.storeBytesMax : sharedLimits[name].max;
+    const max = maxOf(name, leader);
     if (!isHigh(usage.atMost, max, isOpen)) continue;
     const used = yield* usage.used();
     if (!isHigh(used, max, isOpen)) continue;
@@ -47,6 +47,11 @@ export function* findLimitWarnings(
     }
   }
   return warnings;
+}
+
+function maxOf(name: StateLimitName, leader: Leader): number {
+  if (name === 'store') return leader.storeBytesMax;
+  return name === 'enrolled_nodes' ? enrolledNodesMax(leader.state()) : sharedLimits[name].max;
 }
 
 function isHigh(used: number, max: number, isOpen: boolean): boolean {

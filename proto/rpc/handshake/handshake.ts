@@ -84,6 +84,8 @@ export interface HandshakeHost {
    * nonce that this side sent to it in the current handshake. By default, every server is admitted.
    */
   admit?(serverId: string, nonce: string): Promise<void>;
+  /** Whether one more client agent may connect. If not, the agent is rejected with BUSY, and tries another server. Default: true. */
+  hasRoomForAgent?(): boolean;
   /**
    * Throws a `HandshakeError` if `node` may not use this certificate, or not on this port. It is also called repeatedly
    * on open connections. By default, every certificate is accepted.
@@ -140,13 +142,6 @@ export async function handshake(
   } finally {
     timer.cancel();
   }
-}
-
-/** Rejects a caller before the handshake begins. */
-export function rejectCaller(stream: ByteStream, error: HandshakeError): void {
-  stream.write(magic);
-  stream.write(encodeFrame('rejection', 0, encodeHandshakeError(error)));
-  stream.end();
 }
 
 async function call(stream: ByteStream, reader: HandshakeReader, host: HandshakeHost) {
@@ -235,6 +230,8 @@ function isEnrolledServer(stream: ByteStream): boolean {
 
 async function admit({ kind, nodeId }: Hello, nonce: Uint8Array, host: HandshakeHost): Promise<void> {
   if (kind === 'server') await host.admit?.(nodeId, hexOf(nonce));
+  else if (host.hasRoomForAgent?.() === false)
+    throw new HandshakeError('too_many_connections', 'BUSY', 'too many connections');
 }
 
 function sendHello(stream: ByteStream, host: HandshakeHost): { body: Uint8Array; nonce: Uint8Array } {

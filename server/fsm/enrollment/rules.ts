@@ -12,7 +12,7 @@ import type { AclState } from '../acl/state.ts';
 import { siteNamed } from '../catalog/host-fields.ts';
 import type { CoreState } from '../core-state.ts';
 import type { ProblemsState } from '../problems/state.ts';
-import { sharedLimits } from '../shared-limits.ts';
+import { enrolledNodesMax } from '../shared-limits.ts';
 import { siteProblem } from './site-names.ts';
 import { type EnrollmentState, revokedKeysMax } from './state.ts';
 
@@ -141,8 +141,7 @@ function isLost(state: State, host: EnrollingHost): boolean {
   const { enrolledNodes, revokedKeys, catalog, servers } = state;
   if (revokedKeys.has(host.publicKey) || revokedKeys.size >= revokedKeysMax) return false;
   if (siteNamed(state, host.node) !== undefined) return false;
-  if (enrolledNodes.size >= sharedLimits.enrolled_nodes.max || secretProblem(state, host) !== null)
-    return false;
+  if (enrolledNodes.size >= enrolledNodesMax(state) || secretProblem(state, host) !== null) return false;
   const lowerName = host.node.toLowerCase();
   for (const row of enrolledNodes.values())
     if (row.node.toLowerCase() === lowerName || row.publicKey === host.publicKey) return false;
@@ -191,7 +190,7 @@ function nameProblem(state: State, { node }: EnrollingHost): string | null {
     `the node name ${name} is taken: choose another one with --node, or if that host is gone for good, run \`rollcall force-leave ${name}\` on a server first`;
   const site = siteNamed(state, node);
   if (site !== undefined) return `${site} is the name of a site: choose another one with --node`;
-  let hasRoom = state.enrolledNodes.size < sharedLimits.enrolled_nodes.max;
+  let hasRoom = state.enrolledNodes.size < enrolledNodesMax(state);
   for (const row of state.enrolledNodes.values()) {
     if (isSame(row.node) && !row.isReplaceable) return taken(row.node);
     hasRoom ||= row.isReplaceable;
@@ -203,9 +202,7 @@ function nameProblem(state: State, { node }: EnrollingHost): string | null {
     if (row.external) return `${row.name} is the name of ${owner}: choose another one with --node`;
     if (row.state !== 'left') return taken(row.name);
   }
-  return hasRoom
-    ? null
-    : `the cluster has ${sharedLimits.enrolled_nodes.max} enrolled nodes, which is the limit`;
+  return hasRoom ? null : `the cluster has ${enrolledNodesMax(state)} enrolled nodes, which is the limit`;
 }
 
 /**

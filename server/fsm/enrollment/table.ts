@@ -28,7 +28,7 @@ import { withMovedTimes } from '../move-times.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { forgetInstances, hostsOfRemovedInstances } from '../problems/forget-instances.ts';
 import type { ProblemsState } from '../problems/state.ts';
-import { sharedLimits, tooMany } from '../shared-limits.ts';
+import { enrolledNodesMax, sharedLimits, tooMany } from '../shared-limits.ts';
 import type { SilencesState } from '../silences/table.ts';
 import { commandList, defineTable, type RestoreContext } from '../table.ts';
 import { applyServices, removeForbiddenServices, servicesBody } from './limit-services.ts';
@@ -234,7 +234,7 @@ function applyEnroll(
     Evidence: { Role: host.role, JoinToken: id, ...(limits.site && { Site: limits.site }) },
   });
   for (const row of state.enrolledNodes.values()) {
-    if (state.enrolledNodes.size <= sharedLimits.enrolled_nodes.max) break;
+    if (state.enrolledNodes.size <= enrolledNodesMax(state)) break;
     if (row.isReplaceable) revokeNode(change, row.node);
   }
   return { refusal: null };

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { onTestFinished } from 'vitest';
 import { createCa, issueNodeCertificate, issuePortCertificates } from '../../../agent/enrollment/x509.ts';
+import type { ConnectionLimit } from '../../../proto/listeners/connection-limit.ts';
 import type { RemoteDialError } from '../../../proto/remote/network.ts';
 import { listenRemote, type PortCertificates } from '../../../proto/remote/port.ts';
 import type { ByteStream } from '../../../proto/rpc/byte-stream.ts';
@@ -29,7 +30,7 @@ export async function makeCluster() {
 }
 
 /** Opens a port that sends back what it receives, until the end of the test. */
-export async function openPort(certificates: PortCertificates) {
+export async function openPort(certificates: PortCertificates, limit?: ConnectionLimit) {
   const seen = {
     streams: [] as ByteStream[],
     enrollments: [] as ByteStream[],
@@ -41,12 +42,17 @@ export async function openPort(certificates: PortCertificates) {
     stream.budgeted?.release();
     stream.receive({ onData: (chunk) => stream.write(chunk), onDrain() {}, onClose() {} });
   };
-  const server = await listenRemote({ host: '127.0.0.1', port: 0 }, certificates, {
-    onStream: echo(seen.streams),
-    onEnrollment: echo(seen.enrollments),
-    onRejected: (_, error) => seen.rejected.push(error.message),
-    hasLeader: () => seen.hasLeader,
-  });
+  const server = await listenRemote(
+    { host: '127.0.0.1', port: 0 },
+    certificates,
+    {
+      onStream: echo(seen.streams),
+      onEnrollment: echo(seen.enrollments),
+      onRejected: (_, error) => seen.rejected.push(error.message),
+      hasLeader: () => seen.hasLeader,
+    },
+    limit,
+  );
   onTestFinished(() => {
     for (const stream of [...seen.streams, ...seen.enrollments]) stream.destroy();
     return server.close();

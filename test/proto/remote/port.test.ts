@@ -5,6 +5,7 @@ import { text } from 'node:stream/consumers';
 import tls from 'node:tls';
 import { expect, test } from 'vitest';
 import { fingerprintOf } from '../../../proto/enrollment/join-token.ts';
+import { ConnectionLimit } from '../../../proto/listeners/connection-limit.ts';
 import { RemoteDialer } from '../../../proto/remote/dialer.ts';
 import { failureOf, forward, makeCluster, openPort, roundTrip, standIn } from './harness.ts';
 
@@ -98,6 +99,19 @@ test('a stranger gets no WebSocket, and no answer or certificate has a name', as
   expect([...seen.streams, ...seen.enrollments]).toEqual([]);
   const { subject, subjectAltName } = new X509Certificate(cluster.certificates.inner.cert);
   expect([subject, subjectAltName]).toEqual(['CN=remote-port.invalid', 'DNS:remote-port.invalid']);
+});
+
+test('a full port closes new connections and says why, until a connection has closed', async () => {
+  const limit = new ConnectionLimit(1_024);
+  while (limit.hasRoom('remote')) limit.add('remote');
+  limit.remove('remote');
+  const { url, seen } = await openPort(cluster.certificates, limit);
+  const first = await dialer.dial(url, till);
+  expect((await failureOf(dialer.dial(url, till))).code).toBe('CONNECTION_LOST');
+  expect(seen.rejected).toEqual(['the port has reached its limit of 512 connections']);
+  first.destroy();
+  await expect.poll(() => limit.hasRoom('remote'), poll).toBe(true);
+  await roundTrip(await dialer.dial(url, till));
 });
 
 test('the health check fails without a leader', async () => {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { ConnectionLimit } from '../../../proto/listeners/connection-limit.ts';
 import { connectRpc } from '../../../proto/rpc/client.ts';
 import { encodeFrame } from '../../../proto/rpc/frames.ts';
 import { handshakeTimeoutMs } from '../../../proto/rpc/handshake/handshake.ts';
@@ -9,7 +10,7 @@ import { VirtualClock } from '../../sim/machine/clock.ts';
 
 const at = { host: '127.0.0.2', port: 8300 };
 
-async function serving(cluster = 'c1', limits: { connectionsMax?: number } = {}) {
+async function serving(cluster = 'c1', limits: { limit?: ConnectionLimit } = {}) {
   const clock = new VirtualClock();
   const network = new MemoryNetwork();
   const refused: RejectedConnection[] = [];
@@ -121,27 +122,21 @@ test('a request of an agent above 9 MiB fails, and its connection stays open', a
   expect((await connection.call('status', {})).term).toBe(1);
 });
 
-test('a full remote port leaves room on the RPC port, and accepts again after a connection has closed', async () => {
-  const { clock, network, listener, caller } = await serving('c1', { connectionsMax: 2 });
-  const remoteAt = { ...at, port: 8443 };
-  const asRemote = <Stream extends object>(stream: Stream) =>
-    Object.assign(stream, { isRemote: true as const });
-  const dial = async () => asRemote(await network.dial(remoteAt));
-  await listener.listenRemote(
-    { dial, listen: (to, { onStream }) => network.listen(to, (stream) => onStream(asRemote(stream))) },
-    remoteAt,
-    () => true,
+test('a full RPC port refuses client agents until a connection has closed, but accepts servers', async () => {
+  const limit = new ConnectionLimit(4_096);
+  while (limit.hasRoom('rpc')) limit.add('rpc');
+  limit.remove('rpc');
+  const { clock, network, listener, caller } = await serving('c1', { limit });
+  const first = await connectRpc(at, caller('a1'));
+  await clock.settleFor(1);
+  await expect(connectRpc(at, caller('a2'))).rejects.toMatchObject({ code: 'BUSY' });
+  const server = await connectRpc(
+    at,
+    testHost({ clock, network, identity: { kind: 'server', nodeId: 's2', clusterId: 'c1' } }),
   );
-  const first = await connectRpc(remoteAt, caller('r1'));
-  await connectRpc(remoteAt, caller('r2'));
   await clock.settleFor(1);
-  await expect(connectRpc(remoteAt, caller('r3'))).rejects.toMatchObject({ code: 'BUSY' });
-  await connectRpc(at, caller('a1'));
+  expect(connectionUsages(listener.connections, limit).connections).toMatchObject({ used: 2, max: 2_048 });
+  await Promise.all([first.close(), server.close()]);
   await clock.settleFor(1);
-  expect(connectionUsages(listener.connections, 2).connections).toMatchObject({ used: 2 });
-  await connectRpc(at, caller('a2'));
-  await first.close();
-  await clock.settleFor(1);
-  await expect(connectRpc(at, caller('a3'))).rejects.toMatchObject({ code: 'BUSY' });
-  expect((await connectRpc(remoteAt, caller('r3'))).usable).toBe(true);
+  expect((await connectRpc(at, caller('a2'))).usable).toBe(true);
 });

@@ -350,3 +350,13 @@ test('a target and an enrolled host that has not started cannot have the same na
     'blog is the name of one of the targets: choose another one with --node',
   );
 });
+
+test('a cluster takes more than 25,000 hosts only after its upgrade from 1.0 is finalized', () => {
+  const cluster = new Cluster();
+  const { state } = cluster.fsm;
+  const row = state.enrolledNodes.get('s1')!;
+  for (let n = 1; n < 25_000; n++) state.enrolledNodes.set(`h${n}`, { ...row, node: `h${n}` });
+  expect(cluster.enroll('web-1')).toContain('25000 enrolled nodes, which is the limit');
+  Object.assign(state, { level: 2 });
+  expect(cluster.enroll('web-1')).toBe('enrolled');
+});
