@@ -1,20 +1,27 @@
 /** The command line of the systemd service. */
 import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 
+const unit = 'examples/systemd/rollcall.service';
 /** This file runs from `test/bench` and, compiled, from `dist/test/bench`. */
-const unit = ['../../examples/systemd/rollcall.service', '../../../examples/systemd/rollcall.service']
-  .map((path) => new URL(path, import.meta.url))
-  .find((url) => existsSync(url))!;
+export const ownCheckout = ['../..', '../../..']
+  .map((path) => fileURLToPath(new URL(path, import.meta.url)))
+  .find((path) => existsSync(join(path, unit)))!;
 
-const text = readFileSync(unit, 'utf8').replaceAll('\\\n', ' ');
-const words = (/^ExecStart=(.*)$/m.exec(text)?.[1] ?? '').trim().split(/\s+/);
-const programAt = words.findIndex((word) => word.endsWith('.js'));
+function execStartOf(checkout: string) {
+  const text = readFileSync(join(checkout, unit), 'utf8').replaceAll('\\\n', ' ');
+  const words = (/^ExecStart=(.*)$/m.exec(text)?.[1] ?? '').trim().split(/\s+/);
+  return { words, programAt: words.findIndex((word) => word.endsWith('.js')) };
+}
 
 /** Words of `ExecStart=`, without the flags of Node.js. */
 export function serviceCommand(): string[] {
+  const { words, programAt } = execStartOf(ownCheckout);
   return words.toSpliced(1, programAt - 1);
 }
 
-export function nodeFlagsOfService(): string[] {
+export function nodeFlagsOfService(checkout = ownCheckout): string[] {
+  const { words, programAt } = execStartOf(checkout);
   return words.slice(1, programAt);
 }

@@ -47,6 +47,12 @@ export function rssMiB(pid: number): number {
   return Number(/VmRSS:\s+(\d+)/.exec(status)?.[1]) / 1024;
 }
 
+/** The part of `rssMiB` that a process shares with no other. */
+export function privateMiB(pid: number): number {
+  const status = readFileSync(`/proc/${pid}/status`, 'utf8');
+  return Number(/RssAnon:\s+(\d+)/.exec(status)?.[1]) / 1024;
+}
+
 /** Load of the machine. On a busy one, only ratios are meaningful. */
 export function machineLine(): string {
   const [load] = readFileSync('/proc/loadavg', 'utf8').split(' ');

@@ -31,9 +31,9 @@ export class Program {
   /** Starts another process with the same arguments. */
   readonly startAgain: () => Program;
 
-  constructor(command: string, args: readonly string[]) {
-    this.#child = spawn(command, args, { stdio: ['ignore', 'ignore', 'inherit'] });
-    this.startAgain = () => new Program(command, args);
+  constructor(command: string, args: readonly string[], env = process.env) {
+    this.#child = spawn(command, args, { env, stdio: ['ignore', 'ignore', 'inherit'] });
+    this.startAgain = () => new Program(command, args, env);
     endWithBenchmark(this.#child);
     this.#child.on('error', (error) => {
       this.#failure = error;
