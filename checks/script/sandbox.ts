@@ -48,7 +48,13 @@ const neutralLocale = 'C.UTF-8';
  */
 export type ProgramRequest = Pick<SpecOf<'script'>, 'args' | 'cwd'> &
   Partial<Omit<SpecOf<'script'>, 'type'>> &
-  Pick<SpawnRequest, 'input' | 'isSystemTool' | 'stopAtOutput'>;
+  Pick<SpawnRequest, 'input' | 'stopAtOutput'> & {
+    /**
+     * Whether rollcall itself has chosen the program, as with `systemctl` and `ping`, and not a user. Such a program starts
+     * no daemons, so the search for its orphans is shorter. Default: false.
+     */
+    readonly isSystemTool?: boolean;
+  };
 
 type PathFacts = Pick<HostFacts, 'disk' | 'file' | 'sha256' | 'firstLine' | 'isDirectlyAccessible'>;
 
@@ -136,7 +142,6 @@ export class Sandbox {
       ...(request.nice === undefined ? {} : { nice: request.nice }),
       ...(request.limits === undefined ? {} : { limits: request.limits }),
       ...(request.stopAtOutput === undefined ? {} : { stopAtOutput: request.stopAtOutput }),
-      ...(request.isSystemTool ? { isSystemTool: true } : {}),
     });
     if (result.exitCode === 0 && !result.timedOut)
       return { ok: true, result, argv: program.argv, advice: '' };

@@ -123,10 +123,10 @@ async function startCluster(checkout: string, isSecure: boolean): Promise<Cluste
   return { server, token };
 }
 
-async function addAgents(checkout: string) {
+async function addAgents(checkout: string, kinds: readonly string[]) {
   const agents = [];
   let secure: Cluster | undefined;
-  for (const kind of values.kinds.split(',')) {
+  for (const kind of kinds) {
     if (kind !== 'client') secure ??= await startCluster(checkout, true);
     const cluster = kind === 'client' ? await startCluster(checkout, false) : secure!;
     const host = new Host(checkout);
@@ -142,9 +142,13 @@ async function addAgents(checkout: string) {
   return agents;
 }
 
-const [own = [], other = []] = await Promise.all(
-  [ownCheckout, ...positionals.slice(0, 1)].map((path) => addAgents(resolve(path))),
-);
+const kinds = values.kinds.split(',');
+/** A remote agent is compared with a client agent, because the other checkout may have no remote agents. */
+const baseKindOf = (kind: string) => (kind === 'remote' ? 'client' : kind);
+const [own, other] = await Promise.all([
+  addAgents(ownCheckout, kinds),
+  positionals[0] === undefined ? [] : addAgents(resolve(positionals[0]), [...new Set(kinds.map(baseKindOf))]),
+]);
 const floor = new Host(ownCheckout);
 floor.command = ['-e', `require('http').createServer((_, r) => r.end()).listen(8500, '${floor.address}')`];
 const hosts = [...own, ...other].map(({ host }) => host).concat(floor);
@@ -178,8 +182,7 @@ function lineOf(title: string, host: Host, base?: Host): string {
 console.log(machineLine());
 for (const { kind, host } of other) console.log(lineOf(`${kind} of ${positionals[0]}`, host));
 for (const { kind, host } of own) {
-  // A remote agent is compared with the client agent of the other checkout.
-  const base = other.find((agent) => agent.kind === (kind === 'remote' ? 'client' : kind));
+  const base = other.find((agent) => agent.kind === baseKindOf(kind));
   console.log(lineOf(kind, host, base?.host));
 }
 console.log(lineOf('bare Node.js', floor, other[0]?.host));

@@ -41,7 +41,8 @@ test('a client agent does not load the large libraries that only other commands 
     { name: 'web', http: `http://127.0.0.1:${port}/`, interval: '1s' },
     { name: 'port', tcp: `127.0.0.1:${port}`, interval: '1s' },
     { name: 'job', ttl: '1h' },
-    // The packages have these two checks. The second runs a program, which must not load execa.
+    { name: 'script', args: ['/bin/true'], interval: '1s' },
+    // The packages have these two checks.
     { name: 'disks', disk: '*', interval: '1s' },
     { name: 'units', os_service: '*', interval: '1s' },
   ];
@@ -52,7 +53,7 @@ test('a client agent does not load the large libraries that only other commands 
     esac`;
   await writeFile(join(folder, 'systemctl'), systemctl, { mode: 0o755 });
   await writeFile(join(folder, 'recorder.cjs'), recorder);
-  await writeFile(join(folder, 'checks.json'), JSON.stringify({ checks }));
+  await writeFile(join(folder, 'checks.json'), JSON.stringify({ checks, enable_local_script_checks: true }));
   const [http, serf] = [`${ports.http}`, `${ports.serf}`];
   agent = new ManagedProcess(
     'lean',
@@ -78,7 +79,7 @@ test('a client agent does not load the large libraries that only other commands 
     if (answer?.ok !== true) return false;
     const rows = (await answer.json()) as Record<string, { Status: string; Output: string }>;
     if (rows.units?.Output !== 'Watching 1 unit' || !rows.disks?.Output) return false;
-    return rows.web?.Status === 'passing' && rows.port?.Status === 'passing';
+    return ['web', 'port', 'script'].every((id) => rows[id]?.Status === 'passing');
   });
   await agent.stop(30_000);
 
