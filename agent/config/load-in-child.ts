@@ -9,11 +9,15 @@ import { deserialize, serialize } from 'node:v8';
 import { ExpectedError } from '../../proto/errors.ts';
 import { loadSafely } from '../../proto/open-files.ts';
 import { programVersion } from '../../proto/version.ts';
+import type { Inputs } from './cache/inputs.ts';
 import { deepFreeze } from './deep-freeze.ts';
 import type { LoadRequest, LoadResult } from './load.ts';
 
 /** The part of the configuration loader's result that the agent uses. */
-export type LoadedConfig = Pick<LoadResult, 'config' | 'problems'>;
+export interface LoadedConfig extends Pick<LoadResult, 'config' | 'problems'> {
+  /** What the result depends on. Only a result with inputs can be cached. */
+  readonly inputs?: Inputs | null;
+}
 
 /** Output of the child process. */
 export interface ChildResult extends LoadedConfig {
@@ -35,7 +39,7 @@ const answerBytesMax = 1024 * 1024 * 1024;
  * Path of the child's program, which exists only in a compiled build. When rollcall runs from its sources, as in tests,
  * the configuration is loaded in this process.
  */
-const child = fileURLToPath(new URL('../config/child-main.js', import.meta.url));
+export const loaderProgram = fileURLToPath(new URL('../config/child-main.js', import.meta.url));
 const canRunChild = import.meta.url.endsWith('.js');
 
 /**
@@ -43,16 +47,16 @@ const canRunChild = import.meta.url.endsWith('.js');
  * disk), it loads the configuration in this process, which only costs memory. Rejects if the program on disk has a
  * different version than this process, because that version's configuration may differ.
  */
-export async function loadConfigInChild(request: LoadRequest, program = child): Promise<LoadedConfig> {
-  const answer = canRunChild || program !== child ? await ask(program, request) : undefined;
+export async function loadConfigInChild(request: LoadRequest, program = loaderProgram): Promise<LoadedConfig> {
+  const answer = canRunChild || program !== loaderProgram ? await ask(program, request) : undefined;
   if (answer !== undefined) return checked(answer);
   const { loadConfig } = await loadSafely(() => import('./load.ts'));
   const { config, problems } = await loadConfig(request);
   return { config, problems };
 }
 
-function checked({ version, config, problems }: ChildResult): LoadedConfig {
-  if (version === programVersion) return deepFreeze({ config, problems });
+function checked({ version, ...loaded }: ChildResult): LoadedConfig {
+  if (version === programVersion) return deepFreeze(loaded);
   const text = `this agent is version ${programVersion} and the program on disk is ${version}: restart the agent`;
   throw new ExpectedError('BAD_REQUEST', text, { status: 500 });
 }

@@ -41,13 +41,19 @@ const restartTimeoutMs = 30_000;
 /** How long the process may stay alive after the agent has stopped. */
 const lingerMsMax = 3_000;
 
+interface ConfigSource {
+  readonly reload: () => Promise<LoadedConfig>;
+  /** Called when the data directory is locked and private. */
+  readonly onFolderOpened: () => void;
+}
+
 /**
  * Resolves with the exit code, and with a one-line reason if the agent cannot start or has to stop. After a normal stop
  * the reason is ''. Rejects only because of a bug.
  */
 export async function runAgent(
   config: AgentConfig,
-  reload: () => Promise<LoadedConfig>,
+  { reload, onFolderOpened }: ConfigSource,
 ): Promise<{ reason: string; exitCode: number }> {
   const logger = makeLogger(config);
   const manager = serviceManager(logger);
@@ -65,6 +71,7 @@ export async function runAgent(
     await tls.use(config);
     const opened = await openHost(config, logger, tls);
     folder = opened.folder;
+    onFolderOpened();
     let run: Run = { ...opened, config, reload, logger, tls, certificate, manager, signals, uncaught };
     let end = await runOnce(run);
     while (typeof end !== 'number') {

@@ -3,6 +3,7 @@
  *
  *   meta.json    format, node id, cluster id, creation time
  *   address.json the address that the agent has chosen to advertise
+ *   .config-cache  the loaded configuration, for a faster start
  *   journal/  local/                    on every agent
  *   raft/  events/  snapshots/          on servers
  *   enrollment/                         after `rollcall init` or `rollcall enroll`
@@ -82,6 +83,8 @@ const ignoredNames = /^(meta\.json\.tmp|address\.json(\.tmp)?|lost\+found|\..+)$
 export const enrollmentFolder = 'enrollment';
 /** File with the address that the agent advertises. `rollcall init` writes it before the agent first starts. */
 export const savedAddressFile = 'address.json';
+/** File with the cache of the loaded configuration. The dot makes all versions of rollcall ignore it in an empty directory. */
+export const configCacheFile = '.config-cache';
 
 export class DataFolder {
   /**

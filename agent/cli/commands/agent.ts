@@ -1,7 +1,8 @@
 /** `rollcall agent` */
 import { Command, InvalidArgumentError } from 'commander';
+import { ConfigCache } from '../../config/cache/config-cache.ts';
 import type { LoadRequest } from '../../config/load.ts';
-import { type LoadedConfig, loadConfigInChild } from '../../config/load-in-child.ts';
+import { type LoadedConfig, loadConfigInChild, loaderProgram } from '../../config/load-in-child.ts';
 import { formatProblem } from '../../config/problems.ts';
 import type { AgentFlags } from '../../config/sources/flags.ts';
 import { collect, wholeNumber } from '../common-options.ts';
@@ -14,12 +15,27 @@ interface Options extends AgentFlags {
 export function command(io: Io): Command {
   return withAgentFlags(new Command()).action(async (options: Options) => {
     const request = requestOf(options);
+    const cache = new ConfigCache(loaderProgram);
+    const cached = await cache.read(request);
     // The agent's code is loaded while a child process reads the configuration.
-    const [{ config }, { runAgent }] = await Promise.all([
-      loadOrExit(request, io),
+    const [loaded, { runAgent }] = await Promise.all([
+      loadOrExit(request, io, cached),
       import('../../daemon/run-agent.ts'),
     ]);
-    const { exitCode, reason } = await runAgent(config, () => loadConfigInChild(request));
+    const { dataDir } = loaded.config;
+    const store = (result: LoadedConfig) => {
+      if (dataDir !== null) void cache.write(dataDir, result);
+    };
+    const { exitCode, reason } = await runAgent(loaded.config, {
+      onFolderOpened: () => {
+        if (cached === null) store(loaded);
+      },
+      reload: async () => {
+        const result = await loadConfigInChild(request);
+        store(result);
+        return result;
+      },
+    });
     if (exitCode !== 0) throw new Exit(exitCode, reason);
   });
 }
@@ -62,12 +78,13 @@ export function requestOf(options: Options): LoadRequest {
   return { paths: config, flags };
 }
 
-/** Loads the configuration and prints its errors and warnings. Throws `Exit` if there is an error. */
+/** Loads the configuration unless it is `cached`, and prints its errors and warnings. Throws `Exit` if there is an error. */
 export async function loadOrExit(
   request: LoadRequest,
   io: Io,
+  cached: LoadedConfig | null = null,
 ): Promise<LoadedConfig & { config: NonNullable<LoadedConfig['config']> }> {
-  const result = await loadConfigInChild(request);
+  const result = cached ?? (await loadConfigInChild(request));
   for (const problem of result.problems)
     await io.printError(`${stripControlChars(formatProblem(problem))}\n`);
   const { config } = result;

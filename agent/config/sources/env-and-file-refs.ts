@@ -20,7 +20,7 @@ import {
 /** Matches each reference. The groups are its kind, and the name of its variable or file. */
 export const referenceMarks = /\$\{(env|file):([^}]*)\}/g;
 /** Maximum size of a file in `${file:…}`. A larger file is unlikely to be a secret. */
-const fileBytesMax = 65_536;
+export const referencedBytesMax = 65_536;
 
 export interface ReferenceOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -98,8 +98,8 @@ async function fromFile(path: string, read = readText): Promise<Found> {
   if (!isAbsolute(path)) return { wrong: 'must name a file by its absolute path' };
   try {
     // If `stat` fails, `read` reports why.
-    if (((await stat(path).catch(() => null))?.size ?? 0) > fileBytesMax)
-      return { wrong: `names a file of more than ${fileBytesMax} bytes` };
+    if (((await stat(path).catch(() => null))?.size ?? 0) > referencedBytesMax)
+      return { wrong: `names a file of more than ${referencedBytesMax} bytes` };
     return { value: (await read(path)).replace(/\r?\n$/, '') };
   } catch (error) {
     return { wrong: `cannot be read: ${messageOf(error)}` };

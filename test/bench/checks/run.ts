@@ -95,7 +95,7 @@ async function start(product: string, at: number): Promise<Started> {
     const file = join(folder, `${product}.json`);
     writeFileSync(file, JSON.stringify(checks));
     const bare = fileURLToPath(new URL('bare.js', import.meta.url));
-    const program = new Program(process.execPath, [...nodeFlagsOfService(), bare, file, product]);
+    const program = new Program(process.execPath, [...nodeFlagsOfService(), bare, file]);
     return { program, failing: async () => 0 };
   }
   const cluster = new Cluster(
