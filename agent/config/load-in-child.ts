@@ -47,7 +47,10 @@ const canRunChild = import.meta.url.endsWith('.js');
  * disk), it loads the configuration in this process, which only costs memory. Rejects if the program on disk has a
  * different version than this process, because that version's configuration may differ.
  */
-export async function loadConfigInChild(request: LoadRequest, program = loaderProgram): Promise<LoadedConfig> {
+export async function loadConfigInChild(
+  request: LoadRequest,
+  program = loaderProgram,
+): Promise<LoadedConfig> {
   const answer = canRunChild || program !== loaderProgram ? await ask(program, request) : undefined;
   if (answer !== undefined) return checked(answer);
   const { loadConfig } = await loadSafely(() => import('./load.ts'));

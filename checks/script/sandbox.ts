@@ -128,7 +128,7 @@ export class Sandbox {
     const env = this.#environment(request, identity);
     const program = await this.#verify(request, env.PATH, context);
     if (!program.ok) return program;
-    const result = await this.#spawn({
+    const result = await this.#spawn(request.isSystemTool === true, {
       argv: program.argv,
       cwd: request.cwd,
       mayHang: program.mayHang,
@@ -215,7 +215,7 @@ export class Sandbox {
     return accessFiles(clock, context, access, freeSlotAfterMs);
   }
 
-  async #spawn(request: SpawnRequest): Promise<SpawnResult> {
+  async #spawn(isSystemTool: boolean, request: SpawnRequest): Promise<SpawnResult> {
     const run = await this.#reaper.startRun();
     let hasOrphans = false;
     try {
@@ -224,7 +224,7 @@ export class Sandbox {
       hasOrphans = result.timedOut || result.leftProcesses === true;
       return result;
     } finally {
-      await this.#reaper.endRun(run, hasOrphans, !request.isSystemTool);
+      await this.#reaper.endRun(run, hasOrphans, !isSystemTool);
     }
   }
 

@@ -98,7 +98,9 @@ class Host {
   }
 
   async get(path: string, token = ''): Promise<string> {
-    return (await fetch(`http://${this.address}:8500${path}`, { headers: { 'X-Consul-Token': token } })).text();
+    return (
+      await fetch(`http://${this.address}:8500${path}`, { headers: { 'X-Consul-Token': token } })
+    ).text();
   }
 }
 
@@ -133,7 +135,9 @@ async function addAgents(checkout: string, kinds: readonly string[]) {
     if (kind === 'client') host.configure(`retry_join: [${cluster.server.address}]\n`);
     else {
       const role = kind === 'remote' ? 'remote' : 'client';
-      const [joinToken] = /rollcall1-\S+/.exec(await cluster.server.run('join-token', 'create', '--role', role))!;
+      const [joinToken] = /rollcall1-\S+/.exec(
+        await cluster.server.run('join-token', 'create', '--role', role),
+      )!;
       await host.setUp('enroll', joinToken, ...(kind === 'remote' ? [] : ['--bind', host.address]));
     }
     host.write('checks.yaml', checks);

@@ -103,7 +103,9 @@ async function areInOwnFolders(files: readonly string[], { dataDir, configPaths 
 export async function readGiven(request: LoadRequest, host: HostFacts) {
   for (const path of request.paths) {
     const names = (await stat(path)).isDirectory() ? (await readdir(path)).filter(isConfigName) : null;
-    for (const file of names?.filter((name) => !name.startsWith('.')).map((name) => join(path, name)) ?? [path]) {
+    for (const file of names?.filter((name) => !name.startsWith('.')).map((name) => join(path, name)) ?? [
+      path,
+    ]) {
       const facts = await stat(file);
       if (!facts.isFile() && !facts.isDirectory()) return null;
     }
@@ -142,7 +144,12 @@ function hashOfFound(
   { addresses, defaultInterface }: HostFacts,
   choice: AgentConfig['addressChoice'],
 ): string {
-  return hashOf([texts, hasTemplates && [addresses, defaultInterface], hasStatusPage && localTimezone(), choice]);
+  return hashOf([
+    texts,
+    hasTemplates && [addresses, defaultInterface],
+    hasStatusPage && localTimezone(),
+    choice,
+  ]);
 }
 
 export function hashOf(values: readonly unknown[]): string {

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { hostSpawner } from '../../../../checks/host/process/spawner.ts';
 import { textOf } from '../../../../checks/output-buffer.ts';
 import type { SpawnRequest, SpawnResult } from '../../../../proto/host.ts';
-import { inOwnSession, openFiles, pidsWith, sleepDuration, until } from '../../real-host.ts';
+import { inOwnSession, openFiles, pidsWith, sleepDuration } from '../../real-host.ts';
 
 const spawner = hostSpawner();
 const env = { PATH: process.env.PATH ?? '/usr/bin:/bin' };

@@ -28,7 +28,9 @@ class Host {
   };
   address = '10.0.0.5';
   readonly network: HostNetwork = {
-    addresses: async () => [{ address: this.address, prefixLength: 24, interface: 'eth0', isShortLived: false }],
+    addresses: async () => [
+      { address: this.address, prefixLength: 24, interface: 'eth0', isShortLived: false },
+    ],
     kindOf: async () => 'hardware',
     sourceFor: async () => this.address,
     resolve: async (host) => [host],
@@ -43,7 +45,10 @@ class Host {
     this.write('etc/checks.conf', '');
     this.write('etc/ttl.yaml', 'checks: [{ name: job, ttl: 1h }]');
     const tokens = `agent: "\${file:${this.data}/agent.token}", default: inline-secret`;
-    this.write('etc/agent.yaml', `data_dir: ${this.data}\nacl: { enabled: true, tokens: { ${tokens} } }\n${settings}`);
+    this.write(
+      'etc/agent.yaml',
+      `data_dir: ${this.data}\nacl: { enabled: true, tokens: { ${tokens} } }\n${settings}`,
+    );
   }
 
   /** All files get the same time, so that only their content tells a change. */
@@ -76,7 +81,9 @@ async function cachedHost(settings = ''): Promise<Host> {
 
 test('the cache returns the frozen configuration and its warnings', async () => {
   const cached = await (await cachedHost()).read();
-  expect(cached?.problems.map(({ message }) => message)).toContainEqual(expect.stringContaining('is skipped'));
+  expect(cached?.problems.map(({ message }) => message)).toContainEqual(
+    expect.stringContaining('is skipped'),
+  );
   expect(Object.isFrozen(cached?.config?.checks[0])).toBe(true);
 });
 
@@ -93,7 +100,8 @@ test.each([
 });
 
 const changes: Record<string, (host: Host) => unknown> = {
-  'a file with the same size and time': (host) => host.write('etc/ttl.yaml', 'checks: [{ name: job, ttl: 2h }]'),
+  'a file with the same size and time': (host) =>
+    host.write('etc/ttl.yaml', 'checks: [{ name: job, ttl: 2h }]'),
   'an added file': (host) => host.write('etc/more.yaml', 'log_level: debug'),
   'a removed file': (host) => fs.rmSync(join(host.root, 'etc/ttl.yaml')),
   'a skipped file': (host) => host.write('etc/more.conf', ''),
@@ -121,9 +129,12 @@ test('the cache is stale after a change of the address of a template', async () 
 });
 
 test('the cache is stale after a change of the time zone of a status page', async () => {
-  const host = await cachedHost('status_page: { services: [web] }');
+  const host = await cachedHost('status_page: { title: Shop }');
   const real = new Intl.DateTimeFormat().resolvedOptions();
-  vi.spyOn(Intl.DateTimeFormat.prototype, 'resolvedOptions').mockReturnValue({ ...real, timeZone: 'Asia/Baku' });
+  vi.spyOn(Intl.DateTimeFormat.prototype, 'resolvedOptions').mockReturnValue({
+    ...real,
+    timeZone: 'Asia/Baku',
+  });
   expect(await host.read()).toBeNull();
 });
 
@@ -164,13 +175,16 @@ test.each([
   ['cache', 0o620, 0o600],
   ['cache', 0o602, 0o600],
   ['data', 0o770, 0o700],
-] as const)('the cache is never read after others could write: %s with mode %i', async (what, open, closed) => {
-  const host = await cachedHost();
-  fs.chmodSync(host[what], open);
-  expect(await host.read()).toBeNull();
-  if (fs.existsSync(host[what])) fs.chmodSync(host[what], closed);
-  expect(await host.read()).toBeNull();
-});
+] as const)(
+  'the cache is never read after others could write: %s with mode %i',
+  async (what, open, closed) => {
+    const host = await cachedHost();
+    fs.chmodSync(host[what], open);
+    expect(await host.read()).toBeNull();
+    if (fs.existsSync(host[what])) fs.chmodSync(host[what], closed);
+    expect(await host.read()).toBeNull();
+  },
+);
 
 test('the cache of another user, or behind a link, is not read', async () => {
   const host = await cachedHost();
