@@ -85,6 +85,10 @@ function declaredDependencies() {
 
 const components = [
   ...(arch === undefined ? declaredDependencies() : [nodeComponent(), ...installedDependencies()]),
+  // agent/package/bundle.js writes this list.
+  ...readJson('dist/agent/programs/bundled-packages.json').map((folder) =>
+    lockedComponent(folder, 'Bundled into the program.'),
+  ),
   // agent/ui/vite.config.js writes this list.
   ...readJson('dist/agent/ui/bundled-packages.json').map((folder) =>
     lockedComponent(folder, 'Bundled into the web page.'),

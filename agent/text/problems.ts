@@ -3,9 +3,14 @@
 import type { ApiProblem } from '../../proto/schema/api/problem.ts';
 import type { ListedNode, ProblemCounts } from '../../proto/schema/lists.ts';
 
+/** Formats a whole number such as `5,000`. The first call of `toLocaleString` would take a tenth of a command's time. */
+function withCommas(count: number): string {
+  return String(count).replace(/\B(?=(\d{3})+$)/g, ',');
+}
+
 /** Returns a text such as `1 host` or `5,000 hosts`. */
 export function countText(count: number, noun: string): string {
-  return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
+  return `${withCommas(count)} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 /**
@@ -20,7 +25,7 @@ export function headlineOf({ Open, Expected, UnhealthyInstances, Nodes }: Proble
 }
 
 export function nodesText({ Nodes }: ProblemCounts): string {
-  return `${Nodes.Alive.toLocaleString('en')} of ${countText(Nodes.Expected, 'host')} alive`;
+  return `${withCommas(Nodes.Alive)} of ${countText(Nodes.Expected, 'host')} alive`;
 }
 
 /**

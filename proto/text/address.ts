@@ -2,7 +2,7 @@
  * Parses and formats hosts and ports. An IPv6 address has brackets only before a port (`[::1]:8301`); in the
  * program a host never has brackets.
  */
-import { isIP, isIPv4, isIPv6 } from 'node:net';
+import { isIPv4, isIPv6 } from 'node:net';
 import { ExpectedError } from '../errors.ts';
 import type { Endpoint } from '../host.ts';
 
@@ -10,9 +10,14 @@ import type { Endpoint } from '../host.ts';
 const label = /^[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?$/;
 const hostBytesMax = 253;
 
+/** Looks for two colons first, because compiling the regular expression of `isIPv6` takes a twentieth of a command's time. */
+function isIPv6Address(text: string): boolean {
+  return text.indexOf(':') !== text.lastIndexOf(':') && isIPv6(text);
+}
+
 /** True for an IP address or a valid DNS name; a trailing dot is allowed. */
 export function isHost(host: string): boolean {
-  if (isIP(host) !== 0) return true;
+  if (isIPv4(host) || isIPv6Address(host)) return true;
   const name = host.endsWith('.') ? host.slice(0, -1) : host;
   if (name === '' || name.length > hostBytesMax) return false;
   const labels = name.split('.');
@@ -41,13 +46,13 @@ function split(text: string): { host: string; port: string | null } {
     const end = text.indexOf(']');
     if (end === -1) throw bad(text, 'the closing bracket is missing');
     const host = text.slice(1, end);
-    if (!isIPv6(host)) throw bad(text, `"${host}" in brackets is not an IPv6 address`);
+    if (!isIPv6Address(host)) throw bad(text, `"${host}" in brackets is not an IPv6 address`);
     const rest = text.slice(end + 1);
     if (rest === '') return { host, port: null };
     if (!rest.startsWith(':')) throw bad(text, `"${rest}" after the bracket is not a port`);
     return { host, port: rest.slice(1) };
   }
-  if (isIPv6(text)) return { host: text, port: null };
+  if (isIPv6Address(text)) return { host: text, port: null };
   const colon = text.indexOf(':');
   if (colon === -1) return { host: text, port: null };
   if (colon !== text.lastIndexOf(':')) {
@@ -71,7 +76,7 @@ export function urlHost(host: string): string {
 }
 
 function bracketed(host: string): string {
-  return isIPv6(host) ? `[${host}]` : host;
+  return isIPv6Address(host) ? `[${host}]` : host;
 }
 
 /**
@@ -79,14 +84,14 @@ function bracketed(host: string): string {
  * other members cannot connect to it.
  */
 export function isUnspecified(host: string): boolean {
-  return host === '0.0.0.0' || (isIPv6(host) && /^[0:]+$/.test(host));
+  return host === '0.0.0.0' || (isIPv6Address(host) && /^[0:]+$/.test(host));
 }
 
 /** A loopback address or `localhost`. */
 export function isLoopback(host: string): boolean {
   if (host === 'localhost') return true;
   if (isIPv4(host)) return host.startsWith('127.');
-  return isIPv6(host) && /^[0:]+:0*1$/.test(host);
+  return isIPv6Address(host) && /^[0:]+:0*1$/.test(host);
 }
 
 /** Addresses of private networks (RFC 1918) and of carrier-grade NAT (RFC 6598). */

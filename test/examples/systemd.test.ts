@@ -23,7 +23,7 @@ test('the agent accepts the options of the systemd service', () => {
   });
 });
 
-test('the program of the packages and of the container has the flags of the systemd service', () => {
+test('an agent of the packages and of the container has the flags of the systemd service', () => {
   const script = readFileSync(new URL('../../agent/package/rollcall', import.meta.url), 'utf8');
-  expect(script.match(/--\S+/g)).toEqual(nodeFlagsOfService());
+  expect(/^.* agent ].*$/m.exec(script)?.[0].match(/--\S+/g)).toEqual(nodeFlagsOfService());
 });

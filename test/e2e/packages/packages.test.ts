@@ -52,7 +52,13 @@ test('the npm package has an SBOM with versions only for the libraries that it c
   const components: Component[] = JSON.parse(text).components;
   const namesOf = (hasVersion: boolean) =>
     components.filter(({ version }) => (version !== undefined) === hasVersion).map(({ name }) => name);
-  expect(namesOf(true)).toEqual(librariesOfThePage);
+  // esbuild names each bundled CommonJS file in the code.
+  const code = await shell(folder, "tar -xzOf rollcall-*.tgz --wildcards '*/programs/*.js' '*/chunks/*' '*/child-main.js' | grep -aoE '[{]\"node_modules/(@[^/]+/)?[^/\"]+/' | sort -u");
+  const inCode = code.split('\n').map((line) => line.slice('{"node_modules/'.length, -1));
+  expect(inCode).toContain('commander');
+  expect(namesOf(true)).toEqual(expect.arrayContaining([...inCode, 'zod', ...librariesOfThePage]));
+  const licenses = await shell(folder, 'tar -xzOf rollcall-*.tgz package/dist/agent/programs/LICENSES.txt');
+  expect(namesOf(true).filter((name) => !licenses.split('\n').includes(name))).toEqual(librariesOfThePage);
   expect(namesOf(false)).toEqual(Object.keys(manifest.dependencies));
 });
 
