@@ -55,10 +55,13 @@ export const oneCommand = {
       loader: 'ts',
       pluginData: suffix,
     }));
-    build.onResolve({ filter: /^\.\/(program\.ts|commands\/)/ }, ({ path, pluginData: suffix, resolveDir }) => {
-      if (!suffix || path === `./commands/${suffix.slice(1)}.ts`) return undefined;
-      return path === './program.ts' ? { path: resolve(resolveDir, path), suffix } : { external: true };
-    });
+    build.onResolve(
+      { filter: /^\.\/(program\.ts|commands\/)/ },
+      ({ path, pluginData: suffix, resolveDir }) => {
+        if (!suffix || path === `./commands/${suffix.slice(1)}.ts`) return undefined;
+        return path === './program.ts' ? { path: resolve(resolveDir, path), suffix } : { external: true };
+      },
+    );
   },
 };
 
@@ -73,7 +76,9 @@ export function keepTogether(files, early) {
     setup(build) {
       build.onResolve({ filter: /^\..*\.ts$/ }, ({ path, kind, resolveDir }) => {
         const target = relative('.', resolve(resolveDir, path));
-        return kind === 'dynamic-import' && target !== early ? { namespace: 'wrapper', path: target } : undefined;
+        return kind === 'dynamic-import' && target !== early
+          ? { namespace: 'wrapper', path: target }
+          : undefined;
       });
       build.onLoad({ filter: /./, namespace: 'wrapper' }, ({ path }) => {
         const imports = files.map((file) => `import './${file}';`);

@@ -42,7 +42,8 @@ const program = 'agent/cli/program.ts';
 /** The folders of the packages whose code is in a bundle, such as `node_modules/commander`. */
 const bundledFolders = new Set();
 
-for (const folder of ['chunks', 'programs']) await rm(`dist/agent/${folder}`, { recursive: true, force: true });
+for (const folder of ['chunks', 'programs'])
+  await rm(`dist/agent/${folder}`, { recursive: true, force: true });
 const allLibraries = [...startLibraries, ...configLibraries];
 const agentCommand = 'agent/cli/commands/agent.ts';
 const agentFiles = [`${program}?agent`, agentCommand, 'agent/daemon/run-agent.ts'];
@@ -53,7 +54,12 @@ const [sources] = await Promise.all([
     [keepTogether([program, 'agent/cli/common-options.ts'])],
     inChunks,
   ),
-  bundle([programOf('agent')], startLibraries, [oneCommand, keepTogether(agentFiles, agentCommand)], inChunks),
+  bundle(
+    [programOf('agent')],
+    startLibraries,
+    [oneCommand, keepTogether(agentFiles, agentCommand)],
+    inChunks,
+  ),
   bundle(['agent/config/child-main.ts', 'agent/gossip-runtime/gossip-worker.ts'], allLibraries),
   writeOpenApiDocument(),
 ]);
@@ -90,7 +96,10 @@ async function bundle(entryPoints, libraries, plugins = [], more = {}) {
 
 /** Escapes what esbuild leaves in regular expressions. V8 keeps a file with two bytes per character if one of them needs that. */
 function inAscii(code) {
-  return code.replace(/[\u0080-\uffff]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  return code.replace(
+    /[\u0080-\uffff]/g,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
 }
 
 /** Returns the names of the commands that reach little code. The name of such a command is that of its file. */

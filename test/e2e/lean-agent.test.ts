@@ -1,4 +1,4 @@
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -84,14 +84,18 @@ test('a client agent does not load the large libraries that only other commands 
   await agent.stop(30_000);
 
   const scripts = await readFile(join(folder, `scripts.${agent.pid}`), 'utf8');
-  // The child process that reads the configuration does load them.
-  const all = await Promise.all(
-    (await readdir(folder))
-      .filter((name) => name.startsWith('scripts.'))
-      .map((name) => readFile(join(folder, name), 'utf8')),
-  );
-  expect(all.join('\n')).toContain('/node_modules/zod/');
-  expect(scripts).toContain('/node_modules/commander/');
+  const files = scripts.split('\n').filter((url) => url.includes('/dist/agent/'));
+  expect(files).toContainEqual(expect.stringContaining('/programs/agent.js'));
+  // Each file costs about a millisecond. Without `keepTogether` in the build, there are about 200.
+  expect(files.length).toBeLessThan(50);
+  // A library could also be bundled, as these two are in the child process that reads the configuration.
+  const bundledIn = async (url: string | URL) =>
+    [...new Set((await readFile(new URL(url), 'utf8')).match(/\$ZodType\b|YAMLParseError/g))].sort();
+  expect(await bundledIn(new URL('../../dist/agent/config/child-main.js', import.meta.url))).toEqual([
+    '$ZodType',
+    'YAMLParseError',
+  ]);
+  expect((await Promise.all(files.map(bundledIn))).flat()).toEqual([]);
   expect(scripts).not.toContain('node:internal/deps/undici');
   const heavy = /\/node_modules\/(zod|yaml|ajv|execa|ws|undici|modern-tar|dns-packet|jose|age-encryption)\//;
   expect(scripts.split('\n').filter((url) => heavy.test(url))).toEqual([]);

@@ -190,10 +190,18 @@ async function read(name: string | undefined, options: Options, api: Api): Promi
 function byWorst(a: ApiCheck, b: ApiCheck): number {
   return (
     rank(a) - rank(b) ||
-    a.Node.localeCompare(b.Node) ||
-    a.ServiceID.localeCompare(b.ServiceID) ||
-    a.CheckID.localeCompare(b.CheckID)
+    compareNames(a.Node, b.Node) ||
+    compareNames(a.ServiceID, b.ServiceID) ||
+    compareNames(a.CheckID, b.CheckID)
   );
+}
+
+/** Orders names without regard to case. The first call of `localeCompare` would take a tenth of this command's time. */
+function compareNames(a: string, b: string): number {
+  const [first, second] = [a.toLowerCase(), b.toLowerCase()];
+  if (first !== second) return first < second ? -1 : 1;
+  // Names that differ only in case are different names, whose checks must not be mixed.
+  return Number(a > b) - Number(a < b);
 }
 
 function statusOf(check: ApiCheck): string {

@@ -38,7 +38,8 @@ const PATH = `${dirname(node)}:/usr/bin:/bin`;
 /** Returns the command `rollcall` of a checkout or package. For a checkout, it lays out the launcher as the packages do. */
 function commandOf(path: string): string {
   const root = resolve(path);
-  if (values.npm) return join(root, JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).bin.rollcall);
+  if (values.npm)
+    return join(root, JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).bin.rollcall);
   if (existsSync(join(root, 'bin/rollcall'))) return join(root, 'bin/rollcall');
   const layout = temporaryFolder(folder);
   chmodSync(layout, 0o755);
