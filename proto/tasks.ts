@@ -16,12 +16,14 @@ export interface LoopOptions {
    * ignored.
    */
   readonly onError?: (error: ExpectedError) => void;
+  /** Called before each wait with a function that ends the wait. Returns a function that unsubscribes. Default: waits are never cut short. */
+  readonly wakeEarly?: (wake: () => void) => () => void;
 }
 
 /** Repeats `attempt` until it returns true. It is also repeated after an `ExpectedError`; any other error is a bug and rejects. */
 export async function retryUntilDone(options: LoopOptions, attempt: () => Promise<boolean>): Promise<void> {
-  const { clock, signal, intervalMs, firstMs = intervalMs, onError } = options;
-  await sleep(clock, firstMs, signal);
+  const { clock, signal, intervalMs, firstMs = intervalMs, onError, wakeEarly } = options;
+  await sleep(clock, firstMs, signal, wakeEarly);
   while (!signal.aborted) {
     try {
       if (await attempt()) return;
@@ -29,7 +31,7 @@ export async function retryUntilDone(options: LoopOptions, attempt: () => Promis
       if (!isExpected(error)) throw error;
       onError?.(error);
     }
-    await sleep(clock, intervalMs, signal);
+    await sleep(clock, intervalMs, signal, wakeEarly);
   }
 }
 

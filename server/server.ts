@@ -44,6 +44,7 @@ import { LeaderTasks, type LeaderTasksLimits } from './leader-tasks.ts';
 import type { NotifyPorts } from './notify/notify-task.ts';
 import { type AppliedNotifyPorts, NotifyRules } from './notify/rules.ts';
 import type { SoftState } from './raft/ready.ts';
+import { CallGroups } from './rpc/call-groups.ts';
 import { makeHandlers } from './rpc/dispatch.ts';
 import { localRpc } from './rpc/in-process.ts';
 import { PeerAddresses } from './rpc/peer-addresses.ts';
@@ -218,6 +219,7 @@ export class Server {
       testPorts: ports.testPorts ?? noPortTests,
       leader,
       keyWrites: new KeyWrites(clock, serverWaitMs),
+      journalWrites: new CallGroups(clock),
       consensus,
       receive: (messages) => this.#receive(messages),
       leaderTasks: () => this.#leaderTasks,
@@ -523,7 +525,7 @@ export class Server {
       const { history, lastLeader, raftNode } = consensus;
       await Promise.all([
         backfillEvents(backfill, signal),
-        history.index.follow(clock, signal),
+        history.index.follow(clock, events, signal),
         raftNode.wallClock.follow(rpc, signal),
         guard.run(signal),
         this.notifyRules.run(signal),

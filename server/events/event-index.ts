@@ -11,6 +11,7 @@ import { runSliced, type SliceClock } from '../../proto/slices/scheduler.ts';
 import { every } from '../../proto/tasks.ts';
 import { isRecord } from '../../proto/type-guards.ts';
 import type { PageLimits, StoredEvent } from './event-cache.ts';
+import type { EventLog } from './event-log.ts';
 import { IndexColumns } from './index-columns.ts';
 import type { EventSource } from './subscription.ts';
 
@@ -22,8 +23,12 @@ const page: PageLimits = { limit: 1_000, bytesMax: 1024 * 1024 };
  * indexed.
  */
 const eventsMaxDefault = 5_000_000;
-/** Interval at which new events are indexed. It is short enough that they are usually still in memory. */
+/**
+ * New events are indexed at this interval, and whenever `addedMax` have been added. They are then still in memory, and need not be
+ * read and parsed again.
+ */
 const intervalMs = 10_000;
+const addedMax = 1_000;
 /**
  * Minimum length of a period without a leader for it to be listed. Shorter periods cannot hide a failure, because
  * gossip needs longer to detect one.
@@ -73,9 +78,15 @@ export class EventIndex {
     return this.#working;
   }
 
-  /** Keeps the index up to date in the background until `signal` aborts. */
-  follow(clock: Clock, signal: AbortSignal): Promise<void> {
-    return every({ clock, signal, intervalMs }, () => this.catchUp(signal));
+  /** Keeps the index up to date in the background until `signal` aborts. `log` is the source of this index. */
+  follow(clock: Clock, log: Pick<EventLog, 'onAppend'>, signal: AbortSignal): Promise<void> {
+    const wakeEarly = (wake: () => void) => {
+      const dueOffset = this.#source.last + addedMax;
+      return log.onAppend(() => {
+        if (this.#source.last >= dueOffset) wake();
+      });
+    };
+    return every({ clock, signal, intervalMs, wakeEarly }, () => this.catchUp(signal));
   }
 
   /** The stored events that follow `after`; `[]` if they have been trimmed in the meantime. */

@@ -17,6 +17,7 @@ import type { AgentConnection } from '../../host.ts';
 import type { LeaderTasks } from '../../leader-tasks.ts';
 import type { NotifyRules } from '../../notify/rules.ts';
 import type { ServerMonitor } from '../../self-monitoring/server-monitor.ts';
+import type { CallGroups } from '../call-groups.ts';
 
 export interface MethodContext {
   readonly id: ServerId;
@@ -28,6 +29,8 @@ export interface MethodContext {
   readonly gossip: GossipView;
   readonly leader: ForwardToLeader;
   readonly keyWrites: KeyWrites;
+  /** Groups the agents' writes of their services and checks. */
+  readonly journalWrites: CallGroups;
   /** Returns this server's Raft node and state machine, or null while the server is in no cluster. */
   consensus(): Consensus | null;
   /** Passes the messages of another server to Raft. */

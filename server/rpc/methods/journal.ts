@@ -46,6 +46,7 @@ export const journalMethods = defineMethods(journalRpc, {
     access: ofOwnNode,
     runsOn: 'leader',
     idempotency: 'idempotent',
+    admit: inGroups,
     paramsForLeader: afterWait,
     handle: async (params, request) => {
       const { context } = request;
@@ -105,6 +106,7 @@ export const journalMethods = defineMethods(journalRpc, {
     runsOn: 'leader',
     idempotency: 'idempotent',
     readBarrier: 'default',
+    admit: inGroups,
     handle: async (params, request) => {
       const { context, consensus } = request;
       const { identity } = params;
@@ -131,6 +133,14 @@ export const journalMethods = defineMethods(journalRpc, {
     },
   },
 });
+
+function inGroups(
+  { identity }: { identity: AgentIdentity },
+  { context }: MethodRequest,
+  run: () => Promise<unknown>,
+): Promise<unknown> {
+  return context.journalWrites.run(identity.node, run);
+}
 
 function ensureNode(request: MethodRequest, identity: AgentIdentity): Promise<void> {
   request.authorize();

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { runAtOnce } from '../../../proto/slices/scheduler.ts';
 import { EventIndex } from '../../../server/events/event-index.ts';
 import { timelinesOf } from '../../../server/events/timelines.ts';
+import { VirtualClock } from '../../sim/machine/clock.ts';
 import { checkOf, FsmHarness, put, turned } from '../fsm-harness.ts';
 import { logOf } from '../history-log.ts';
 import { syntheticLog } from './synthetic-log.ts';
@@ -100,4 +101,24 @@ test('the names of trimmed events are removed, and their numbers are used again'
   expect(events.filter(({ Offset, Node, Check }) => Node + Check !== `node-${Offset}task-${Offset}`)).toEqual(
     [],
   );
+});
+
+test('many new events are indexed at once, while they are still in memory', async () => {
+  const log = syntheticLog(0, () => ({ Node: 'web-1' }));
+  const [virtual, stopped, listeners] = [new VirtualClock(), new AbortController(), new Set<() => void>()];
+  const onAppend = (listener: () => void) => {
+    listeners.add(listener);
+    return () => void listeners.delete(listener);
+  };
+  const index = new EventIndex(log, clock);
+  const following = index.follow(virtual, { onAppend }, stopped.signal);
+  const indexedAfter = async (last: number) => {
+    log.last = last;
+    for (const listener of listeners) listener();
+    await virtual.settleFor(100);
+    return log.eventsRead;
+  };
+  expect([await indexedAfter(999), await indexedAfter(1_000)]).toEqual([0, 1_000]);
+  stopped.abort();
+  await following;
 });

@@ -87,3 +87,35 @@ test('an agent can compare only its own node', async () => {
     'can only make changes for the node with its own node id',
   );
 });
+
+test('the changes of many agents share appends to the Raft log, and keep their own results', async () => {
+  const cluster = new TestCluster('groups');
+  const leader = await cluster.grow(3);
+  const follower = cluster.servers.find((server) => server !== leader)!;
+  const nodes = Array.from({ length: 80 }, (_, at) => `web-${at}`);
+  for (const node of nodes) leader.gossip.setMember(node, { id: `id-${node}`, host: '10.0.0.9' });
+  const deliver = (node: string, revision: number, status: OwnCheck['status']) => {
+    const own = { node, nodeId: `id-${node}` };
+    const rpc = localRpc(follower.handlers!, { ...own, kind: 'agent', clusterId: '' }, cluster.clock);
+    const observedAtWallMs = cluster.clock.wallMs();
+    return rpc.call('journal.deliver', {
+      identity: { ...identity, ...own },
+      journalId: 'j',
+      records: [
+        { kind: 'check.put', revision, observedAtWallMs, check: { ...tcpCheck, serviceId: '', status } },
+      ],
+    });
+  };
+  await until(cluster, Promise.all(nodes.map((node) => deliver(node, 1, 'passing'))));
+  const answers = [];
+  const lastIndexes = new Set<number>();
+  for (const node of nodes) {
+    // The last agent has skipped a revision.
+    answers.push(deliver(node, node === 'web-79' ? 3 : 2, 'critical'));
+    await cluster.clock.settleFor(2);
+    lastIndexes.add(leader.raft!.lastIndex);
+  }
+  const revisions = (await until(cluster, Promise.all(answers))).map(({ revision }) => revision);
+  expect(revisions).toEqual([...Array(79).fill(2), 1]);
+  expect(lastIndexes.size).toBeLessThan(15);
+});
