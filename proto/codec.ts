@@ -33,7 +33,8 @@ for (const type of foreignExtensions) {
   });
 }
 
-const packr = new Packr({ useRecords: false, int64AsType: 'number', copyBuffers: false });
+const packOptions = { int64AsType: 'number', copyBuffers: false } as const;
+const packr = new Packr({ ...packOptions, useRecords: false });
 
 const byteOrderMark = Buffer.from('\ufeff');
 
@@ -42,8 +43,12 @@ const byteOrderMark = Buffer.from('\ufeff');
  * bytes.
  */
 export function encode(value: unknown, limit?: CodecLimit): Uint8Array {
-  let bytes = packr.pack(value);
-  if (bytes.includes(byteOrderMark)) bytes = packr.pack(withDoubledMarks(value));
+  return encodeWith(packr, value, limit);
+}
+
+function encodeWith(packer: Packr, value: unknown, limit: CodecLimit | undefined): Uint8Array {
+  let bytes = packer.pack(value);
+  if (bytes.includes(byteOrderMark)) bytes = packer.pack(withDoubledMarks(value));
   refuseOversize(bytes.length, limit, 'encoded value');
   return bytes;
 }
@@ -55,10 +60,65 @@ export function encode(value: unknown, limit?: CodecLimit): Uint8Array {
  */
 export function decode(bytes: Uint8Array, limit?: CodecLimit): unknown {
   refuseOversize(bytes.length, limit, 'value to decode');
+  return decodeWith(packr, bytes);
+}
+
+function decodeWith(packer: Packr, bytes: Uint8Array): unknown {
   try {
-    return packr.unpack(bytes);
+    return packer.unpack(bytes);
   } catch (error) {
     throw new ExpectedError('PROTOCOL', `bytes are not a valid value: ${messageOf(error)}`, { cause: error });
+  }
+}
+
+/** The keys that can follow in one of the shapes of a `CompactCodec`. */
+interface KeyTree {
+  readonly next: Map<string, KeyTree>;
+  isShape: boolean;
+}
+
+/**
+ * Works like `encode` and `decode`, but writes an object that has exactly the keys of one of `shapes`, in that order, as the number of that
+ * shape and the values (msgpackr: shared structures). Only a codec with the same shapes can read the result. Use it only for trusted bytes.
+ */
+export class CompactCodec {
+  readonly #packr: Packr;
+  readonly #keys: KeyTree = { next: new Map(), isShape: false };
+
+  /** `shapes` may have up to 32 lists of keys. */
+  constructor(shapes: ReadonlyArray<readonly string[]>) {
+    for (const shape of shapes) {
+      let tree = this.#keys;
+      for (const key of shape) {
+        if (!tree.next.has(key)) tree.next.set(key, { next: new Map(), isShape: false });
+        tree = tree.next.get(key)!;
+      }
+      tree.isShape = true;
+    }
+    this.#packr = new Packr({
+      ...packOptions,
+      structures: shapes.map((shape) => [...shape]),
+      mapsAsObjects: true,
+      // Otherwise msgpackr would remember the keys of every other object too, which users choose.
+      useRecords: (value: object) => this.#hasShape(value),
+    });
+  }
+
+  encode(value: unknown, limit?: CodecLimit): Uint8Array {
+    return encodeWith(this.#packr, value, limit);
+  }
+
+  decode(bytes: Uint8Array): unknown {
+    return decodeWith(this.#packr, bytes);
+  }
+
+  #hasShape(value: object): boolean {
+    let tree: KeyTree | undefined = this.#keys;
+    for (const key in value) {
+      tree = tree.next.get(key);
+      if (tree === undefined) return false;
+    }
+    return tree.isShape;
   }
 }
 

@@ -42,14 +42,14 @@ export class ProposalQueue {
 
   /**
    * Queues a command, and resolves with its result once it is applied. Rejects with BUSY if the queue is full, or with
-   * TOO_LARGE if the command exceeds `bytesMax`.
+   * TOO_LARGE if the command exceeds `bytesMax`. `level` is the command level of the cluster.
    */
-  add(command: Command, bytesMax: number = commandBytesMax): Promise<CommandResult> {
+  add(command: Command, bytesMax: number = commandBytesMax, level = 1): Promise<CommandResult> {
     if (this.#queue.length + this.#appended.size >= proposalsMax) {
       return Promise.reject(new ExpectedError('BUSY', `${proposalsMax} writes are waiting at the leader`));
     }
     return new Promise((resolve, reject) => {
-      const data = encodeCommand(command, { bytesMax });
+      const data = encodeCommand(command, { bytesMax }, level);
       this.#queue.push({ data, resolve, reject });
     });
   }

@@ -4,10 +4,11 @@
  * because the state machine must not read a clock.
  */
 
-import { type CodecLimit, decode, encode } from '../../proto/codec.ts';
+import { type CodecLimit, CompactCodec, decode, encode } from '../../proto/codec.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import { type PackedRegister, packRegister, unpackRegister } from './catalog/register-encoding.ts';
 import type { Change } from './change.ts';
+import { commandShapes } from './command-shapes.ts';
 import { type CommandError, type CommandResult, unchanged } from './outcome.ts';
 import { removeMapPrototypes } from './plain-data.ts';
 import { type Commands, type State, tables } from './state.ts';
@@ -79,18 +80,29 @@ export function applyBody(change: Change<State>, body: CommandBody): object {
   return result;
 }
 
-/** Encodes a command for the Raft log. Throws TOO_LARGE if the result exceeds the limit. */
-export function encodeCommand(command: Command, limit?: CodecLimit): Uint8Array {
+const compactCodec = new CompactCodec(commandShapes);
+/** The command level from which entries use `compactCodec`. */
+const compactLevel = 2;
+/** A compact entry is a list that holds the command, so that its first byte tells it from other entries, which are maps. */
+const listOfOne = 0x91;
+
+/** Encodes a command for the Raft log of a cluster with the command level `level`. Throws TOO_LARGE if the result exceeds the limit. */
+export function encodeCommand(command: Command, limit?: CodecLimit, level = 1): Uint8Array {
+  const packed = withPackedBody(command);
+  return level >= compactLevel ? compactCodec.encode([packed], limit) : encode(packed, limit);
+}
+
+function withPackedBody(command: Command): object {
   const { body } = command;
-  if (body.kind === 'catalog.register') return encode({ ...command, body: packRegister(body) }, limit);
-  if (body.kind === 'notify.save')
-    return encode({ ...command, body: { ...body, ...packBatch(body) } }, limit);
-  return encode(command, limit);
+  if (body.kind === 'catalog.register') return { ...command, body: packRegister(body) };
+  if (body.kind === 'notify.save') return { ...command, body: { ...body, ...packBatch(body) } };
+  return command;
 }
 
 /** Decodes a command without checking whether this server supports it. Throws PROTOCOL for bytes that are not a value. */
 export function readCommand(data: Uint8Array): Command {
-  const command = decode(data) as { body: CommandBody | PackedRegister };
+  const decoded = data[0] === listOfOne ? (compactCodec.decode(data) as [unknown])[0] : decode(data);
+  const command = decoded as { body: CommandBody | PackedRegister };
   if (Array.isArray(command.body)) command.body = unpackRegister(command.body as PackedRegister);
   const { body } = command as Command;
   if (body?.kind === 'notify.save' && body.v === 1)

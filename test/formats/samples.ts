@@ -34,6 +34,7 @@ import { snapshotBytes } from '../../proto/store/snapshot-file.ts';
 import { programVersion } from '../../proto/version.ts';
 import { StoredEvent } from '../../server/events/event-cache.ts';
 import { LogRanges } from '../../server/events/log-ranges.ts';
+import { commandShapes } from '../../server/fsm/command-shapes.ts';
 import { viewState } from '../../server/fsm/snapshot.ts';
 import { emptyState } from '../../server/fsm/state.ts';
 import {
@@ -67,6 +68,7 @@ export async function samples(): Promise<Record<string, string[]>> {
       `oldest RPC protocol = ${protocolMin}`,
     ],
     MessagePack: [hex(encode({ text: 'é', numbers: [1, -1, 0.5, 2 ** 40], bytes, none: null, flag: true }))],
+    'Raft entry shapes': commandShapes.map((keys, position) => `${position} = ${keys.join(' ')}`),
     'RPC frames': [
       ...Object.keys(frameKinds).map((kind) => `${kind} = ${hex(encodeFrame(kind as FrameKind, 7, bytes))}`),
       `body of a failure = ${hex(encodeError(new ExpectedError('BUSY', 'text', { data: 1 })))}`,

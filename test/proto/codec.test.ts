@@ -2,7 +2,7 @@ import { createRequire } from 'node:module';
 import fc from 'fast-check';
 import * as codecPackage from 'msgpackr/pack';
 import { expect, test } from 'vitest';
-import { decode, encode } from '../../proto/codec.ts';
+import { CompactCodec, decode, encode } from '../../proto/codec.ts';
 import { isExpected } from '../../proto/errors.ts';
 
 /** A second copy of msgpackr, which takes its native helper when it is installed. */
@@ -128,4 +128,17 @@ test.each([0, 13, 58, 59, 61, 62, 63, 300, 70_000])(
 test('a map keeps its entries when a value has a byte order mark', () => {
   const payload = Buffer.from('\ufefftext');
   expect(decode(encode(new Map([['p', payload]])))).toEqual({ p: payload });
+});
+
+test('the compact codec keeps plain data unchanged, whether or not an object has one of its shapes', () => {
+  const shapes = [['a'], ['a', 'b'], ['b', 'c', 'a']];
+  const [writer, reader] = [new CompactCodec(shapes), new CompactCodec(shapes)];
+  const similar = fc.dictionary(fc.constantFrom('a', 'b', 'c'), plain, { noNullPrototype: true });
+  fc.assert(
+    fc.property(fc.array(fc.oneof(plain, similar, fc.nat(200))), (value) => {
+      expect(encode(reader.decode(writer.encode(value)))).toEqual(encode(value));
+    }),
+  );
+  expect([...writer.encode({ a: 1, b: 2 })]).toEqual([0x41, 1, 2]);
+  expect(writer.encode({ b: 2, a: 1 })).toEqual(encode({ b: 2, a: 1 }));
 });
