@@ -48,7 +48,7 @@ export class Authorizer {
    * `operator:read`.
    */
   allows(permission: Permission, name: string): boolean {
-    const [resource, wanted] = permission.split(':') as [Resource, 'read' | 'write'];
+    const [resource, wanted] = partsOf(permission);
     return this.#grants(this.#find(resource, nameFor(resource, name)), resource, wanted);
   }
 
@@ -78,7 +78,7 @@ export class Authorizer {
 
   /** Returns the set of answers that `allows` can give for names that begin with `prefix`. */
   #decisionsBelow(permission: Permission, prefix: string): ReadonlySet<boolean> {
-    const [resource, wanted] = permission.split(':') as [Resource, 'read' | 'write'];
+    const [resource, wanted] = partsOf(permission);
     if (unnamedResources.has(resource)) return new Set([this.allows(permission, '')]);
     const start = nameFor(resource, prefix);
     const prefixes = this.#prefixes.get(resource) ?? [];
@@ -104,6 +104,15 @@ export class Authorizer {
     if (exact !== undefined) return exact;
     return this.#prefixes.get(resource)?.find(([prefix]) => name.startsWith(prefix))?.[1];
   }
+}
+
+const permissionParts = new Map<Permission, readonly [Resource, 'read' | 'write']>();
+
+/** Splits a permission such as `node:write`. The result is remembered, because every request and event needs it. */
+function partsOf(permission: Permission): readonly [Resource, 'read' | 'write'] {
+  if (!permissionParts.has(permission))
+    permissionParts.set(permission, permission.split(':') as [Resource, 'read' | 'write']);
+  return permissionParts.get(permission)!;
 }
 
 function nameFor(resource: Resource, name: string): string {

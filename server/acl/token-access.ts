@@ -15,6 +15,11 @@ import type { AclState } from '../fsm/acl/state.ts';
  * are needed.
  */
 const compiledMax = 1_000;
+/**
+ * Rule sets up to this size are compiled for each request. Every enrolled host has such a set of its own, so in a large fleet they would
+ * only evict each other and the large sets.
+ */
+const uncachedRulesMax = 3;
 
 export interface TokenAccessPorts {
   readonly clock: Clock;
@@ -80,8 +85,9 @@ export class TokenAccess {
     return () => {
       const { index } = state();
       if (known === null || known.index !== index || known.expiresMs <= clock.nowMs()) {
-        const expiresMs = clock.nowMs() + (this.resolve(secret).expiresInMs ?? Number.POSITIVE_INFINITY);
-        known = { access: this.accessOf(secret), index, expiresMs };
+        const token = this.resolve(secret);
+        const expiresMs = clock.nowMs() + (token.expiresInMs ?? Number.POSITIVE_INFINITY);
+        known = { access: this.#accessOf(token), index, expiresMs };
       }
       return known.access;
     };
@@ -92,11 +98,14 @@ export class TokenAccess {
    * expired.
    */
   accessOf(secret: string): Access {
-    const { accessorId, rules, rightsKey, defaultPolicy } = this.resolve(secret);
+    return this.#accessOf(this.resolve(secret));
+  }
+
+  #accessOf({ accessorId, rules, rightsKey, defaultPolicy }: ResolvedToken): Access {
     let authorizer = this.#compiled.get(rightsKey);
     if (authorizer === undefined) {
       authorizer = new Authorizer(rules, defaultPolicy);
-      this.#compiled.set(rightsKey, authorizer);
+      if (rules.length > uncachedRulesMax) this.#compiled.set(rightsKey, authorizer);
     }
     const { enrolled, nodeIdentities } = this.#ports.state().tokens.get(accessorId)!;
     return new Access(
