@@ -102,7 +102,11 @@ export class Change<Used = unknown> {
   }
 }
 
+/** The topic of each table. A map finds a string faster if it has seen that same string before. */
+const tableTopics = new Map<string, string>();
+
 /** Returns the topic in `Indexes` on which blocking queries wait for any change of a table. */
 export function tableTopic(table: string): string {
-  return `table ${table}`;
+  if (!tableTopics.has(table)) tableTopics.set(table, `table ${table}`);
+  return tableTopics.get(table)!;
 }

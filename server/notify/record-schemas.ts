@@ -139,7 +139,8 @@ const receiver = z.object({
 
 export const recordKey = text;
 
-const values = { position, incident: writtenIncident, progress, flap, notice, failed, recent, receiver };
+/** The most frequent records come first, because the schemas are tried in this order. */
+const values = { progress, flap, incident: writtenIncident, position, notice, failed, recent, receiver };
 
 /**
  * Schema of one entry of the saved notification state: a `[key, value]` pair in which the key's prefix determines the

@@ -1,6 +1,6 @@
 /** Adds new problems to a new or existing incident, and creates the notification about them. */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
 import { alertBytesMax, hostOfProblem, inListOrder, memberBytes } from '../host-shares.ts';
 import { eventLogReceiver } from '../subscribers/alert-events.ts';
@@ -200,7 +200,7 @@ function newIncident(
 ): Incident {
   // Use a hash instead of the names of the group (`lane`) and the outage (`scope`), because the incident id is sent in
   // HTTP and mail headers, which do not allow all characters.
-  const digest = createHash('sha256').update(`${lane} ${scope} ${input.previous.sequence}`).digest('hex');
+  const digest = hash('sha256', `${lane} ${scope} ${input.previous.sequence}`);
   const id = `${input.logId.slice(0, 8)}-${first.alert.offset}-${digest.slice(0, 8)}`;
   return { id, receiver, kind, lane, scope, hasEnded: false, number: 0, notifiedClusterMs: 0, members: [] };
 }

@@ -94,7 +94,9 @@ export class IncidentIndex {
    * was notified first comes first.
    */
   memberships(key: string): Membership[] {
-    return [...this.#byKey.get(key)].sort(
+    const all = [...this.#byKey.get(key)];
+    if (all.length < 2) return all;
+    return all.sort(
       (a, b) =>
         a.member.notifiedClusterMs - b.member.notifiedClusterMs ||
         (nameOf(a.incident) < nameOf(b.incident) ? -1 : 1),

@@ -481,7 +481,7 @@ export class Reconciler {
       (announced === null || ended.severityOffset <= seenOffset);
     if (!isFinished && isSameData(before, progress)) return;
     const stored = this.#problems.get(id)!;
-    this.#nextKeys.add(stored.key);
+    if (before !== undefined || !isPlainStart(stored, progress, seenOffset)) this.#nextKeys.add(stored.key);
     if (isFinished) this.#progress.delete(id);
     else this.#progress.set(id, progress);
     if (!isFinished || before !== undefined) this.#updates.progress.set(id, isFinished ? null : progress);
@@ -528,6 +528,16 @@ interface IncidentChange {
 const waitFields = ['host', 'criticalHost', 'hasCritical', 'hasAcknowledged'] as const;
 
 const noInputs: ReadonlySet<string> = new Set();
+
+/**
+ * Whether the first progress of a problem says no more than that a critical failure has begun and was announced. The rules conclude from such a
+ * record what they have concluded without it, so the next pass need not evaluate its key again. Most failures begin like that.
+ */
+function isPlainStart(stored: StoredProblem, progress: Progress, seenOffset: number): boolean {
+  const { severity, suppressedBy, due, announced } = progress;
+  const isNew = stored.severityOffset > seenOffset && !stored.isMarked;
+  return isNew && severity === 'critical' && suppressedBy === null && due.length === 0 && announced !== null;
+}
 
 function costOfRecord(): number {
   return recordCost;
