@@ -19,7 +19,7 @@ export interface GossipEvent {
   readonly atMs: number;
 }
 
-const gossipPort = 8301;
+export const gossipPort = 8301;
 const serfRpcPort = 7373;
 const startTimeoutMs = 120_000;
 const memberProgram = fileURLToPath(new URL('./gossip-member.js', import.meta.url));
@@ -63,8 +63,8 @@ export class GossipProcess {
     return this.#child?.pid ?? 0;
   }
 
-  async start(first: GossipProcess): Promise<void> {
-    const [command, ...args] = this.#make === 'serf' ? this.#serf(first) : this.#rollcall(first);
+  async start(first: GossipProcess, serfTags: Readonly<Record<string, string>> = {}): Promise<void> {
+    const [command, ...args] = this.#make === 'serf' ? this.#serf(first, serfTags) : this.#rollcall(first);
     this.#isReady = false;
     this.alive.clear();
     const child = spawn(command!, args, { stdio: ['pipe', 'pipe', 'inherit'] });
@@ -105,10 +105,11 @@ export class GossipProcess {
     return [process.execPath, memberProgram, this.name, this.address, ...join];
   }
 
-  #serf(first: GossipProcess): string[] {
+  #serf(first: GossipProcess, tags: Readonly<Record<string, string>>): string[] {
     const join = first === this ? [] : [`-join=${first.address}:${gossipPort}`];
     const own = [`-bind=${this.address}:${gossipPort}`, `-rpc-addr=${this.address}:${serfRpcPort}`];
-    return ['serf', 'agent', `-node=${this.name}`, ...own, ...join];
+    const tagFlags = Object.entries(tags).map(([name, value]) => `-tag=${name}=${value}`);
+    return ['serf', 'agent', `-node=${this.name}`, ...own, ...tagFlags, ...join];
   }
 
   #onLine(line: string): void {
