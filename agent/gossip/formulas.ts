@@ -49,6 +49,14 @@ export function pushPullIntervalMs(intervalMs: number, members: number): number 
   return intervalMs * (Math.ceil(Math.log2(members) - 5) + 1);
 }
 
+/**
+ * Shortest delay of an extra push/pull, which memberlist does not have: a tenth of the unscaled interval. Beyond 500 members it
+ * grows in proportion to the member list, so that the bytes per second of repeated push/pulls do not grow with the cluster.
+ */
+export function extraPushPullDelayMs(intervalMs: number, members: number): number {
+  return (intervalMs / 10) * Math.max(1, members / 500);
+}
+
 /** Default timeout of a Serf query. */
 export function queryTimeoutMs(gossipIntervalMs: number, multiplier: number, members: number): number {
   return gossipIntervalMs * multiplier * Math.ceil(Math.log10(members + 1));

@@ -175,7 +175,12 @@ export function wireGossip(options: GossipOptions) {
     },
   });
 
-  const nodeStates = new NodeStates({ ...core, memberUpdates, serf });
+  const nodeStates = new NodeStates({
+    ...core,
+    memberUpdates,
+    serf,
+    onMissedMembers: () => pushPulls.onMissedMembers(),
+  });
   const digestSync = new DigestSync({ ...core, nodeStates, serf });
   const nameCheck = new NameConflictCheck({
     ...core,

@@ -9,6 +9,8 @@ import type { Serf } from '../serf/serf.ts';
 export interface NodeStatesOptions extends GossipCore {
   readonly memberUpdates: MemberUpdates;
   readonly serf: Serf;
+  /** Called when a push/pull that is not part of a join has brought members that this node did not know. */
+  readonly onMissedMembers: () => void;
 }
 
 export class NodeStates {
@@ -45,13 +47,15 @@ export class NodeStates {
    * success. If every alive member in the message is incompatible, it merges nothing and returns an error text.
    */
   mergeRemote(message: PushPull, nodes: readonly PushNodeState[], skipOldEvents: boolean): string | null {
-    const { counters, memberUpdates, serf } = this.#options;
+    const { counters, members, memberUpdates, onMissedMembers, serf } = this.#options;
     const alive = message.nodes.filter(({ state }) => state === 'alive');
     if (alive.length > 0 && !alive.some(({ vsn }) => isCompatible(vsn))) {
       counters.add('push_pulls_incompatible');
       return `member "${alive[0]!.name}" uses a protocol version that this agent does not support`;
     }
+    const knownBefore = members.count;
     memberUpdates.mergeState(nodes);
+    if (!message.join && members.count > knownBefore) onMissedMembers();
     serf.mergeState(message.userState, skipOldEvents);
     return null;
   }

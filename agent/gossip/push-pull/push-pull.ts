@@ -5,7 +5,7 @@
  */
 import type { PushPull, StreamMessage } from '../../../proto/gossip/messages.ts';
 import type { Endpoint, Timer } from '../../../proto/host.ts';
-import { pushPullIntervalMs } from '../formulas.ts';
+import { extraPushPullDelayMs, pushPullIntervalMs } from '../formulas.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import type { DigestSync } from './digest-sync.ts';
 import type { NameConflictCheck } from './name-check.ts';
@@ -21,16 +21,11 @@ export interface PushPullsOptions extends GossipCore {
 
 /** Number of servers, and separately of client agents, that a leaving node notifies over TCP. */
 const leaveTargets = 5;
-/**
- * Delay of the extra push/pull after a join, as a fraction of the push/pull interval. The delay is multiplied by a
- * random factor from 1 to 2, which gives 3 to 6 s in a small cluster.
- */
-const afterJoinShare = 0.1;
 
 export class PushPulls {
   readonly #options: PushPullsOptions;
   #timer: Timer | null = null;
-  #afterJoinTimer: Timer | null = null;
+  #extraTimer: Timer | null = null;
 
   constructor(options: PushPullsOptions) {
     this.#options = options;
@@ -44,7 +39,7 @@ export class PushPulls {
 
   stop(): void {
     this.#timer?.cancel();
-    this.#afterJoinTimer?.cancel();
+    this.#extraTimer?.cancel();
   }
 
   /**
@@ -95,6 +90,14 @@ export class PushPulls {
     return reply;
   }
 
+  /**
+   * Schedules an extra push/pull, because gossip has failed to bring some members, and more may be missing. That happens when
+   * members join faster than packets can carry their alive messages. The extra push/pulls end with the first that brings no member.
+   */
+  onMissedMembers(): void {
+    if (this.#extraTimer === null) this.#scheduleExtra();
+  }
+
   #onResponse(
     from: Endpoint,
     response: PushPull,
@@ -112,21 +115,22 @@ export class PushPulls {
     }
     nameCheck.check(from, response.nodes, (nodes, error) => {
       const failure = error ?? nodeStates.mergeRemote(response, nodes, join);
-      if (join && failure === null) this.#repeatAfterJoin();
+      // Members that join at the same time often miss each other, because each broadcast only goes to the members that
+      // its sender knows so far.
+      if (join && failure === null) this.#scheduleExtra();
       onDone(failure);
     });
   }
 
-  /**
-   * Schedules one more push/pull soon after a join. Members that join at the same time often miss each other, because
-   * each broadcast only goes to the members that its sender knows so far.
-   */
-  #repeatAfterJoin(): void {
-    const { config, random, timers } = this.#options;
+  #scheduleExtra(): void {
+    const { config, members, random, timers } = this.#options;
     if (config.pushPullIntervalMs === 0) return;
-    this.#afterJoinTimer?.cancel();
-    const delayMs = this.#intervalMs() * afterJoinShare * (1 + random.unit());
-    this.#afterJoinTimer = timers.after(delayMs, () => this.#syncWithRandomMember());
+    this.#extraTimer?.cancel();
+    const delayMs = extraPushPullDelayMs(config.pushPullIntervalMs, members.count) * (1 + random.unit());
+    this.#extraTimer = timers.after(delayMs, () => {
+      this.#extraTimer = null;
+      this.#syncWithRandomMember();
+    });
   }
 
   #intervalMs(): number {

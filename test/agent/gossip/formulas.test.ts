@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import {
   confirmationsRequired,
+  extraPushPullDelayMs,
   pushPullIntervalMs,
   queryTimeoutMs,
   reconnectChance,
@@ -55,6 +56,11 @@ test.each([
   [5_000, 270_000],
 ])('with %i members the push/pull interval is %i ms', (members, intervalMs) => {
   expect(pushPullIntervalMs(30_000, members)).toBe(intervalMs);
+});
+
+test('the delay of an extra push/pull grows with the member list only beyond 500 members', () => {
+  const delaysMs = [2, 500, 5_000].map((members) => extraPushPullDelayMs(30_000, members));
+  expect(delaysMs).toEqual([3_000, 3_000, 30_000]);
 });
 
 test('the default query timeout is 3.2 s in a small cluster', () => {

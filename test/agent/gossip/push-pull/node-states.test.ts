@@ -24,7 +24,7 @@ function make() {
       onDead: ignore,
     },
   });
-  return { ...sim, serf, table: new NodeStates({ ...core, memberUpdates, serf }) };
+  return { ...sim, serf, table: new NodeStates({ ...core, memberUpdates, serf, onMissedMembers: ignore }) };
 }
 
 test('a push/pull has the states of all members, with this node', () => {

@@ -92,3 +92,16 @@ test('a member that misses a join just after its own learns of it within 6 s', (
   sim.runFor(6_000);
   expect(early!.stateOf(late.name)).toBe('alive');
 });
+
+test('push/pulls are repeated while they bring missed members, and then return to their interval', () => {
+  const sim = new GossipCluster({ seed: 'join', config: { pushPullIntervalMs: 10_000 } });
+  sim.network.firewall.add({ traffic: ['gossip-udp'] });
+  const nodes = sim.grow(30);
+  sim.runFor(9_000);
+  expect(nodes.filter((node) => node.view().size < nodes.length)).toHaveLength(0);
+  sim.runFor(2_500);
+  const digests = () => nodes.reduce((sum, node) => sum + node.gossip.stats().digests!, 0);
+  const before = digests();
+  sim.runFor(10_000);
+  expect(digests() - before).toBe(nodes.length);
+});
