@@ -10,19 +10,22 @@
  * start before gossip announces the agent.
  */
 
+import { lazyImport } from '../proto/lazy-import.ts';
 import { AutoReload } from './config/reload/auto-reload.ts';
 import type { ConfigDifference } from './config/reload/config-diff.ts';
 import { startApi } from './start/api.ts';
 import { type AgentContext, type AgentOptions, agentContext } from './start/context.ts';
 import { startRenewal } from './start/enrolled-host.ts';
-import { startGossipCluster } from './start/gossip-cluster.ts';
 import { openLocal, startChecks, stopChecks } from './start/local.ts';
 import { makeReloader } from './start/reload.ts';
-import { startRemoteCluster } from './start/remote-cluster.ts';
 import { announceRetirement, type ServerConnection, useServers } from './start/server-connection.ts';
 import { findUnknownNames, startNameSearch } from './start/unknown-names.ts';
 import { ownApi } from './watches/own-api.ts';
 import { Watches } from './watches/watches.ts';
+
+/** An agent needs only one of these two, and saves the memory of the other. */
+export const loadGossipCluster = lazyImport(() => import('./start/gossip-cluster.ts'));
+export const loadRemoteCluster = lazyImport(() => import('./start/remote-cluster.ts'));
 
 export interface Agent {
   /**
@@ -69,10 +72,14 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
 
 async function startParts(context: AgentContext, autoReload: AutoReload): Promise<Agent> {
   const { config, current, host, logger, running } = context;
+  const startCluster =
+    config.remote === null
+      ? (await loadGossipCluster()).startGossipCluster
+      : (await loadRemoteCluster()).startRemoteCluster;
   // The local checks and the server connection depend on each other: servers ask this agent for check outputs, and some
   // checks query the servers. `connection` does not exist yet, so it is passed as a function.
   const local = await openLocal(context, () => connection);
-  const cluster = await (config.remote === null ? startGossipCluster : startRemoteCluster)(context, local);
+  const cluster = await startCluster(context, local);
   const connection: ServerConnection = useServers(context, local, cluster);
   const parts = { ...local, ...connection };
 

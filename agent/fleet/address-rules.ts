@@ -3,14 +3,14 @@
  * check result: a cloud's metadata service, which hands out credentials, and this agent's API. The rules are applied to
  * every connection after the host name is resolved, so that neither a DNS record nor a redirect can bypass them.
  */
-import { type BlockList, isIPv6 } from 'node:net';
+import { isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import type { CheckType, CheckTypes } from '../../checks/types/check-type.ts';
 import { type CheckHost, checkTypes } from '../../checks/types/index.ts';
 import { refusal } from '../../checks/types/refused.ts';
 import type { CheckSpec } from '../../proto/schema/definitions.ts';
 import { type FleetPolicy, type FleetRight, refusalOf } from '../../proto/schema/fleet-rights.ts';
-import { isListed, linkLocal, listOf, loopback } from '../../proto/text/address-lists.ts';
+import { type AddressList, isListed, linkLocal, listOf, loopback } from '../../proto/text/address-lists.ts';
 
 /**
  * Returns the permissions that this host's configuration must grant before a check distributed with `rollcall apply`
@@ -22,12 +22,12 @@ export function rightsFor(
   port: number | undefined,
   apiPorts: ReadonlySet<number>,
 ): FleetRight[] {
-  const isIn = (list: BlockList) => isListed(address, list);
+  const isIn = (list: AddressList) => isListed(address, list);
   const isApi = (port === undefined || apiPorts.has(port)) && (isIn(loopback) || isIn(ownAddresses()));
   return [...(isIn(linkLocal) ? (['link_local'] as const) : []), ...(isApi ? (['agent_api'] as const) : [])];
 }
 
-function ownAddresses(): BlockList {
+function ownAddresses(): AddressList {
   const all = Object.values(networkInterfaces()).flatMap((list) => list ?? []);
   return listOf(all.map(({ address }) => `${address}/${isIPv6(address) ? 128 : 32}`));
 }

@@ -15,7 +15,7 @@ import type {
   QueryResult,
   UserEvent,
 } from '../gossip/membership.ts';
-import { ListenError } from './transport.ts';
+import { ListenError } from './listen-error.ts';
 
 export interface GossipSettings {
   readonly name: string;

@@ -2,6 +2,7 @@
  * The gossip port (8301 by default), which carries both UDP packets and TCP streams. It limits the number and the
  * duration of connections.
  */
+import { ListenError } from './listen-error.ts';
 import type { RemoteInfo, Socket as UdpSocket } from 'node:dgram';
 import { createServer, type Server, type Socket } from 'node:net';
 import { streamLimits } from '../../proto/gossip/stream-body.ts';
@@ -18,7 +19,6 @@ import { connectTo, sendTo } from '../../proto/sockets.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { unmapIPv4 } from '../gossip/members/addresses.ts';
 import type { StreamFailure, StreamReader, Streams } from '../gossip/stream-transport.ts';
-import { listenAdvice } from '../startup-errors.ts';
 import { reachableFrom, udpSocketFor } from './udp-socket.ts';
 
 /** Size of the UDP receive buffer, as in memberlist. It absorbs bursts of packets. */
@@ -55,17 +55,6 @@ export interface TransportOptions {
   readonly onStream: (from: Endpoint) => StreamReader;
   /** Called when a stream is closed because of a limit. */
   readonly onRefused?: OnRefused;
-}
-
-/** The gossip port could not be opened. `code` is the Node.js error code: EADDRINUSE, EADDRNOTAVAIL, EACCES … */
-export class ListenError extends Error {
-  override readonly name = 'ListenError';
-  readonly code: string;
-
-  constructor(code: string, address: string, what: 'UDP' | 'TCP') {
-    super(`cannot listen for gossip on ${address} (${what}): ${listenAdvice[code] ?? code}`);
-    this.code = code;
-  }
 }
 
 export interface TransportCounters {

@@ -1,10 +1,11 @@
 /** UDP sockets for IPv4 and IPv6 addresses, without DNS. */
+import { isIPv6Address } from '../../proto/text/address.ts';
 import { createSocket, type Socket } from 'node:dgram';
-import { isIPv4, isIPv6 } from 'node:net';
+import { isIPv4 } from 'node:net';
 
 /** Creates a UDP socket of the right address family for binding to `localHost`. */
 export function udpSocketFor(localHost: string): Socket {
-  const family = isIPv6(localHost) || localHost.includes('%') ? 6 : 4;
+  const family = isIPv6Address(localHost) || localHost.includes('%') ? 6 : 4;
   return createSocket({
     type: family === 6 ? 'udp6' : 'udp4',
     lookup: (host, _options, callback) => callback(null, host, family),

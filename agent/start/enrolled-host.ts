@@ -15,7 +15,8 @@ import { knownServers } from '../server-client/known-servers.ts';
 import type { ServerLink } from '../server-client/server-link.ts';
 import type { Cluster } from './cluster.ts';
 import type { AgentContext } from './context.ts';
-import { type GossipParts, knowsServer } from './gossip-parts.ts';
+import type { GossipParts } from './gossip-parts.ts';
+import { knowsServer } from './knows-server.ts';
 import type { LocalParts } from './local.ts';
 import { readTokenHashes } from './token-hashes.ts';
 

@@ -1,5 +1,6 @@
 /** Makes this agent a member of the gossip pool: its node id, gossip and, on a server, Raft. */
 
+import { knowsServer } from './knows-server.ts';
 import { keyToBase64 } from '../../proto/gossip/encryption.ts';
 import type { Handlers } from '../../proto/rpc/client.ts';
 import { unverifiedServers } from '../acl/unverified-servers.ts';
@@ -16,7 +17,7 @@ import { RetryJoin } from '../gossip-runtime/retry-join.ts';
 import type { GossipKeys, KeyringCopy } from '../gossip-runtime/thread-messages.ts';
 import { makeAgentRpcHandlers } from '../server-client/callbacks.ts';
 import type { EmbeddedServer, ListeningServer } from '../server-client/embedded-server.ts';
-import { knownServers, otherDatacenterReason, SavedServers } from '../server-client/known-servers.ts';
+import { otherDatacenterReason, SavedServers } from '../server-client/known-servers.ts';
 import { OwnNodeId } from '../server-client/own-node-id.ts';
 import { openRunFile } from '../server-client/run-file.ts';
 import type { RunHistory, SavedRun } from '../server-client/run-history.ts';
@@ -192,19 +193,6 @@ export function startRetryJoin(
   });
 }
 
-/**
- * Whether this agent has found its cluster. That is the case if gossip knows another server that is alive, or if this
- * agent is the cluster's only server and is the leader.
- */
-export function knowsServer(
-  { nodeName, datacenter }: AgentConfig,
-  { gossip, server }: Pick<GossipParts, 'gossip' | 'server'>,
-): boolean {
-  if (knownServers(gossip, datacenter).some(({ name }) => name !== nodeName)) return true;
-  // Raft can elect a leader while gossip has not joined anybody yet. So having a leader counts as having joined only in
-  // a cluster of one server.
-  return server?.hasLeader() === true && server.raftStatus().num_peers === 0;
-}
 
 /**
  * Provides the gossip keys for authenticating RPC connections. Until gossip is running, it returns the keys that were

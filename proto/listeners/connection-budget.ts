@@ -4,9 +4,9 @@
  * refused, because a flood would then lock everybody out. Instead, the budget closes an old connection of the address
  * that uses the most. A legitimate caller authenticates within moments, and then stops counting against the limits.
  */
-import { isIPv6, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import type { Endpoint } from '../host.ts';
-import { formatAddress } from '../text/address.ts';
+import { formatAddress, isIPv6Address } from '../text/address.ts';
 
 export interface BudgetLimits {
   /** Maximum number of unauthenticated connections. A single address may use three quarters of them. */
@@ -286,7 +286,7 @@ export function reportTo(onRefused: OnRefused, port: string): (remote: Endpoint,
  * host can use every address of such a network.
  */
 export function sourceOf(host: string): string {
-  if (!isIPv6(host)) return host;
+  if (!isIPv6Address(host)) return host;
   if (host.startsWith('::ffff:') && host.includes('.')) return host.slice('::ffff:'.length);
   const [before = [], after = []] = host.split('::').map((part) => (part === '' ? [] : part.split(':')));
   const zeros = Array<string>(8 - before.length - after.length).fill('0');

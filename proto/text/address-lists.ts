@@ -1,8 +1,18 @@
 /** The groups of IP addresses that have special rules for the checks of `rollcall apply`. */
 import { BlockList, isIPv6 } from 'node:net';
 
-/** Builds a `BlockList` from networks in CIDR notation. It also matches an IPv4 address that is written as IPv6. */
-export function listOf(networks: readonly string[]): BlockList {
+export type AddressList = () => BlockList;
+
+/**
+ * Returns the list of networks in CIDR notation. It also matches an IPv4 address that is written as IPv6. The list is built on
+ * first use, because the first call of `isIPv6` compiles a large regular expression.
+ */
+export function listOf(networks: readonly string[]): AddressList {
+  let list: BlockList | undefined;
+  return () => (list ??= build(networks));
+}
+
+function build(networks: readonly string[]): BlockList {
   const list = new BlockList();
   for (const [address = '', bits] of networks.map((network) => network.split('/'))) {
     list.addSubnet(address, Number(bits), familyOf(address));
@@ -33,7 +43,7 @@ export const linkLocal = listOf([
 export const loopback = listOf(['127.0.0.0/8', '0.0.0.0/8', '::1/128', '::/128']);
 
 /** Whether `host` is an IP address in the list. A zone such as `%eth0` is ignored. False for a host name. */
-export function isListed(host: string, list: BlockList): boolean {
+export function isListed(host: string, list: AddressList): boolean {
   const address = host.replace(/%.*/, '');
-  return list.check(address, familyOf(address));
+  return list().check(address, familyOf(address));
 }

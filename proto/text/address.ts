@@ -11,7 +11,7 @@ const label = /^[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?$/;
 const hostBytesMax = 253;
 
 /** Looks for two colons first, because compiling the regular expression of `isIPv6` takes a twentieth of a command's time. */
-function isIPv6Address(text: string): boolean {
+export function isIPv6Address(text: string): boolean {
   return text.indexOf(':') !== text.lastIndexOf(':') && isIPv6(text);
 }
 

@@ -7,9 +7,8 @@ import type { ConflictMember, SerfKeyResponse, SerfQuery } from '../../../proto/
 import { decodeSerf, encodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import type { RespondToQuery } from '../gossip-event.ts';
+import { internalPrefix } from './internal-prefix.ts';
 import { statusCode } from './member-list.ts';
-
-export const internalPrefix = '_serf_';
 
 export function keyQueryName(operation: KeyringOperation): string {
   return `${internalPrefix}${operation === 'list' ? 'list-keys' : `${operation}-key`}`;

@@ -9,7 +9,8 @@ import { ipToText } from '../members/addresses.ts';
 import type { MemberRecord } from '../members/node-records.ts';
 import type { Evidence, MembershipChange } from '../membership.ts';
 import { Intents } from './intents.ts';
-import { InternalQueries, internalPrefix } from './internal-queries.ts';
+import { internalPrefix } from './internal-prefix.ts';
+import { InternalQueries } from './internal-queries.ts';
 import { LamportClock } from './lamport.ts';
 import {
   encodeState,

@@ -2,8 +2,9 @@
  * Limits for API clients, with Consul's configuration keys and responses: `http_config.block_endpoints`,
  * `http_config.allow_write_http_from` and `limits.http_max_conns_per_client`.
  */
+import { isIPv6Address } from '../../../proto/text/address.ts';
 import type { IncomingMessage, Server } from 'node:http';
-import { BlockList, isIPv6, type Socket } from 'node:net';
+import { BlockList, type Socket } from 'node:net';
 import type { Endpoint } from '../../../proto/host.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 
@@ -37,9 +38,9 @@ function isWithin(networks: readonly string[], address: string | undefined): boo
   const list = new BlockList();
   for (const network of networks) {
     const [host = '', bits = ''] = network.split('/');
-    list.addSubnet(host, Number(bits), isIPv6(host) ? 'ipv6' : 'ipv4');
+    list.addSubnet(host, Number(bits), isIPv6Address(host) ? 'ipv6' : 'ipv4');
   }
-  return list.check(address, isIPv6(address) ? 'ipv6' : 'ipv4');
+  return list.check(address, isIPv6Address(address) ? 'ipv6' : 'ipv4');
 }
 
 const tooManyConnections =

@@ -5,9 +5,10 @@
  * - The page makes its own host name resolve to the agent's address (DNS rebinding). The origins are then equal, but
  *   the `Host` header is not a name of the agent.
  */
+import { isIPv6Address } from '../../../proto/text/address.ts';
 import { X509Certificate } from 'node:crypto';
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
-import { isIPv4, isIPv6 } from 'node:net';
+import { isIPv4 } from 'node:net';
 import { anonymousSecret } from '../../../proto/acl/access.ts';
 import { matchesGlob } from '../../../proto/text/glob.ts';
 import type { HttpsCertificates } from '../../config/https-certificates.ts';
@@ -62,9 +63,9 @@ function isProtectedByToken(secret: string, { acl, config }: Context): boolean {
 function isAllowedHost(host: string, { config, httpsCertificates, appliedPageUrl }: Context): boolean {
   const name = nameOf(host);
   if (isIPv4(name) || name === 'localhost') return true;
-  if (name.startsWith('[') && name.endsWith(']')) return isIPv6(name.slice(1, -1));
+  if (name.startsWith('[') && name.endsWith(']')) return isIPv6Address(name.slice(1, -1));
   // Some clients leave out the brackets around an IPv6 address.
-  if (isIPv6(host) || isIPv6(name)) return true;
+  if (isIPv6Address(host) || isIPv6Address(name)) return true;
   if (!/^[\w-][\w.-]{0,252}$/.test(name)) return false;
   const { nodeName, pageHost, dnsDomains, allowedHosts } = config();
   return (

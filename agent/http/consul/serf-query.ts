@@ -4,7 +4,7 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import { compileRegex } from '../../../proto/filter/regex.ts';
 import { parseCount } from '../../../proto/text/query-parameters.ts';
 import type { QueryRequest } from '../../gossip/membership.ts';
-import { internalPrefix } from '../../gossip/serf/internal-queries.ts';
+import { internalPrefix } from '../../gossip/serf/internal-prefix.ts';
 import { payloadText } from '../../gossip-events/user-events.ts';
 import type { ApiRequest } from '../request.ts';
 import { requireGossip } from '../require-gossip.ts';

@@ -15,14 +15,14 @@ export type ProxyFor = (url: URL) => URL | null;
 /** Tests whether one NO_PROXY entry matches a host and port. `host` must be in lower case and without brackets. */
 type Exclusion = (host: string, port: string) => boolean;
 
-const loopback = new BlockList();
-loopback.addSubnet('127.0.0.0', 8);
-loopback.addAddress('::1', 'ipv6');
-
 export function proxyFromEnvironment(env: Readonly<Record<string, string | undefined>>): ProxyFor {
   const read = (name: string) => env[name] || env[name.toLowerCase()] || '';
   const httpProxy = parseProxy(read('HTTP_PROXY'));
   const httpsProxy = parseProxy(read('HTTPS_PROXY'));
+  if (httpProxy === null && httpsProxy === null) return () => null;
+  const loopback = new BlockList();
+  loopback.addSubnet('127.0.0.0', 8);
+  loopback.addAddress('::1', 'ipv6');
   const exclusions = read('NO_PROXY')
     .toLowerCase()
     .split(',')

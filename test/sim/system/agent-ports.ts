@@ -1,5 +1,6 @@
 /** The simulated host of an agent, in place of the real one of `openHost`. */
 
+import { loadGossipCluster, loadRemoteCluster } from '../../../agent/agent.ts';
 import { loadGossipHost, startGossip } from '../../../agent/gossip-runtime/gossip-client.ts';
 import type { HttpContext } from '../../../agent/http/context.ts';
 import type { AgentHost } from '../../../agent/start/context.ts';
@@ -14,7 +15,7 @@ import type { VirtualTcp } from '../machine/tcp.ts';
 import { VirtualTransport } from './gossip-transport.ts';
 
 // The agent imports these when it needs them. They are loaded in advance, because virtual time does not wait for `import()`.
-await loadGossipHost();
+await Promise.all([loadGossipHost(), loadGossipCluster(), loadRemoteCluster()]);
 await checkTypes({} as CheckHost).load('tcp');
 
 export interface AgentPortsOptions {
