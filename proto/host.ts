@@ -157,6 +157,11 @@ export interface SpawnRequest {
   readonly nice?: number;
   readonly limits?: SpawnLimits;
   /**
+   * Whether rollcall itself has chosen the program, as with `systemctl` and `ping`, and not a user. Such a program reads
+   * no `input` and starts no daemons, so it is run in a way that needs less memory. Default: false.
+   */
+  readonly isSystemTool?: boolean;
+  /**
    * Whether the program, its interpreter or `cwd` is on a file system that may hang, if the caller has just examined these
    * paths. By default the spawner examines them.
    */

@@ -48,13 +48,7 @@ const neutralLocale = 'C.UTF-8';
  */
 export type ProgramRequest = Pick<SpecOf<'script'>, 'args' | 'cwd'> &
   Partial<Omit<SpecOf<'script'>, 'type'>> &
-  Pick<SpawnRequest, 'input' | 'stopAtOutput'> & {
-    /**
-     * Whether rollcall itself has chosen the program, as with `systemctl` and `ping`, and not a user. Such a program starts
-     * no daemons, so the search for its orphans is shorter. Default: false.
-     */
-    readonly isSystemTool?: boolean;
-  };
+  Pick<SpawnRequest, 'input' | 'isSystemTool' | 'stopAtOutput'>;
 
 type PathFacts = Pick<HostFacts, 'disk' | 'file' | 'sha256' | 'firstLine' | 'isDirectlyAccessible'>;
 
@@ -128,7 +122,7 @@ export class Sandbox {
     const env = this.#environment(request, identity);
     const program = await this.#verify(request, env.PATH, context);
     if (!program.ok) return program;
-    const result = await this.#spawn(request.isSystemTool === true, {
+    const result = await this.#spawn({
       argv: program.argv,
       cwd: request.cwd,
       mayHang: program.mayHang,
@@ -142,6 +136,7 @@ export class Sandbox {
       ...(request.nice === undefined ? {} : { nice: request.nice }),
       ...(request.limits === undefined ? {} : { limits: request.limits }),
       ...(request.stopAtOutput === undefined ? {} : { stopAtOutput: request.stopAtOutput }),
+      ...(request.isSystemTool ? { isSystemTool: true } : {}),
     });
     if (result.exitCode === 0 && !result.timedOut)
       return { ok: true, result, argv: program.argv, advice: '' };
@@ -215,7 +210,7 @@ export class Sandbox {
     return accessFiles(clock, context, access, freeSlotAfterMs);
   }
 
-  async #spawn(isSystemTool: boolean, request: SpawnRequest): Promise<SpawnResult> {
+  async #spawn(request: SpawnRequest): Promise<SpawnResult> {
     const run = await this.#reaper.startRun();
     let hasOrphans = false;
     try {
@@ -224,7 +219,7 @@ export class Sandbox {
       hasOrphans = result.timedOut || result.leftProcesses === true;
       return result;
     } finally {
-      await this.#reaper.endRun(run, hasOrphans, !isSystemTool);
+      await this.#reaper.endRun(run, hasOrphans, !request.isSystemTool);
     }
   }
 

@@ -41,8 +41,7 @@ test('a client agent does not load the large libraries that only other commands 
     { name: 'web', http: `http://127.0.0.1:${port}/`, interval: '1s' },
     { name: 'port', tcp: `127.0.0.1:${port}`, interval: '1s' },
     { name: 'job', ttl: '1h' },
-    { name: 'script', args: ['/bin/true'], interval: '1s' },
-    // The packages have these two checks.
+    // The packages have these two checks. The second runs a program, which must not load execa.
     { name: 'disks', disk: '*', interval: '1s' },
     { name: 'units', os_service: '*', interval: '1s' },
   ];
@@ -53,7 +52,7 @@ test('a client agent does not load the large libraries that only other commands 
     esac`;
   await writeFile(join(folder, 'systemctl'), systemctl, { mode: 0o755 });
   await writeFile(join(folder, 'recorder.cjs'), recorder);
-  await writeFile(join(folder, 'checks.json'), JSON.stringify({ checks, enable_local_script_checks: true }));
+  await writeFile(join(folder, 'checks.json'), JSON.stringify({ checks }));
   const [http, serf] = [`${ports.http}`, `${ports.serf}`];
   agent = new ManagedProcess(
     'lean',
@@ -79,7 +78,7 @@ test('a client agent does not load the large libraries that only other commands 
     if (answer?.ok !== true) return false;
     const rows = (await answer.json()) as Record<string, { Status: string; Output: string }>;
     if (rows.units?.Output !== 'Watching 1 unit' || !rows.disks?.Output) return false;
-    return ['web', 'port', 'script'].every((id) => rows[id]?.Status === 'passing');
+    return rows.web?.Status === 'passing' && rows.port?.Status === 'passing';
   });
   await agent.stop(30_000);
 
@@ -90,7 +89,7 @@ test('a client agent does not load the large libraries that only other commands 
   expect(files.length).toBeLessThan(50);
   // A library could also be bundled, as these two are in the child process that reads the configuration.
   const bundledIn = async (url: string | URL) =>
-    [...new Set((await readFile(new URL(url), 'utf8')).match(/\$ZodType\b|YAMLParseError|WS_ERR_INVALID_OPCODE/g))].sort();
+    [...new Set((await readFile(new URL(url), 'utf8')).match(/\$ZodType\b|YAMLParseError|WS_ERR_INVALID_OPCODE|ExecaError/g))].sort();
   expect(await bundledIn(new URL('../../dist/agent/config/child-main.js', import.meta.url))).toEqual([
     '$ZodType',
     'YAMLParseError',

@@ -1,11 +1,11 @@
 /** Runs the command of `--exec` for one event, with the event as JSON on standard input. */
 
+import { startProcess } from '../../../checks/host/process/start-process.ts';
 import { messageOf } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
 import { escapeControlChars } from '../../../proto/text/control-chars.ts';
-import { startProcess } from './start-process.ts';
 
 /**
  * Loaded on demand, because only `--exec` needs execa. Loading can fail if the process has no free file descriptors.

@@ -3,19 +3,23 @@
  * receives SIGTERM and later SIGKILL. Processes that are still in the group when the program ends are killed.
  * `checks/script/orphan-reaper.ts` finds processes that have left the group.
  */
-import { type ChildProcessByStdio, type SpawnOptions, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { type ChildProcessByStdio, spawn } from 'node:child_process';
+import { type EventEmitter, once } from 'node:events';
 import os from 'node:os';
 import { posix } from 'node:path';
-import type { Readable, Writable } from 'node:stream';
+import type { Readable } from 'node:stream';
 import type { Spawner, SpawnLimits, SpawnRequest, SpawnResult, Timer } from '../../../proto/host.ts';
 import { hostClock } from '../../../proto/host-clock.ts';
+import { lazyImport } from '../../../proto/lazy-import.ts';
 import { LightAbortController } from '../../../proto/light-abort.ts';
 import { afterRunning } from '../../../proto/running-time.ts';
 import { OutputBuffer, textOf } from '../../output-buffer.ts';
 import { defaultPath, interpreterOf } from '../../script/verify-program.ts';
 import { firstLine, isDirectlyAccessible } from '../path-access.ts';
+import { type Started, startProcess } from './start-process.ts';
 
+/** Loads execa when the first script runs, to save memory in agents without script checks. */
+const loadExeca = lazyImport(() => import('execa'));
 /** Time to read the rest of the output after the program has ended. */
 const drainMs = 200;
 /**
@@ -41,6 +45,9 @@ export function hostSpawner(): Spawner {
 }
 
 async function run(request: SpawnRequest): Promise<SpawnResult> {
+  // Loading execa can fail when the agent is out of file descriptors.
+  const start = request.isSystemTool ? startWithNode : await loadExecaStart().catch((error: Error) => error);
+  if (start instanceof Error) return notStarted(start, 0);
   const mayHang = request.mayHang ?? (await startMayHang(request).catch(() => true));
   const startedAtMs = performance.now();
   const output = new OutputBuffer(request.outputBytesMax);
@@ -52,8 +59,8 @@ async function run(request: SpawnRequest): Promise<SpawnResult> {
     env: request.env,
     detached: true,
   };
-  const child = await start(program!, args, options, request.input);
-  if (child instanceof Error) return notStarted(child, performance.now() - startedAtMs);
+  const { child, error } = await start(program!, args, options, request.input);
+  if (child === null) return notStarted(error, performance.now() - startedAtMs);
 
   const group = new ProcessGroup(child.pid);
   if (request.nice !== undefined && request.nice !== 0) group.setPriority(request.nice);
@@ -88,30 +95,48 @@ async function run(request: SpawnRequest): Promise<SpawnResult> {
   return result;
 }
 
-type Child = ChildProcessByStdio<Writable | null, Readable, Readable> & { readonly pid: number };
+type Child = Pick<ChildProcessByStdio<null, Readable, Readable>, 'stdout' | 'stderr'> &
+  Pick<EventEmitter, 'once'>;
 
-/**
- * Starts a process with pipes for its output, or resolves with the reason why it did not start. This does not use execa,
- * whose hundred modules would cost each agent 3 MiB and a tenth of the CPU time of its start.
- */
-async function start(
+/** Starts a process with pipes for its output. Resolves with the reason if the process could not be started. */
+type Start = (
   program: string,
   args: readonly string[],
-  options: SpawnOptions,
+  options: Pick<SpawnRequest, 'cwd' | 'uid' | 'gid' | 'env'> & { readonly detached: boolean },
   input: string | undefined,
-): Promise<Child | Error> {
-  try {
-    const stdin = input === undefined ? 'ignore' : 'pipe';
-    const child = spawn(program, args, { ...options, stdio: [stdin, 'pipe', 'pipe'] });
-    // Node.js reports common errors, such as a missing program, as an event, and throws the others.
-    if (child.pid === undefined) return (await once(child, 'error'))[0];
-    // A program need not read its input (EPIPE).
-    child.stdin?.on('error', () => {}).end(input);
-    return child as Child;
-  } catch (error) {
-    return error as Error;
-  }
+) => Promise<Started<Child>>;
+
+/** Returns the function that starts the scripts of users. */
+async function loadExecaStart(): Promise<Start> {
+  const { execa } = await loadExeca();
+  return (program, args, options, input) =>
+    startProcess(() =>
+      execa(program, args, {
+        ...options,
+        ...(input === undefined ? { stdin: 'ignore' as const } : { input }),
+        extendEnv: false,
+        cleanup: false,
+        buffer: false,
+        reject: false,
+      }),
+    );
 }
+
+/**
+ * Starts a system tool without execa. The packages run `systemctl` on every host, and execa would add about 3 MiB to
+ * each of these agents.
+ */
+const startWithNode: Start = async (program, args, options) => {
+  try {
+    const child = spawn(program, args, { ...options, stdio: ['ignore', 'pipe', 'pipe'] });
+    if (child.pid !== undefined) return { child: child as typeof child & { pid: number }, error: null };
+    // Node.js reports common errors, such as a missing program, as an event, and throws the others.
+    const [error] = await once(child, 'error');
+    return { child: null, error };
+  } catch (error) {
+    return { child: null, error: error as Error };
+  }
+};
 
 type Exit = Pick<SpawnResult, 'exitCode' | 'signal'>;
 

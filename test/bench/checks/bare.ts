@@ -1,6 +1,7 @@
 /**
  * The least that a Node.js program must do for the checks in a JSON file: a new connection for each request, a child process for each
- * script, and the newest output of each. It parses nothing, has no timeouts and is in no cluster. An error ends it.
+ * script, and the newest output of each. It parses nothing, has no timeouts and is in no cluster. An error ends it. If the second
+ * argument is `bare-execa`, it starts the scripts with execa, as rollcall does.
  */
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -20,6 +21,8 @@ const checks: Check[] = JSON.parse(readFileSync(process.argv[2]!, 'utf8'));
 const caFile = process.env.SSL_CERT_FILE;
 const secureContext = tls.createSecureContext(caFile === undefined ? {} : { ca: readFileSync(caFile) });
 
+const execa = process.argv[3] === 'bare-execa' ? (await import('execa')).execa : null;
+
 function runOf(check: Check): () => void {
   const keep = (chunk: Buffer) => {
     check.output = chunk.toString('utf8', 0, 4_096);
@@ -27,7 +30,17 @@ function runOf(check: Check): () => void {
   if (check.args !== undefined) {
     const [program, ...args] = check.args;
     return () => {
-      const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], detached: true, env: {} });
+      const child =
+        execa === null
+          ? spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], detached: true, env: {} })
+          : execa(program, args, {
+              stdin: 'ignore',
+              detached: true,
+              extendEnv: false,
+              env: {},
+              cleanup: false,
+              buffer: false,
+            });
       for (const pipe of [child.stdout, child.stderr]) pipe.on('data', keep);
     };
   }

@@ -9,7 +9,7 @@
  *
  *     npm run build && node dist/test/bench/checks/run.js [options]
  *
- *     --products A,B   `rollcall`, `consul`, `bare`, or the path of another built checkout; default: the first three
+ *     --products A,B   `rollcall`, `consul`, `bare`, `bare-execa`, or the path of another built checkout; default: the first three
  *     --http 2000      every 10 s
  *     --scripts 100    every 5 s
  *     --https          with a certificate that is verified
@@ -91,11 +91,11 @@ interface Started {
 
 async function start(product: string, at: number): Promise<Started> {
   const checks = checksOf(at);
-  if (product === 'bare') {
+  if (product === 'bare' || product === 'bare-execa') {
     const file = join(folder, `${product}.json`);
     writeFileSync(file, JSON.stringify(checks));
     const bare = fileURLToPath(new URL('bare.js', import.meta.url));
-    const program = new Program(process.execPath, [...nodeFlagsOfService(), bare, file]);
+    const program = new Program(process.execPath, [...nodeFlagsOfService(), bare, file, product]);
     return { program, failing: async () => 0 };
   }
   const cluster = new Cluster(

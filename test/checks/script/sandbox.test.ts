@@ -188,6 +188,8 @@ test('a run reads each part of its paths once, and runs that start together shar
     expect(results.map(outputOf)).toEqual(Array(runs).fill('ok\n'));
     return calls;
   };
+  // The first run loads execa.
+  await countFileCalls(1);
   const ofOne = await countFileCalls(1);
   // The mounts, two first lines and the links to the shell take about 22 calls.
   expect(ofOne).toBeLessThan(28 + program.split('/').length);

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { hostSpawner } from '../../../../checks/host/process/spawner.ts';
 import { textOf } from '../../../../checks/output-buffer.ts';
 import type { SpawnRequest, SpawnResult } from '../../../../proto/host.ts';
-import { inOwnSession, openFiles, pidsWith, sleepDuration } from '../../real-host.ts';
+import { inOwnSession, openFiles, pidsWith, sleepDuration, until } from '../../real-host.ts';
 
 const spawner = hostSpawner();
 const env = { PATH: process.env.PATH ?? '/usr/bin:/bin' };
@@ -53,8 +53,22 @@ test('a missing program and a missing folder are start errors', async () => {
     exitCode: null,
   });
   expect(await sh('true', { cwd: '/no/such/folder' })).toMatchObject({ startError: 'ENOENT' });
-  expect(await sh('', { cwd: '/dev/null' })).toMatchObject({ startError: 'ENOTDIR' });
   expect(await sh('', { argv: ['/etc/passwd'] })).toMatchObject({ startError: 'EACCES' });
+});
+
+test('a system tool has the same results and limits as a script', async () => {
+  const tool = { isSystemTool: true };
+  const result = await sh('echo "$A,$HOME,$PWD"; cat; exit 3', {
+    ...tool,
+    env: { ...env, A: 'a' },
+    cwd: '/',
+  });
+  expect([textOf(result.output), result.exitCode]).toEqual(['a,,/\n', 3]);
+  expect(await sh('', { ...tool, argv: ['/no/such/program'] })).toMatchObject({ startError: 'ENOENT' });
+  expect(await sh('', { ...tool, cwd: '/dev/null' })).toMatchObject({ startError: 'ENOTDIR' });
+  const sleep = sleepDuration();
+  expect(await sh(`sleep ${sleep} & wait`, { ...tool, timeoutMs: 100 })).toMatchObject({ timedOut: true });
+  await until(() => pidsWith(sleep).length === 0);
 });
 
 test('the result has the signal that killed the program', async () => {
