@@ -11,4 +11,3 @@ export class ListenError extends Error {
     this.code = code;
   }
 }
-

@@ -2,7 +2,7 @@
  * The gossip port (8301 by default), which carries both UDP packets and TCP streams. It limits the number and the
  * duration of connections.
  */
-import { ListenError } from './listen-error.ts';
+
 import type { RemoteInfo, Socket as UdpSocket } from 'node:dgram';
 import { createServer, type Server, type Socket } from 'node:net';
 import { streamLimits } from '../../proto/gossip/stream-body.ts';
@@ -19,6 +19,7 @@ import { connectTo, sendTo } from '../../proto/sockets.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { unmapIPv4 } from '../gossip/members/addresses.ts';
 import type { StreamFailure, StreamReader, Streams } from '../gossip/stream-transport.ts';
+import { ListenError } from './listen-error.ts';
 import { reachableFrom, udpSocketFor } from './udp-socket.ts';
 
 /** Size of the UDP receive buffer, as in memberlist. It absorbs bursts of packets. */

@@ -1,7 +1,8 @@
 /** UDP sockets for IPv4 and IPv6 addresses, without DNS. */
-import { isIPv6Address } from '../../proto/text/address.ts';
+
 import { createSocket, type Socket } from 'node:dgram';
 import { isIPv4 } from 'node:net';
+import { isIPv6Address } from '../../proto/text/address.ts';
 
 /** Creates a UDP socket of the right address family for binding to `localHost`. */
 export function udpSocketFor(localHost: string): Socket {

@@ -12,7 +12,7 @@ import { diskOperations } from './disk-operations.ts';
 /**
  * The block of zeros that `preallocate` writes per step. It is small because other writes have to wait for each step.
  */
-const zeros = Buffer.alloc(256 * 1024);
+let zeros: Buffer | undefined;
 
 const open = promisify(fs.open);
 const close = promisify(fs.close);
@@ -144,6 +144,7 @@ class RealFile implements DiskFile {
   }
 
   async preallocate(length: number): Promise<void> {
+    zeros ??= Buffer.alloc(256 * 1024);
     for (let at = await this.size(); at < length; at += zeros.length) {
       await this.write(at, zeros.subarray(0, Math.min(zeros.length, length - at)));
       // Flush after each small step, because other writes have to wait for each flush.

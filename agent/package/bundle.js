@@ -16,7 +16,16 @@ import { build } from 'esbuild';
 import { builtinsOnDemand, bundleOnly, keepTogether, oneCommand } from './bundle-plugins.js';
 
 /** The libraries that commands and agents load at each start, ws and execa in chunks of their own. Other packages stay in node_modules. */
-const startLibraries = ['commander', 'fastest-levenshtein', 'lru-cache', 'pino', 'msgpackr', 'croner', 'ws', 'execa'];
+const startLibraries = [
+  'commander',
+  'fastest-levenshtein',
+  'lru-cache',
+  'pino',
+  'msgpackr',
+  'croner',
+  'ws',
+  'execa',
+];
 /** The libraries that read the configuration, in almost 200 files. An agent loads them from node_modules, and only if it needs them. */
 const configLibraries = ['zod', 'yaml', 'jsonc-parser'];
 /** The most source code that a command with a file of its own can reach. Above it, the copies would make the package large. */

@@ -1,6 +1,5 @@
 /** Makes this agent a member of the gossip pool: its node id, gossip and, on a server, Raft. */
 
-import { knowsServer } from './knows-server.ts';
 import { keyToBase64 } from '../../proto/gossip/encryption.ts';
 import type { Handlers } from '../../proto/rpc/client.ts';
 import { unverifiedServers } from '../acl/unverified-servers.ts';
@@ -26,6 +25,7 @@ import { NameTakenError } from '../startup-errors.ts';
 import { announceFailure } from './announce-failure.ts';
 import { beginRun } from './cluster.ts';
 import type { AgentContext, AgentHost, AgentOptions } from './context.ts';
+import { knowsServer } from './knows-server.ts';
 import type { LocalParts } from './local.ts';
 
 export interface GossipParts {
@@ -192,7 +192,6 @@ export function startRetryJoin(
     noServerReason: () => otherDatacenterReason(gossip, datacenter),
   });
 }
-
 
 /**
  * Provides the gossip keys for authenticating RPC connections. Until gossip is running, it returns the keys that were

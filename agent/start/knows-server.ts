@@ -1,6 +1,7 @@
 import type { AgentConfig } from '../config/agent-config.ts';
 import { knownServers } from '../server-client/known-servers.ts';
-import type { GossipParts } from './gossip-parts.ts';
+import type { Membership } from '../gossip/membership.ts';
+import type { EmbeddedServer } from '../server-client/embedded-server.ts';
 
 /**
  * Whether this agent has found its cluster. That is the case if gossip knows another server that is alive, or if this
@@ -8,7 +9,7 @@ import type { GossipParts } from './gossip-parts.ts';
  */
 export function knowsServer(
   { nodeName, datacenter }: AgentConfig,
-  { gossip, server }: Pick<GossipParts, 'gossip' | 'server'>,
+  { gossip, server }: { readonly gossip: Membership; readonly server: EmbeddedServer | null },
 ): boolean {
   if (knownServers(gossip, datacenter).some(({ name }) => name !== nodeName)) return true;
   // Raft can elect a leader while gossip has not joined anybody yet. So having a leader counts as having joined only in

@@ -1,11 +1,11 @@
 /** Reads the mounted file systems (proc_pid_mountinfo(5)), and what the host is configured to mount (fstab(5)). */
-import fs from 'node:fs';
+
 import { posix } from 'node:path';
-import { promisify } from 'node:util';
 import type { FstabEntry, HostMount, MountTable } from '../../proto/check-host.ts';
 import { sharePending } from '../../proto/share-pending.ts';
 import { innermost } from '../mount-points.ts';
 import { unlessOutOfFiles } from '../open-file-limits.ts';
+import { readKernelFile } from './read-kernel-file.ts';
 
 /** One mounted file system, as a line of /proc/PID/mountinfo describes it. */
 export interface Mount {
@@ -47,11 +47,8 @@ export function parseMountinfo(text: string): Mount[] {
   });
 }
 
-/** Takes less CPU time than the function of `node:fs/promises`. */
-const readFile = promisify(fs.readFile);
-
 /** Reads a file that some systems lack. Callers that ask at the same time share one read. */
-export const readOptional = sharePending((path) => readFile(path, 'utf8').catch(unlessOutOfFiles('')));
+export const readOptional = sharePending((path) => readKernelFile(path, 'utf8').catch(unlessOutOfFiles('')));
 
 let lastOwn = { text: '', mounts: [] as readonly Mount[] };
 

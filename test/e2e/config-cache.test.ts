@@ -20,7 +20,11 @@ test('only a start with changed files needs a child process, and each start logs
   mkdirSync(etc);
   writeFileSync(join(folder, 'recorder.cjs'), recorder);
   writeFileSync(join(etc, 'checks.conf'), '');
-  const settings = { data_dir: join(folder, 'data'), bind_addr: '127.0.0.1', ports: { http, serf_lan: serf, dns: -1 } };
+  const settings = {
+    data_dir: join(folder, 'data'),
+    bind_addr: '127.0.0.1',
+    ports: { http, serf_lan: serf, dns: -1 },
+  };
   const configure = (name: string) =>
     writeFileSync(join(etc, 'agent.json'), JSON.stringify({ ...settings, checks: [{ name, ttl: '1h' }] }));
 

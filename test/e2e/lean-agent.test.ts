@@ -89,7 +89,13 @@ test('a client agent does not load the large libraries that only other commands 
   expect(files.length).toBeLessThan(50);
   // A library could also be bundled, as these two are in the child process that reads the configuration.
   const bundledIn = async (url: string | URL) =>
-    [...new Set((await readFile(new URL(url), 'utf8')).match(/\$ZodType\b|YAMLParseError|WS_ERR_INVALID_OPCODE|ExecaError/g))].sort();
+    [
+      ...new Set(
+        (await readFile(new URL(url), 'utf8')).match(
+          /\$ZodType\b|YAMLParseError|WS_ERR_INVALID_OPCODE|ExecaError/g,
+        ),
+      ),
+    ].sort();
   expect(await bundledIn(new URL('../../dist/agent/config/child-main.js', import.meta.url))).toEqual([
     '$ZodType',
     'YAMLParseError',

@@ -2,10 +2,11 @@
  * Limits for API clients, with Consul's configuration keys and responses: `http_config.block_endpoints`,
  * `http_config.allow_write_http_from` and `limits.http_max_conns_per_client`.
  */
-import { isIPv6Address } from '../../../proto/text/address.ts';
+
 import type { IncomingMessage, Server } from 'node:http';
 import { BlockList, type Socket } from 'node:net';
 import type { Endpoint } from '../../../proto/host.ts';
+import { isIPv6Address } from '../../../proto/text/address.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 
 export type AccessRules = Pick<

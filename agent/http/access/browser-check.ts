@@ -5,11 +5,12 @@
  * - The page makes its own host name resolve to the agent's address (DNS rebinding). The origins are then equal, but
  *   the `Host` header is not a name of the agent.
  */
-import { isIPv6Address } from '../../../proto/text/address.ts';
+
 import { X509Certificate } from 'node:crypto';
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { isIPv4 } from 'node:net';
 import { anonymousSecret } from '../../../proto/acl/access.ts';
+import { isIPv6Address } from '../../../proto/text/address.ts';
 import { matchesGlob } from '../../../proto/text/glob.ts';
 import type { HttpsCertificates } from '../../config/https-certificates.ts';
 import type { HttpContext } from '../context.ts';

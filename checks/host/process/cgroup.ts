@@ -6,11 +6,13 @@
  * There is one cgroup for the whole agent instead of one per script run, because the kernel needs about 10 ms to move a
  * process.
  */
+
 import { createHash } from 'node:crypto';
-import { mkdir, readFile, rmdir, writeFile } from 'node:fs/promises';
+import { mkdir, rmdir, writeFile } from 'node:fs/promises';
 import { posix } from 'node:path';
 import type { ControlGroup } from '../../../proto/check-host.ts';
 import { parseMountinfo } from '../mounts.ts';
+import { readKernelFile } from '../read-kernel-file.ts';
 
 /**
  * Maximum number of attempts to remove the cgroup. Removal fails while killed processes are still in the cgroup, which
@@ -48,7 +50,7 @@ export function hostControlGroup(owner: string, options: ControlGroupOptions = {
     members: async () => {
       const parent = await findParent();
       if (parent === null) return new Set();
-      const text = await readFile(posix.join(parent, name, 'cgroup.procs'), 'latin1').catch(() => '');
+      const text = await readKernelFile(posix.join(parent, name, 'cgroup.procs'), 'latin1').catch(() => '');
       const pids = text.split('\n').filter(Boolean).map(Number);
       return new Set(pids.filter((member) => member !== pid));
     },
@@ -87,8 +89,8 @@ async function remove(group: string): Promise<void> {
 
 /** Folder of the control group that contains the process; null without cgroup v2. See cgroups(7). */
 export async function findGroup(proc: string): Promise<string | null> {
-  const group = /^0::(.*)$/m.exec(await readFile(`${proc}/cgroup`, 'utf8'))?.[1];
-  const mounts = parseMountinfo(await readFile(`${proc}/mountinfo`, 'utf8'));
+  const group = /^0::(.*)$/m.exec(await readKernelFile(`${proc}/cgroup`, 'utf8'))?.[1];
+  const mounts = parseMountinfo(await readKernelFile(`${proc}/mountinfo`, 'utf8'));
   const mount = mounts.find(({ type }) => type === 'cgroup2');
   // A path that begins with `/..` means that the group is outside the process's cgroup namespace.
   if (group === undefined || group.startsWith('/..') || mount === undefined) return null;

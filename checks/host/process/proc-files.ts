@@ -4,12 +4,13 @@
  * A read of `cmdline`, `environ` or `stat` needs a lock of the examined process. That process can hold the lock
  * for as long as it waits for a dead NFS server, and Node.js cannot cancel a read.
  */
+
 import { spawn } from 'node:child_process';
-import { readFile } from 'node:fs/promises';
 import { hostClock } from '../../../proto/host-clock.ts';
 import { unlessOutOfFiles } from '../../open-file-limits.ts';
 import { defaultPath } from '../../script/verify-program.ts';
 import { orNullAfter } from '../../types/timeout.ts';
+import { readKernelFile } from '../read-kernel-file.ts';
 
 export class ProcFiles {
   readonly #clock = hostClock();
@@ -49,7 +50,7 @@ export class ProcFiles {
 
   async #readInThread(path: string): Promise<string> {
     this.#isThreadInUse = true;
-    const text = readFile(path, 'latin1').catch(unlessOutOfFiles(''));
+    const text = readKernelFile(path, 'latin1').catch(unlessOutOfFiles(''));
     return text.finally(() => {
       this.#isThreadInUse = false;
     });

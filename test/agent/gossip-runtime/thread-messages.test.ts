@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { deserializeError, serializeError } from '../../../agent/gossip-runtime/thread-messages.ts';
 import { ListenError } from '../../../agent/gossip-runtime/listen-error.ts';
+import { deserializeError, serializeError } from '../../../agent/gossip-runtime/thread-messages.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 
 test('expected errors keep their code and message', () => {
