@@ -1,7 +1,7 @@
 import type { AgentConfig } from '../config/agent-config.ts';
-import { knownServers } from '../server-client/known-servers.ts';
 import type { Membership } from '../gossip/membership.ts';
 import type { EmbeddedServer } from '../server-client/embedded-server.ts';
+import { knownServers } from '../server-client/known-servers.ts';
 
 /**
  * Whether this agent has found its cluster. That is the case if gossip knows another server that is alive, or if this
