@@ -11,7 +11,7 @@
  *     --burst-seconds 10   in which one check fails on every host
  *     --scheme https       with `http`, the only TLS is that inside the WebSocket
  *     --network 127.25     the first two bytes of all addresses
- *     --prepared FOLDER    keeps the enrolled hosts there, and uses them in later runs
+ *     --prepared FOLDER    keeps the enrolled hosts there, and uses them in later runs with as many agents or fewer
  *     --profile FOLDER     writes a CPU profile of each server and phase, and prints the live heap
  *     --heap-snapshot      with `--profile`, also writes a heap snapshot of the leader at the end
  *     --program CHECKOUT   the built checkout whose servers and real agents run; default: this one
@@ -28,6 +28,7 @@ import { temporaryFolder } from '../support/program.ts';
 import { CheckedService } from './client-host.ts';
 import { LogCounts } from './log-counts.ts';
 import { Agents } from './remote/agents.ts';
+import { figuresOf } from './remote/compared.ts';
 import { type Figures, figureLine } from './remote/figures.ts';
 import { Phases } from './remote/phases.ts';
 import { prepare } from './remote/prepare.ts';
@@ -63,14 +64,14 @@ if (chosen.some((name) => name === 'join' || !laterPhases.includes(name)))
 const { network, scheme, profile } = values;
 
 console.log(`${machineLine()}, ${JSON.stringify(values)}`);
-const others: Figures = {};
+const others = values.compare === undefined ? {} : await figuresOf(values.compare);
 
 const logs = new LogCounts();
 const webhook = new CountingWebhook();
 const subscriber = new Subscriber();
 // The configuration files of the hosts have absolute paths, so prepared hosts always run in the same folder.
 const folder = values.prepared === undefined ? temporaryFolder() : resolve(values.prepared, 'running');
-const common = { folder, network, program: resolve(values.program, 'dist/agent/cli/main.js') };
+const common = { folder, network, checkout: resolve(values.program) };
 const servers = new Servers({
   ...common,
   scheme,
@@ -85,8 +86,8 @@ const agents = new Agents({
   serviceUrl: await new CheckedService().listen(() => {}),
   onLog: (line) => logs.add('an agent', line),
 });
-const settings = JSON.stringify({ count, real, network, scheme });
-const { emptyRssMiB, enrollCpuMs } = await prepare(servers, agents, {
+const settings = JSON.stringify({ network, scheme });
+const { emptyRssMiB, enrollMs } = await prepare(servers, agents, {
   folder,
   settings,
   copy: values.prepared,
@@ -103,7 +104,7 @@ const phases = new Phases({
   burstSeconds,
   emptyRssMiB,
 });
-const figures: Figures = { enrollMs: enrollCpuMs / count };
+const figures: Figures = { enrollMs };
 let { term } = await servers.leader();
 let needlessElections = 0;
 
@@ -133,10 +134,17 @@ async function runPhase(name: Phase): Promise<void> {
   const saveProfiles = profile === undefined ? undefined : await startProfiles(name, profile);
   const cpuMs = () => [...servers.hosts, agents].map((each) => each.cpuMs());
   const [startMs, beforeMs, first] = [performance.now(), cpuMs(), subscriber.delaysMs.length];
+  const progress = setInterval(() => {
+    const usedS = cpuMs().map((usedMs, at) => Math.round((usedMs - beforeMs[at]!) / 1_000));
+    console.log(
+      `  ${subscriber.joined.size} joined, CPU ${usedS.join('/')} s, RSS ${servers.rssMiB().join('/')} MiB`,
+    );
+  }, 30_000);
   const found: Figures = await phases[name]().catch((error: unknown) => {
     fail(`${name}: ${messageOf(error)}`);
     return {};
   });
+  clearInterval(progress);
   const tookMs = performance.now() - startMs;
   const percents = cpuMs().map((usedMs, at) => Math.round((100 * (usedMs - beforeMs[at]!)) / tookMs));
   const leader = await servers.leader();

@@ -5,7 +5,7 @@ import { serviceNames } from '../changes.ts';
 import type { CheckChange } from '../messages.ts';
 import { agentConfig, outputOf } from './checks.ts';
 import { Driver } from './driver.ts';
-import type { EnrolledHost } from './enroll.ts';
+import type { BulkEnrollment, EnrolledHost } from './enroll.ts';
 import { Host, type HostOptions } from './host.ts';
 
 export interface AgentsOptions extends HostOptions {
@@ -20,6 +20,7 @@ export interface AgentsOptions extends HostOptions {
 /** An agent may have several attempts to connect open, and a process can open only 20,000 files. */
 const agentsPerDriver = 5_000;
 const enrollingMax = 40;
+const sampleMax = 200;
 
 /** In production, a server does not wait for a core because agents are busy. */
 const lowerPriority = (pid: number) => setPriority(pid, Math.min(19, getPriority() + 5));
@@ -45,16 +46,33 @@ export class Agents {
     for (const { pid } of this.#drivers) lowerPriority(pid);
   }
 
-  async enroll(token: string): Promise<void> {
-    for (const host of this.#real) await host.setUp('enroll', token);
+  /** Enrolls the real agents and the first light ones as `rollcall enroll` does. Returns their number. */
+  async enrollSample(token: string): Promise<number> {
+    for (let at = 0; at < this.#real.length; at += 2)
+      await Promise.all(this.#real.slice(at, at + 2).map((host) => host.setUp('enroll', token)));
+    const end = Math.min(this.#options.count, this.#real.length + sampleMax);
     let next = this.#real.length;
     const enrollNext = async () => {
-      for (let number = next++; number < this.#options.count; number = next++) {
+      for (let number = next++; number < end; number = next++) {
         const node = `node-${number}`;
         this.enrolled[node] = await this.#driverOf(number).call('enroll', { node, token });
       }
     };
     await Promise.all(Array.from({ length: enrollingMax }, enrollNext));
+    return end;
+  }
+
+  /** Enrolls the agents from the number `first` on. */
+  async enrollRest(first: number, bulk: Omit<BulkEnrollment, 'nodes'>): Promise<void> {
+    const numbers = Array.from({ length: this.#options.count - first }, (_, at) => first + at);
+    const enrollOwn = async (driver: Driver) => {
+      const nodes = numbers
+        .filter((number) => this.#driverOf(number) === driver)
+        .map((number) => `node-${number}`);
+      for (const host of await driver.call('enrollInBulk', { ...bulk, nodes }))
+        this.enrolled[host.node] = host;
+    };
+    await Promise.all(this.#drivers.map(enrollOwn));
   }
 
   start(number: number): void {

@@ -2,7 +2,7 @@
 import { Socket, type TcpSocketConnectOpts } from 'node:net';
 import type { Logger } from '../../../../proto/logger.ts';
 import type { CheckChange } from '../messages.ts';
-import { type EnrolledHost, enrollHost } from './enroll.ts';
+import { type EnrolledHost, enrollHost, enrollInBulk } from './enroll.ts';
 import { type LightAgent, startLightAgent } from './light-agent.ts';
 
 // The servers count connections by address, and the product has no setting for the source address.
@@ -21,6 +21,7 @@ const logger: Logger = { debug: () => {}, info: () => {}, warn: log, error: log 
 
 const methods = {
   enroll: ({ node, token }: { node: string; token: string }) => enrollHost(node, token),
+  enrollInBulk,
   start: async ({ host, services }: { host: EnrolledHost; services: readonly string[] }) =>
     void agents.set(host.node, await startLightAgent(host, services, logger)),
   change: async ({ node, check, status }: CheckChange) => agents.get(node)!.setStatus(check, status),

@@ -9,8 +9,8 @@ import { cpuMs } from '../../support/figures.ts';
 import { endWithBenchmark } from '../../support/program.ts';
 
 export interface HostOptions {
-  /** The file `main.js` of a built checkout. */
-  readonly program: string;
+  /** A built checkout. */
+  readonly checkout: string;
   /** Each host has a folder in it. */
   readonly folder: string;
   onLog(line: string): void;
@@ -22,6 +22,7 @@ export class Host {
   readonly url: string;
   readonly #options: HostOptions;
   readonly #home: string;
+  readonly #program: string;
   #child: ChildProcess | null = null;
   #endedCpuMs = 0;
 
@@ -30,6 +31,7 @@ export class Host {
     this.address = address;
     this.url = `http://${address}:8500`;
     this.#options = options;
+    this.#program = `${options.checkout}/dist/agent/cli/main.js`;
     this.#home = `${options.folder}/${name}`;
   }
 
@@ -47,7 +49,7 @@ export class Host {
   async setUp(...args: string[]): Promise<string> {
     const home = this.#home;
     const flags = ['--config', `${home}/etc`, '--data-dir', `${home}/data`, '--node', this.name];
-    const command = [this.#options.program, ...args, ...flags, '--client', this.address];
+    const command = [this.#program, ...args, ...flags, '--client', this.address];
     return (await promisify(execFile)(process.execPath, command, { env: { HOME: home } })).stdout;
   }
 
@@ -61,8 +63,15 @@ export class Host {
   }
 
   start(nodeFlags: readonly string[] = []): void {
-    const { program, onLog } = this.#options;
-    const args = [...nodeFlagsOfService(), ...nodeFlags, program, 'agent', '--config', `${this.#home}/etc`];
+    const { checkout, onLog } = this.#options;
+    const args = [
+      ...nodeFlagsOfService(checkout),
+      ...nodeFlags,
+      this.#program,
+      'agent',
+      '--config',
+      `${this.#home}/etc`,
+    ];
     const child = spawn(process.execPath, args, {
       env: { HOME: this.#home },
       stdio: ['ignore', 'pipe', 'pipe'],

@@ -7,8 +7,8 @@ import type { Servers } from './servers.ts';
 export interface Prepared {
   /** Of the largest server before the first host was enrolled. */
   readonly emptyRssMiB: number;
-  /** The servers' CPU time for all enrollments. */
-  readonly enrollCpuMs: number;
+  /** The servers' CPU time for each of the first enrollments. */
+  readonly enrollMs: number;
 }
 
 interface Saved extends Prepared {
@@ -28,10 +28,10 @@ export interface PrepareOptions {
 /** Resolves when the servers are running. With `copy`, they have been restarted since the enrollments. */
 export async function prepare(servers: Servers, agents: Agents, options: PrepareOptions): Promise<Prepared> {
   const { folder, copy, settings } = options;
-  if (copy === undefined) return enrollAll(servers, agents);
+  if (copy === undefined) return enrollAll(servers, agents, folder);
   const file = `${copy}/prepared.json`;
   if (!existsSync(file)) {
-    const prepared = await enrollAll(servers, agents);
+    const prepared = await enrollAll(servers, agents, folder);
     await Promise.all(servers.hosts.map((host) => servers.stop(host, 'SIGKILL')));
     cpSync(folder, `${copy}/hosts`, { recursive: true });
     writeFileSync(file, JSON.stringify({ ...prepared, settings, enrolled: agents.enrolled } satisfies Saved));
@@ -45,12 +45,18 @@ export async function prepare(servers: Servers, agents: Agents, options: Prepare
   return saved;
 }
 
-async function enrollAll(servers: Servers, agents: Agents): Promise<Prepared> {
+async function enrollAll(servers: Servers, agents: Agents, folder: string): Promise<Prepared> {
   await servers.setUp();
   const body = { role: 'remote', ttl: '24h', services: ['*'] };
   const { Token } = await servers.api<{ Token: string }>('/v1/join-tokens', servers.hosts[0], body);
   await pause(2_000);
   const [emptyRssMiB, beforeMs] = [Math.max(...servers.rssMiB()), servers.cpuMs()];
-  await agents.enroll(Token);
-  return { emptyRssMiB, enrollCpuMs: servers.cpuMs() - beforeMs };
+  const sample = await agents.enrollSample(Token);
+  const enrollMs = (servers.cpuMs() - beforeMs) / sample;
+  const { host: leader } = await servers.leader();
+  const { name } = servers.hosts.find((host) => host !== leader)!;
+  const server = { name, directory: `${folder}/${name}/data/enrollment` };
+  await agents.enrollRest(sample, { joinToken: Token, server, leaderAddress: leader.address });
+  console.log(`all hosts are enrolled after ${Math.round(performance.now() / 1_000)} s`);
+  return { emptyRssMiB, enrollMs };
 }
