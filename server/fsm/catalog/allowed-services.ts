@@ -3,14 +3,14 @@
  * operator can limit each host to its own services. The state machine applies the limit, so that it holds for every caller.
  */
 import { refusedServicesMax } from '../../../proto/schema/journal.ts';
-import type { EnrolledNode } from '../../../proto/schema/rpc/enrollment.ts';
 import { matchesPatterns } from '../../../proto/text/glob.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
+import type { EnrolledNodes } from '../enrolled-nodes.ts';
 import type { CheckInput } from './checks.ts';
 
 /** The part of the enrollment table that has the allowed services of each host. */
 export interface AllowedServices {
-  readonly enrolledNodes: ReadonlyMap<string, Pick<EnrolledNode, 'services' | 'site'>>;
+  readonly enrolledNodes: EnrolledNodes;
 }
 
 /** Whether the node may have an instance of the service `name`. Case is ignored, as in DNS. */

@@ -2,12 +2,14 @@
  * Decides what the catalog keeps of that which an agent says about its host. Whether a host is remote, and its site, come only from its
  * enrollment. A remote host is easy to steal, so it gets no address: an address would appear in DNS, and the servers would send pings to it.
  */
+
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { remoteFailedAfterMs } from '../../../proto/schema/constants.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import { mapKeysMax } from '../../../proto/schema/limits.ts';
 import type { EnrolledNode } from '../../../proto/schema/rpc/enrollment.ts';
 import type { CatalogState } from '../core-state.ts';
+import type { EnrolledNodes } from '../enrolled-nodes.ts';
 import { isSameData, removeMapPrototypes } from '../plain-data.ts';
 
 /** The part of the enrollment table that says which hosts are remote. */
@@ -72,14 +74,12 @@ function siteOf(
   return row?.id === nodeId ? row.remote?.site : undefined;
 }
 
-/** Returns the site of enrolled hosts that has this name, ignoring case. It visits all enrolled hosts. */
+/** Returns the site of enrolled hosts that has this name, ignoring case. */
 export function siteNamed(
-  { enrolledNodes }: { readonly enrolledNodes: ReadonlyMap<string, Pick<EnrolledNode, 'site'>> },
+  { enrolledNodes }: { readonly enrolledNodes: EnrolledNodes },
   name: string,
 ): string | undefined {
-  const lowerName = name.toLowerCase();
-  for (const { site } of enrolledNodes.values()) if (site?.toLowerCase() === lowerName) return site;
-  return undefined;
+  return enrolledNodes.where('site', name).next().value?.site;
 }
 
 export function hasHostFields(row: NodeRow, host: HostFields): boolean {

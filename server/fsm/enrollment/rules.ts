@@ -142,17 +142,15 @@ function isLost(state: State, host: EnrollingHost): boolean {
   if (revokedKeys.has(host.publicKey) || revokedKeys.size >= revokedKeysMax) return false;
   if (siteNamed(state, host.node) !== undefined) return false;
   if (enrolledNodes.size >= enrolledNodesMax(state) || secretProblem(state, host) !== null) return false;
-  const lowerName = host.node.toLowerCase();
-  for (const row of enrolledNodes.values())
-    if (row.node.toLowerCase() === lowerName || row.publicKey === host.publicKey) return false;
+  const [namesake] = enrolledNodes.where('node', host.node);
+  if (namesake !== undefined || nodeWithKey(state, host.publicKey) !== undefined) return false;
   // The catalog may have the host already, because gossip can report the host before the host asks to rejoin.
   const row = catalog.node(host.node);
   return row === undefined || !(row.external || servers.has(row.id));
 }
 
 function nodeWithKey({ enrolledNodes }: State, publicKey: string): string | undefined {
-  for (const row of enrolledNodes.values()) if (row.publicKey === publicKey) return row.node;
-  return undefined;
+  return enrolledNodes.where('publicKey', publicKey).next().value?.node;
 }
 
 function tokenProblem(state: State, applicant: Applicant, nowWallMs: number): string | null {
@@ -190,11 +188,7 @@ function nameProblem(state: State, { node }: EnrollingHost): string | null {
     `the node name ${name} is taken: choose another one with --node, or if that host is gone for good, run \`rollcall force-leave ${name}\` on a server first`;
   const site = siteNamed(state, node);
   if (site !== undefined) return `${site} is the name of a site: choose another one with --node`;
-  let hasRoom = state.enrolledNodes.size < enrolledNodesMax(state);
-  for (const row of state.enrolledNodes.values()) {
-    if (isSame(row.node) && !row.isReplaceable) return taken(row.node);
-    hasRoom ||= row.isReplaceable;
-  }
+  for (const row of state.enrolledNodes.where('node', node)) if (!row.isReplaceable) return taken(row.node);
   for (const name of state.absentNodes.keys()) if (isSame(name)) return taken(name);
   for (const name of [...state.catalog.lookups.nodeName.nodes(lowerName).keys()].sort()) {
     const row = state.catalog.node(name)!;
@@ -202,6 +196,9 @@ function nameProblem(state: State, { node }: EnrollingHost): string | null {
     if (row.external) return `${row.name} is the name of ${owner}: choose another one with --node`;
     if (row.state !== 'left') return taken(row.name);
   }
+  const hasRoom =
+    state.enrolledNodes.size < enrolledNodesMax(state) ||
+    [...state.enrolledNodes.values()].some(({ isReplaceable }) => isReplaceable);
   return hasRoom ? null : `the cluster has ${enrolledNodesMax(state)} enrolled nodes, which is the limit`;
 }
 

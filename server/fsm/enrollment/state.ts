@@ -1,8 +1,10 @@
 /** Enrolled nodes and their tokens in the replicated state. Rows are never changed in place. */
+
 import type { AclPolicy } from '../../../proto/schema/acl.ts';
 import type { EnrolledNode, JoinTokenRow } from '../../../proto/schema/rpc/enrollment.ts';
 import { type AclState, managementPolicyId, putToken, removeToken } from '../acl/state.ts';
 import type { Change } from '../change.ts';
+import type { EnrolledNodes } from '../enrolled-nodes.ts';
 import { removeSilencesOfHost, type SilencesState } from '../silences/table.ts';
 
 export interface EnrollmentState {
@@ -11,7 +13,7 @@ export interface EnrollmentState {
   /** The join tokens by id, oldest first. */
   joinTokens: Map<string, JoinTokenRow>;
   /** The enrolled nodes, by node name. */
-  enrolledNodes: Map<string, EnrolledNode>;
+  enrolledNodes: EnrolledNodes;
   /**
    * The public keys of removed nodes, each with its node name, oldest first. Servers refuse these keys instead of
    * accepting only enrolled keys, because a server that lags behind must accept a leader whose enrollment it has not
@@ -79,11 +81,15 @@ export function putEnrolledNode(change: EnrollmentChange, row: EnrolledNode, dat
         : { ...writesNode, description: `Administrator of ${node}; also has agent:write there` },
   };
   for (const purpose of ['agent', 'dns', 'admin'] as const) {
+    const { policyIds, nodeIdentities, description } = tokens[purpose];
+    // An object literal without a spread needs less memory.
     putToken(state.acl, {
-      ...tokens[purpose],
+      policyIds,
+      nodeIdentities,
+      description,
       accessorId: accessorIds[purpose],
       secretHash: secretHashes[purpose],
-      enrolled: { node, purpose, ...(isRemote && { isRemote }) },
+      enrolled: isRemote ? { node, purpose, isRemote } : { node, purpose },
       serviceIdentities: [],
       local: false,
       createdWallMs: wallMs,

@@ -24,6 +24,7 @@ import {
 import { type AclState, removeToken } from '../acl/state.ts';
 import type { NodeExitsState } from '../catalog/node-exits.ts';
 import type { Change } from '../change.ts';
+import { EnrolledNodes } from '../enrolled-nodes.ts';
 import { withMovedTimes } from '../move-times.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { forgetInstances, hostsOfRemovedInstances } from '../problems/forget-instances.ts';
@@ -90,7 +91,7 @@ export const enrollmentTable = defineTable({
   empty: (): EnrollmentState => ({
     caFingerprint: '',
     joinTokens: new Map(),
-    enrolledNodes: new Map(),
+    enrolledNodes: new EnrolledNodes(),
     revokedKeys: new Map(),
     revokedNames: new Map(),
   }),
@@ -173,7 +174,7 @@ function restoreEnrollment(
     state.joinTokens = new Map([...saved.joinTokens, ...state.joinTokens]);
     state.revokedKeys = new Map([...saved.revokedKeys, ...state.revokedKeys]);
     const rows = [...saved.enrolledNodes, ...state.enrolledNodes];
-    state.enrolledNodes = new Map(rows.filter(([, row]) => !state.revokedKeys.has(row.publicKey)));
+    state.enrolledNodes = new EnrolledNodes(rows.filter(([, row]) => !state.revokedKeys.has(row.publicKey)));
     for (const [name, tokenId] of saved.revokedNames)
       if (!state.enrolledNodes.has(name) && catalogBefore.node(name) === undefined)
         state.revokedNames.set(name, tokenId);
