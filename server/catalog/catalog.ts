@@ -16,6 +16,7 @@ import { NodeHealth } from './node-health.ts';
 import { NodeRows } from './node-rows.ts';
 import { RowGroups } from './row-groups.ts';
 import { ServiceNames } from './service-names.ts';
+import { shareFields } from './shared-values.ts';
 
 /** The nodes and services that have changed in the catalog, as sorted names. */
 export interface CatalogChanges {
@@ -34,6 +35,13 @@ export interface CatalogChanges {
   /** The sites from which a host was removed. */
   readonly formerSites: readonly string[];
 }
+
+/** The fields whose values many hosts have in common. Only new rows share them, because a changed row keeps most of its values. */
+const commonFields = {
+  node: ['datacenter', 'taggedAddresses', 'meta', 'settings', 'remote', 'state'],
+  service: ['id', 'name', 'tags', 'meta', 'taggedAddresses', 'weights'],
+  check: ['id', 'name', 'notes', 'status', 'serviceId', 'serviceName', 'serviceTags', 'type', 'definition'],
+} as const;
 
 const noChanges: CatalogChanges = { nodes: [], nodeSettings: [], services: [], formerSites: [] };
 
@@ -187,8 +195,10 @@ export class Catalog {
 
   putNode(row: NodeRow): void {
     const before = this.#nodes.get(row.name);
-    if (before === undefined) this.#sortedNames = null;
-    else if (before.id !== row.id) this.#removeId(before.id, row.modifyIndex);
+    if (before === undefined) {
+      this.#sortedNames = null;
+      shareFields(row, commonFields.node);
+    } else if (before.id !== row.id) this.#removeId(before.id, row.modifyIndex);
     if (row.id !== '' && this.#nameOfId.get(row.id) !== row.name) {
       this.#nameOfId.set(row.id, row.name);
       // Wake the blocking queries for this node id, which now find the node.
@@ -256,6 +266,7 @@ export class Catalog {
   }
 
   putService(row: ServiceRow): void {
+    if (this.service(row.node, row.id) === undefined) this.#share(row, commonFields.service);
     const before = this.#services.put(row);
     this.lookups.updateService(row.node, before, row);
     this.#instances.replace(row.node, before, row);
@@ -273,6 +284,7 @@ export class Catalog {
 
   putCheck(row: CheckRow): void {
     const { node, modifyIndex } = row;
+    if (this.check(node, row.id) === undefined) this.#share(row, commonFields.check);
     const before = this.#checks.put(row);
     this.lookups.updateCheck(node, before, row);
     this.#serviceChecks.replace(node, before, row);
@@ -288,6 +300,11 @@ export class Catalog {
   removeCheck(node: string, id: string, index: number): void {
     const row = this.#checks.remove(node, id);
     if (row !== undefined) this.#checkRemoved(row, index);
+  }
+
+  #share<Row extends { node: string }>(row: Row, fields: ReadonlyArray<keyof Row>): void {
+    row.node = this.node(row.node)?.name ?? row.node;
+    shareFields(row, fields);
   }
 
   #checkRemoved(row: CheckRow, index: number): void {

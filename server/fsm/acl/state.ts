@@ -1,4 +1,5 @@
 /** Tokens, policies, roles, auth methods and binding rules in the replicated state. Rows are never changed in place. */
+
 import { anonymousId } from '../../../proto/acl/access.ts';
 import { onCallPolicyName } from '../../../proto/acl/on-call.ts';
 import { type Resource, resources, unnamedResources } from '../../../proto/acl/permission.ts';
@@ -11,6 +12,7 @@ import type {
   AclToken,
   Link,
 } from '../../../proto/schema/acl.ts';
+import { shareFields } from '../../catalog/shared-values.ts';
 import type { Change } from '../change.ts';
 
 export interface AclState {
@@ -111,6 +113,7 @@ export function emptyAclState(): AclState {
 }
 
 export function putToken(state: AclState, token: AclToken): void {
+  shareFields(token, ['policyIds', 'serviceIdentities', 'nodeIdentities']);
   countLogin(state, state.tokens.get(token.accessorId), -1);
   countLogin(state, token, 1);
   state.tokens.set(token.accessorId, token);

@@ -143,7 +143,12 @@ export function recordNode(change: RecordChange, node: string, observedWallMs: n
     if (part !== undefined) former.delete(id);
     if (part !== undefined && healthOf(part) === health) return part;
     turn({ service }, part === undefined ? 'absent' : healthOf(part), health);
-    return { id, service, changes: [...(part?.changes.slice(1 - changesMax) ?? []), [atRecordedMs, health]] };
+    // Unlike a spread, `concat` leaves no spare room in the list.
+    return {
+      id,
+      service,
+      changes: (part?.changes.slice(1 - changesMax) ?? []).concat([[atRecordedMs, health]]),
+    };
   });
   for (const part of former.values()) turn(part, healthOf(part), 'absent');
   if (parts.length === 0) countedNodes.delete(node);

@@ -158,7 +158,8 @@ function changed(
     }
   }
   const moved = countToMove(recent, time);
-  if (moved === 0) return { past, recent, missed };
+  // The copy has none of the spare room that `splice` leaves.
+  if (moved === 0) return { past, recent: recent.slice(), missed };
   const periods = recentPeriods(recent.slice(0, moved), recent[moved]![0], time);
   return { past: withPeriods(past, periods, time), recent: recent.slice(moved), missed };
 }
