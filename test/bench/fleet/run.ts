@@ -11,7 +11,7 @@
  *     --burst-seconds 10   in which one check fails on every host
  *     --scheme https       with `http`, the only TLS is that inside the WebSocket
  *     --network 127.25     the first two bytes of all addresses
- *     --prepared FOLDER    keeps the enrolled hosts there, and uses them in later runs with as many agents or fewer
+ *     --prepared FOLDER    keeps the enrolled hosts there, and uses them in later runs with the same `--real` and at most as many agents
  *     --profile FOLDER     writes a CPU profile of each server and phase, and prints the live heap
  *     --heap-snapshot      with `--profile`, also writes a heap snapshot of the leader at the end
  *     --program CHECKOUT   the built checkout whose servers and real agents run; default: this one
@@ -83,10 +83,11 @@ const agents = new Agents({
   ...common,
   count,
   real,
+  urls: servers.remoteUrls,
   serviceUrl: await new CheckedService().listen(() => {}),
   onLog: (line) => logs.add('an agent', line),
 });
-const settings = JSON.stringify({ network, scheme });
+const settings = JSON.stringify({ network });
 const { emptyRssMiB, enrollMs } = await prepare(servers, agents, {
   folder,
   settings,

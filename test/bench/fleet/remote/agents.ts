@@ -13,6 +13,8 @@ export interface AgentsOptions extends HostOptions {
   readonly count: number;
   /** How many of them are real. At most 250. */
   readonly real: number;
+  /** Of the servers' remote ports. */
+  readonly urls: readonly string[];
   /** What the HTTP checks of the real agents ask. */
   readonly serviceUrl: string;
 }
@@ -76,11 +78,11 @@ export class Agents {
   }
 
   start(number: number): void {
-    const { count, serviceUrl } = this.#options;
+    const { count, urls, serviceUrl } = this.#options;
     const services = serviceNames(number, count);
     const real = this.#real[number];
     if (real === undefined) {
-      void this.#driverOf(number).call('start', { host: this.enrolled[`node-${number}`]!, services });
+      void this.#driverOf(number).call('start', { host: this.enrolled[`node-${number}`]!, urls, services });
       return;
     }
     real.configure(agentConfig(services, serviceUrl + real.name));

@@ -22,8 +22,15 @@ const logger: Logger = { debug: () => {}, info: () => {}, warn: log, error: log 
 const methods = {
   enroll: ({ node, token }: { node: string; token: string }) => enrollHost(node, token),
   enrollInBulk,
-  start: async ({ host, services }: { host: EnrolledHost; services: readonly string[] }) =>
-    void agents.set(host.node, await startLightAgent(host, services, logger)),
+  start: async ({
+    host,
+    urls,
+    services,
+  }: {
+    host: EnrolledHost;
+    urls: readonly string[];
+    services: readonly string[];
+  }) => void agents.set(host.node, await startLightAgent(host, urls, services, logger)),
   change: async ({ node, check, status }: CheckChange) => agents.get(node)!.setStatus(check, status),
   count: async (_: null) => {
     const all = [...agents.values()];

@@ -18,7 +18,6 @@ export interface EnrolledHost {
   /** Of the agent's own ACL token. */
   readonly secret: string;
   readonly credentials: { readonly ca: string; readonly cert: string; readonly key: string };
-  readonly urls: readonly string[];
 }
 
 const waitMs = 120_000;
@@ -48,7 +47,7 @@ export async function enrollHost(node: string, joinToken: string): Promise<Enrol
   const answer = await requestEnrollment(cluster, { key, cert: await selfSign(key) }, request, waitMs);
   if (answer.outcome !== 'grantedRemote') throw new Error(JSON.stringify(answer));
   const credentials = { ca: cluster.ca, cert: answer.certificate, key };
-  return { node, nodeId: randomUUID(), secret, credentials, urls: token.servers };
+  return { node, nodeId: randomUUID(), secret, credentials };
 }
 
 export interface BulkEnrollment {
@@ -106,7 +105,7 @@ export async function enrollInBulk({
     const { refusal, ...limits } = await leader.call('enrollment.enroll', params, { timeoutMs: waitMs });
     if (refusal !== null) throw new Error(JSON.stringify(refusal));
     const credentials = { ca: authority.ca, cert: await authority.issue({ ...host, ...limits }), key };
-    return { node, nodeId: randomUUID(), secret, credentials, urls: token.servers };
+    return { node, nodeId: randomUUID(), secret, credentials };
   };
   const enrolled: EnrolledHost[] = [];
   for (let at = 0; at < nodes.length; at += 100)

@@ -53,7 +53,8 @@ function unused(): never {
 }
 
 export async function startLightAgent(
-  { node, nodeId, secret, credentials, urls }: EnrolledHost,
+  { node, nodeId, secret, credentials }: EnrolledHost,
+  urls: readonly string[],
   serviceNames: readonly string[],
   logger: Logger,
 ): Promise<LightAgent> {

@@ -17,6 +17,7 @@ const waitMs = 120_000;
 
 export class Servers {
   readonly hosts: readonly [Host, Host, Host];
+  readonly remoteUrls: readonly string[];
   readonly #options: ServersOptions;
   readonly #inspectors = new Map<Host, Inspector>();
 
@@ -24,6 +25,7 @@ export class Servers {
     this.#options = options;
     const host = (number: number) => new Host(`server-${number}`, `${options.network}.0.${number}`, options);
     this.hosts = [host(1), host(2), host(3)];
+    this.remoteUrls = this.hosts.map(({ address }) => `${options.scheme}://${address}:8443`);
   }
 
   get headers(): Record<string, string> {
@@ -49,11 +51,11 @@ export class Servers {
   }
 
   start(host: Host): void {
-    const { scheme, webhookUrl, isInspected } = this.#options;
+    const { webhookUrl, isInspected } = this.#options;
     host.configure({
       ports: { remote: 8_443 },
       addresses: { remote: host.address },
-      remote: { advertise_url: `${scheme}://${host.address}:8443` },
+      remote: { advertise_url: this.remoteUrls[this.hosts.indexOf(host)] },
       event_log: { max_events: 100_000 },
       notify: { receivers: [{ name: 'counter', type: 'webhook', url: webhookUrl }] },
     });
