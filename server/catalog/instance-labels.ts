@@ -32,7 +32,7 @@ export class InstanceLabels {
       before?.serviceId === row.serviceId &&
       before.serviceName === row.serviceName &&
       (row.serviceId === '' ||
-        before.definition === row.definition ||
+        labelsOf(before) === labelsOf(row) ||
         JSON.stringify(labelsOf(before)) === JSON.stringify(labelsOf(row)));
     if (isSame) return;
     if (before !== undefined) this.serviceChanged(before.serviceName);

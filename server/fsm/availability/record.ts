@@ -40,6 +40,22 @@ export function recordChanges(change: RecordChange, { nodes, services }: Catalog
   // The first Raft entry of a cluster can be a membership change, which carries no timestamp.
   if (change.wallMs === 0) return;
   timeOf(change);
+  if (nodes.length > 0 || change.events.length > 0) recordNodes(change, { nodes, services });
+  forgetCauses(change.state);
+  recordRemovals(change, services);
+  // A service can stop counting as down without a change in the catalog, for example through `rollcall
+  // retire`. Such a service is not in `services`, so look at all services whose failed instances were
+  // deregistered.
+  const { countedRemovals, removedInstances } = change.state;
+  if (countedRemovals.size !== removedInstances.size) recordRemovals(change, [...countedRemovals.keys()]);
+  for (const name of services) recordMinimum(change, name);
+}
+
+/** Records the health of the nodes that a command has changed, and of the targets that depend on them. */
+function recordNodes(
+  change: RecordChange,
+  { nodes, services }: Pick<CatalogChanges, 'nodes' | 'services'>,
+): void {
   forgetCauses(change.state);
   const absent: string[] = [];
   const newest = new Map<string, HealthEvent>();
@@ -61,14 +77,6 @@ export function recordChanges(change: RecordChange, { nodes, services }: Catalog
     const event = newest.get(node);
     recordNode(change, node, event === undefined ? change.wallMs : Date.parse(event.ObservedAt));
   }
-  forgetCauses(change.state);
-  recordRemovals(change, services);
-  // A service can stop counting as down without a change in the catalog, for example through `rollcall
-  // retire`. Such a service is not in `services`, so look at all services whose failed instances were
-  // deregistered.
-  const { countedRemovals, removedInstances } = change.state;
-  if (countedRemovals.size !== removedInstances.size) recordRemovals(change, [...countedRemovals.keys()]);
-  for (const name of services) recordMinimum(change, name);
 }
 
 /**

@@ -26,12 +26,12 @@ export type EventMeta = Pick<EventDraft, 'Cause'> &
  */
 export type OutputPolicy = 'ofStatus' | 'newest';
 
-/** Writes a check to the catalog without emitting an event. A new status begins at `time`. Returns true if the row changed. */
+/** Writes a check to the catalog without emitting an event. A new status begins at `time`, by default that of the command. Returns true if the row changed. */
 export function writeCheck(
   change: Change,
   input: CheckInput,
   output: OutputPolicy = 'newest',
-  time = change.time,
+  time = '',
 ): boolean {
   const before = change.catalog.check(input.node, input.id);
   const hasTurned = before?.status !== input.status;
@@ -45,7 +45,7 @@ export function writeCheck(
     notes: input.notes,
     status: input.status,
     output: kept,
-    lastChange: before === undefined || hasTurned ? time : before.lastChange,
+    lastChange: before === undefined || hasTurned ? time || change.time : before.lastChange,
     serviceId: input.serviceId,
     serviceName: input.serviceName,
     serviceTags: input.serviceTags,
@@ -70,7 +70,7 @@ export function putCheck(change: Change, input: CheckInput, meta: EventMeta, out
   const before = change.catalog.check(input.node, input.id);
   // A change may have waited in the journal. Other nodes than remote hosts get the time of the delivery, because 1.0.0 stores that time.
   const observedAt = change.catalog.node(input.node)?.remote && meta.ObservedAt;
-  const isDifferent = writeCheck(change, input, output, observedAt || change.time);
+  const isDifferent = writeCheck(change, input, output, observedAt || '');
   if (before === undefined || before.status !== input.status) {
     emitCheckEvent(
       change,

@@ -52,15 +52,16 @@ export class ChangeFeed {
 
   /** Notes the nodes and services that a Raft entry has changed. A service has also changed if one of its hosts has. */
   addInputs({ state, events }: ProblemChange, changed: CatalogChanges): void {
+    if (changed.nodes.length === 0 && events.length === 0) return;
     const { nodes, nodeSettings, services } = this.#changes;
     for (const name of changed.nodeSettings) nodeSettings.add(name);
     for (const name of changed.services) services.add(name);
     // A node that was shut down can change without a change of the catalog, for example when it is retired.
-    const ofEvents = events.flatMap(({ Kind, Node }) =>
-      /^(node|maintenance|service)\./.test(Kind) ? Node : [],
-    );
+    const ofEvents = events
+      .filter(({ Kind }) => /^(node|maintenance|service)\./.test(Kind))
+      .map(({ Node }) => Node);
     for (const node of ofEvents) nodeSettings.add(node);
-    for (const node of new Set([...changed.nodes, ...ofEvents])) {
+    for (const node of ofEvents.length === 0 ? changed.nodes : new Set([...changed.nodes, ...ofEvents])) {
       nodes.add(node);
       for (const { name } of state.catalog.servicesOf(node)) services.add(name);
       for (const name of state.absentNodes.get(node)?.services ?? []) services.add(name);

@@ -20,10 +20,10 @@ const keptShare = 0.9;
 /** Enforces the limits for the hosts that a command has changed. */
 export function limitHosts(change: ProblemChange, { nodes, services }: CatalogChanges): void {
   const { removedInstances } = change.state;
-  const removers = new Set<string | undefined>();
-  if (removedInstances.size > 0) for (const name of services) removers.add(removedInstances.get(name)?.node);
+  const removers =
+    removedInstances.size === 0 ? null : new Set(services.map((name) => removedInstances.get(name)?.node));
   for (const node of nodes) {
-    if (removers.has(node)) limitRemovedInstances(change, node);
+    if (removers?.has(node)) limitRemovedInstances(change, node);
     limitInactiveProblems(change, node);
   }
 }

@@ -54,7 +54,8 @@ export const sitesTable = defineTable({
     event.Kind === 'journal.lost' ? onLostChanges(change, event) : onHostEvent(change, event),
   onCatalogChange(change: SiteChange, { nodeSettings, formerSites }) {
     const { catalog } = change;
-    const retired = change.events.flatMap(({ Kind, Node }) => (Kind === 'node.retired' ? Node : []));
+    const retired = change.events.filter(({ Kind }) => Kind === 'node.retired').map(({ Node }) => Node);
+    if (nodeSettings.length + formerSites.length + retired.length === 0) return;
     const sites = new Set(formerSites);
     let hasChanged = false;
     for (const node of [...nodeSettings, ...retired]) {
