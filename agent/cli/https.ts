@@ -1,5 +1,7 @@
 /** HTTPS connections of the commands to an agent, and what to do when they fail. */
-import type { ConnectionOptions } from 'node:tls';
+import { readFileSync } from 'node:fs';
+import type { ConnectionOptions, SecureContext } from 'node:tls';
+import type { PemReader, Pems } from '../../checks/host/network/tls-context.ts';
 import { messageOf } from '../../proto/errors.ts';
 import type { TlsSettings } from '../../proto/schema/definitions.ts';
 import { Exit, exitUsage } from './terminal.ts';
@@ -12,14 +14,24 @@ export const defaultTls: TlsSettings = {
   skipVerify: false,
 };
 
+const reader: PemReader = {
+  named: async (path) => readFileSync(path, 'utf8'),
+  bundle: (path) => reader.named(path).catch(() => ''),
+};
+
+/** Building a context is slow, and a command may create several clients, or new ones for each update of `--watch`. */
+let latest: { readonly pems: Pems; readonly context: SecureContext } | undefined;
+
 /**
  * Returns the TLS options for connecting to `host`. Without a CA file, the authorities that this host trusts are used.
  * Throws `Exit` if a file cannot be read.
  */
 export async function tlsConnectOptions(tls: TlsSettings, host: string): Promise<ConnectionOptions> {
-  const { tlsOptions } = await import('../../checks/host/network/tls-options.ts');
+  const { createContext, readPems, verifyOptions } = await import('../../checks/host/network/tls-context.ts');
   try {
-    return await tlsOptions(tls, host);
+    const pems = await readPems(tls, reader);
+    if (!latest?.pems.every((pem, at) => pem === pems[at])) latest = { pems, context: createContext(pems) };
+    return { ...verifyOptions(tls, host), secureContext: latest.context };
   } catch (error) {
     throw new Exit(exitUsage, `cannot use --ca-file, --client-cert or --client-key: ${messageOf(error)}`);
   }

@@ -1,7 +1,11 @@
 #!/usr/bin/env node
-/** The program `rollcall`. */
+/** The program `rollcall`. It has no top-level `await`, because small commands are bundled as CommonJS. */
 import { run } from './program.ts';
-import { processIo } from './terminal.ts';
+import { exitFailed, processIo } from './terminal.ts';
 
-// Set the exit code instead of calling `process.exit()`, which could cut off output that a slow pipe has not read yet.
-process.exitCode = await run(process.argv.slice(2), processIo());
+// Node.js also exits if the command waits for something that can no longer happen. That must not look like a success.
+process.exitCode = exitFailed;
+void run(process.argv.slice(2), processIo()).then((code) => {
+  // Set the exit code instead of calling `process.exit()`, which could cut off output that a slow pipe has not read yet.
+  process.exitCode = code;
+});

@@ -1,9 +1,9 @@
 /**
  * The step of `npm run build` and `npm pack` after the compiler: writes the programs to `dist` as bundles.
- * Node.js takes about a millisecond to load an ES module, and an agent has hundreds. `dist/agent/cli/main.js` therefore loads one of
+ * Node.js takes about a millisecond to load an ES module, and an agent has hundreds. `dist/agent/cli/main.cjs` therefore loads one of
  * these builds of `agent/cli/main.ts` from `dist/agent/programs`:
  *
- * - A small command has one file with all of its code.
+ * - A small command has one file with all of its code. It is CommonJS, because the loader of ES modules is itself slow to start.
  * - `agent` has one chunk with the code that every agent needs. Modules behind `import()` still load on first use.
  * - `others` has all commands, in chunks. It runs the large commands, the help and the completion.
  *
@@ -73,8 +73,13 @@ const [sources] = await Promise.all([
   writeOpenApiDocument(),
 ]);
 const smallCommands = findSmallCommands(sources);
-await bundle(smallCommands.map(programOf), startLibraries, [oneCommand]);
-await writeMain(['agent', ...smallCommands]);
+await bundle(smallCommands.map(programOf), startLibraries, [oneCommand], {
+  format: 'cjs',
+  outExtension: { '.js': '.cjs' },
+  banner: { js: "'use strict';" },
+  logOverride: { 'empty-import-meta': 'error' },
+});
+await writeMain(smallCommands);
 await writeBundledPackages();
 
 function programOf(name) {
@@ -111,15 +116,22 @@ function inAscii(code) {
   );
 }
 
-/** Returns the names of the commands that reach little code. The name of such a command is that of its file. */
+/**
+ * Returns the names of the commands that reach little code, and need no package from node_modules at their start, since CommonJS
+ * would load another build of it. The name of such a command is that of its file.
+ */
 function findSmallCommands(sources) {
   const files = sources[program].imports.flatMap(({ path }) => /agent\/cli\/commands\/.*/.exec(path) ?? []);
   const isSmall = (file) => {
     const reached = new Set([file]);
-    for (const each of reached)
-      for (const { path } of sources[each]?.imports ?? [])
-        if (!path.startsWith('builtin:')) reached.add(path.replace(/^wrapper:/, ''));
-    return [...reached].reduce((sum, each) => sum + (sources[each]?.bytes ?? 0), 0) <= smallCommandBytesMax;
+    for (const each of reached) {
+      for (const { path, kind, external } of sources[each].imports) {
+        // esbuild also lists the unused imports of source files as external.
+        if (external && kind === 'import-statement' && /^(?!\.|node:)/.test(path)) return false;
+        if (!external && !path.startsWith('builtin:')) reached.add(path.replace(/^wrapper:/, ''));
+      }
+    }
+    return [...reached].reduce((sum, each) => sum + sources[each].bytes, 0) <= smallCommandBytesMax;
   };
   return files.filter(isSmall).map((file) => basename(file, '.ts'));
 }
@@ -139,25 +151,30 @@ async function writeOpenApiDocument() {
 }
 
 /**
- * Writes the file that Node.js starts. It loads the program with the name of the command if that is in `names`, and else `others`.
+ * Writes `main.cjs`, which loads the program for the command. `main.js` does the same for systemd units, which name that file.
  *
- * The command `rollcall` of the npm package is this JavaScript file itself. Like the launcher script of the other
+ * The command `rollcall` of the npm package is `main.cjs` itself. Like the launcher script of the other
  * packages, it must record the caller's state for `rollcall lock` before Node.js starts. So it begins with a line that
  * is a shell script for /bin/sh, and a string with a comment for Node.js.
  */
-async function writeMain(names) {
+async function writeMain(smallCommands) {
   const [recordCaller] = /^.*export ROLLCALL_CALLER=.*$/m.exec(
     await readFile('agent/package/rollcall', 'utf8'),
   );
-  const lines = [
-    '#!/bin/sh',
-    `':' //; ${recordCaller}; exec node "$0" "$@"`,
-    `;const name = ${JSON.stringify(names)}.includes(process.argv[2]) ? process.argv[2] : 'others';`,
-    "await import('../programs/' + name + '.js');",
-  ];
+  const launcher = `#!/bin/sh\n':' //; ${recordCaller}; exec node "$0" "$@"\n;`;
+  const files = {
+    'main.cjs': [
+      'const name = process.argv[2];',
+      `if (${JSON.stringify(smallCommands)}.includes(name)) require('../programs/' + name + '.cjs');`,
+      "else import(name === 'agent' ? '../programs/agent.js' : '../programs/others.js');",
+    ],
+    'main.js': ["process.getBuiltinModule('node:module').createRequire(import.meta.url)('./main.cjs');"],
+  };
   await mkdir('dist/agent/cli', { recursive: true });
-  await writeFile('dist/agent/cli/main.js', `${lines.join('\n')}\n`);
-  await chmod('dist/agent/cli/main.js', 0o755);
+  for (const [name, lines] of Object.entries(files)) {
+    await writeFile(`dist/agent/cli/${name}`, `${launcher}${lines.join('\n')}\n`);
+    await chmod(`dist/agent/cli/${name}`, 0o755);
+  }
 }
 
 /** Writes the list of the bundled packages for the SBOM, and their licenses, which must accompany each copy of their code. */

@@ -56,7 +56,7 @@ test.each(['members', 'problems', 'checks'])(
 
     const { modules, urls, tag } = JSON.parse(readFileSync(join(folder, 'loaded.json'), 'utf8'));
     const files = urls.flatMap((url: string) => /\/(dist|node_modules)\/.*/.exec(url)?.[0] ?? []);
-    expect(files.sort()).toEqual(['/dist/agent/cli/main.js', `/dist/agent/programs/${name}.js`]);
+    expect(files.sort()).toEqual(['/dist/agent/cli/main.cjs', `/dist/agent/programs/${name}.cjs`]);
     expect(modules).toContain('NativeModule http');
     expect(
       modules.filter((text: string) => /^NativeModule (zlib|tls|.*undici.*|.*webcrypto)$/.test(text)),
@@ -68,7 +68,7 @@ test.each(['members', 'problems', 'checks'])(
 
 test('each program with one command runs that command', async () => {
   const names = (await readdir(join(root, 'dist/agent/programs'))).flatMap(
-    (file) => /^(?!others)(.*)\.js$/.exec(file)?.[1] ?? [],
+    (file) => /^(?!others)(.*)\.c?js$/.exec(file)?.[1] ?? [],
   );
   expect(names).toContain('agent');
   for (const name of names)

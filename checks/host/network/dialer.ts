@@ -20,7 +20,7 @@ import { firstSuccess } from './first-success.ts';
 import { isCertificateError, networkError, timeoutError } from './network-error.ts';
 import { quitCommands, requestTls } from './starttls.ts';
 import { tlsOptions } from './tls-options.ts';
-import type { KeyKind } from './trusted-cas.ts';
+import type { KeyKind } from './tls-context.ts';
 
 export function hostDialer(lookup: Lookup): Dialer {
   return {

@@ -1,11 +1,11 @@
 /** Converts TLS settings of a check definition to Node's options. */
-import { isIP } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import { NetworkError } from '../../../proto/check-host.ts';
 import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import { findOpenFileError } from '../../open-file-limits.ts';
-import { type KeyKind, secureContext } from './trusted-cas.ts';
+import { type KeyKind, verifyOptions } from './tls-context.ts';
+import { secureContext } from './trusted-cas.ts';
 
 /**
  * Builds the options for a TLS connection. The server's certificate must be valid for `settings.serverName` if that is
@@ -18,10 +18,7 @@ export async function tlsOptions(
   preferred?: KeyKind,
 ): Promise<ConnectionOptions> {
   return {
-    host,
-    rejectUnauthorized: !settings.skipVerify,
-    // SNI does not allow IP addresses. Without a server name, Node verifies the certificate against `host`.
-    servername: settings.serverName || (isIP(host) === 0 ? host.replace(/\.$/, '') : ''),
+    ...verifyOptions(settings, host),
     secureContext: await secureContext(settings, signal, preferred).catch(rethrowAsLocal),
   };
 }

@@ -1,91 +1,24 @@
-/**
- * Loads the certificate authorities that checks trust: the `ca_file` of the check's definition or, as in Go and curl,
- * the host's CA bundle. Node's built-in list is not enough, because it lacks the authorities that companies install on
- * their hosts.
- */
+/** Reads the TLS files of checks without blocking the agent, and caches what is built from them. See `tls-context.ts`. */
 
-import { constants, X509Certificate } from 'node:crypto';
-import tls from 'node:tls';
+import { X509Certificate } from 'node:crypto';
+import type tls from 'node:tls';
 import { LRUCache } from 'lru-cache';
 import type { LightAbortSignal } from '../../../proto/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import { cachedFile } from '../dns/resolver-files.ts';
 import { readTextFile } from '../path-access.ts';
+import { createContext, type KeyKind, type PemReader, readPems, trustedPems } from './tls-context.ts';
 
-/** Paths of the CA bundle on Debian, Fedora, openSUSE, RHEL and Alpine. The first file that exists is used. */
-const hostBundles = [
-  '/etc/ssl/certs/ca-certificates.crt',
-  '/etc/pki/tls/certs/ca-bundle.crt',
-  '/etc/ssl/ca-bundle.pem',
-  '/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem',
-  '/etc/ssl/cert.pem',
-];
-const { SSL_CERT_FILE, NODE_EXTRA_CA_CERTS } = process.env;
-const bundles = (SSL_CERT_FILE ? [SSL_CERT_FILE] : hostBundles).map((path) => cachedFile(path, String));
-const extraBundle = cachedFile(NODE_EXTRA_CA_CERTS ?? '', String);
+/** The readers of the host's CA bundles, by path. There are at most six paths. */
+const bundles = new Map<string, () => Promise<string>>();
 
-let builtIn: string | undefined;
-
-/**
- * Returns the trusted authorities as two PEM texts: the main bundle, and the file in NODE_EXTRA_CA_CERTS. Node's
- * built-in list is used if the host has no bundle. The texts stay separate, because joining them would copy 200 kB for
- * each run.
- */
-async function trustedPems(
-  caFile: string,
-  signal?: LightAbortSignal,
-): Promise<readonly [main: string, extra: string]> {
-  if (caFile !== '') return [await readTextFile(caFile, signal), ''];
-  const extra = NODE_EXTRA_CA_CERTS ? await extraBundle() : '';
-  for (const bundle of bundles) {
-    const pem = await bundle();
-    if (pem !== '') return [pem, extra];
-  }
-  builtIn ??= tls.rootCertificates.join('\n');
-  return [builtIn, extra];
-}
-
-/** The types of key in a server's certificate. One server can have a certificate of each type. */
-export type KeyKind = 'RSA' | 'ECDSA';
-
-/** The signature algorithms and the TLS 1.2 ciphers with which a client asks for each kind of key. */
-const algorithms = {
-  RSA: {
-    signatures:
-      'rsa_pss_rsae_sha256:rsa_pss_rsae_sha384:rsa_pss_rsae_sha512:RSA+SHA256:RSA+SHA384:RSA+SHA512',
-    ciphers: 'ECDHE+aRSA+AESGCM',
-  },
-  ECDSA: { signatures: 'ECDSA+SHA256:ECDSA+SHA384:ECDSA+SHA512', ciphers: 'ECDHE+aECDSA+AESGCM' },
-} as const;
-/** Signature algorithms for rare kinds of key, which stay acceptable whatever kind is preferred. */
-const rareSignatures = 'ed25519:ed448:rsa_pss_pss_sha256:rsa_pss_pss_sha384:rsa_pss_pss_sha512';
-
-/**
- * Returns the options that decide which servers OpenSSL accepts. It accepts some servers that it rejects by default,
- * because Go, and therefore Consul, accepts them.
- */
-function handshakeOptions(allowLegacy: boolean, preferred: KeyKind | undefined): tls.SecureContextOptions {
-  // Level 1 allows 1024-bit keys, which Node rejects since version 24. TLS 1.0, TLS 1.1 and SHA-1 need level 0.
-  const ciphers = `${tls.DEFAULT_CIPHERS}:@SECLEVEL=${allowLegacy ? 0 : 1}`;
-  const options: tls.SecureContextOptions = {
-    // Trust intermediate authorities in the file, too.
-    allowPartialTrustChain: true,
-    ciphers,
-    // Allow servers without secure renegotiation (RFC 5746). Checks never renegotiate.
-    secureOptions: constants.SSL_OP_LEGACY_SERVER_CONNECT,
-    ...(allowLegacy && { minVersion: 'TLSv1' }),
-  };
-  if (preferred === undefined && !allowLegacy) return options;
-  // List the preferred type of key first, but offer the other type too. Otherwise a server that has only the
-  // other type of certificate would log a failed handshake.
-  const { RSA, ECDSA } = algorithms;
-  const [first, second] = preferred === 'RSA' ? [RSA, ECDSA] : [ECDSA, RSA];
-  // Even at level 0, Node.js offers SHA-1 only if it is listed.
-  const sha1 = allowLegacy ? ':RSA+SHA1:ECDSA+SHA1' : '';
+function readerFor(signal?: LightAbortSignal): PemReader {
   return {
-    ...options,
-    ciphers: `${first.ciphers}:${ciphers}`,
-    sigalgs: `${first.signatures}:${second.signatures}:${rareSignatures}${sha1}`,
+    named: (path) => readTextFile(path, signal),
+    bundle: (path) => {
+      if (!bundles.has(path)) bundles.set(path, cachedFile(path, String));
+      return bundles.get(path)!();
+    },
   };
 }
 
@@ -101,21 +34,15 @@ const contexts = new LRUCache<tls.SecureContext, readonly unknown[]>({ max: 32 }
  * file system hangs, this rejects with an error that names the mount.
  */
 export async function secureContext(
-  { caFile, caPem, certFile, keyFile, allowLegacy = false }: TlsSettings,
+  settings: TlsSettings,
   signal?: LightAbortSignal,
   preferred?: KeyKind,
 ): Promise<tls.SecureContext> {
-  const pems = caPem ? [caPem, ''] : await trustedPems(caFile, signal);
-  // OpenSSL accepts a file without certificates, and would then report every server as not trusted.
-  if (!caPem && caFile !== '' && !pems[0].includes('CERTIFICATE-----'))
-    throw new Error(`${caFile} contains no certificate in PEM format`);
-  const cert = certFile === '' ? undefined : await readTextFile(certFile, signal);
-  const key = certFile === '' ? undefined : await readTextFile(keyFile || certFile, signal);
-  const inputs = [...pems, cert, key, allowLegacy, preferred];
+  const { allowLegacy = false } = settings;
+  const pems = await readPems(settings, readerFor(signal));
+  const inputs = [...pems, allowLegacy, preferred];
   const [known] = [...contexts].find(([, its]) => its.every((input, at) => input === inputs[at])) ?? [];
-  const context =
-    known ??
-    tls.createSecureContext({ ca: pems.join('\n'), cert, key, ...handshakeOptions(allowLegacy, preferred) });
+  const context = known ?? createContext(pems, allowLegacy, preferred);
   contexts.set(context, inputs);
   return context;
 }
@@ -136,9 +63,9 @@ const parsedPems = new LRUCache<string, readonly X509Certificate[]>({
 
 /** Returns the certificates of the authorities that a check with these settings trusts. See `secureContext` for `signal`. */
 export async function trustedCertificates(
-  { caFile, caPem }: TlsSettings,
+  settings: TlsSettings,
   signal: LightAbortSignal,
 ): Promise<X509Certificate[]> {
-  const pems = caPem ? [caPem] : await trustedPems(caFile, signal);
+  const pems = await trustedPems(settings, readerFor(signal));
   return pems.flatMap((pem) => parsedPems.memo(pem));
 }

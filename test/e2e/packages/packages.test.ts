@@ -55,7 +55,7 @@ test('the npm package has an SBOM with versions only for the libraries that it c
   // esbuild names each bundled CommonJS file in the code.
   const code = await shell(
     folder,
-    "tar -xzOf rollcall-*.tgz --wildcards '*/programs/*.js' '*/chunks/*' '*/child-main.js' | grep -aoE '[{]\"node_modules/(@[^/]+/)?[^/\"]+/' | sort -u",
+    "tar -xzOf rollcall-*.tgz --wildcards '*/programs/*js' '*/chunks/*' '*/child-main.js' | grep -aoE '[{]\"node_modules/(@[^/]+/)?[^/\"]+/' | sort -u",
   );
   const inCode = code.split('\n').map((line) => line.slice('{"node_modules/'.length, -1));
   expect(inCode).toContain('commander');
