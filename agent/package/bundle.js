@@ -42,6 +42,8 @@ const options = {
   legalComments: 'none',
   // The file `main` of jsonc-parser cannot be bundled.
   mainFields: ['module', 'main'],
+  // The bundles contain the paths of libraries. In the build of the packages, node_modules is a link to a path of that machine.
+  preserveSymlinks: true,
   lineLimit: 120,
   outbase: '.',
   outdir: 'dist',
@@ -101,7 +103,6 @@ async function bundle(entryPoints, libraries, plugins = [], more = {}) {
     await writeFile(path, inAscii(text));
   }
   for (const path of Object.keys(metafile.inputs)) {
-    // The path begins with other folders if node_modules is a symbolic link.
     const folder = /(node_modules\/(@[^/]+\/)?[^/]+\/)+/.exec(path)?.[0];
     if (folder !== undefined) bundledFolders.add(folder.slice(0, -1));
   }
