@@ -19,8 +19,8 @@ import { withinDeadline } from './deadline.ts';
 import { firstSuccess } from './first-success.ts';
 import { isCertificateError, networkError, timeoutError } from './network-error.ts';
 import { quitCommands, requestTls } from './starttls.ts';
-import { tlsOptions } from './tls-options.ts';
 import type { KeyKind } from './tls-context.ts';
+import { tlsOptions } from './tls-options.ts';
 
 export function hostDialer(lookup: Lookup): Dialer {
   return {

@@ -113,7 +113,12 @@ export function createContext(
   allowLegacy = false,
   preferred?: KeyKind,
 ): tls.SecureContext {
-  return tls.createSecureContext({ ca: `${main}\n${extra}`, cert, key, ...handshakeOptions(allowLegacy, preferred) });
+  return tls.createSecureContext({
+    ca: `${main}\n${extra}`,
+    cert,
+    key,
+    ...handshakeOptions(allowLegacy, preferred),
+  });
 }
 
 /** The server's certificate must be valid for `settings.serverName` if that is set, and otherwise for `host`. */
