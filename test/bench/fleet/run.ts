@@ -6,7 +6,7 @@
  *
  *     --agents 20000
  *     --real N             how many of them are real processes; default: one of 400
- *     --phases idle,burst,steady,failover,restart   what follows the enrollment and the first join; see `remote/phases.ts`
+ *     --phases idle,burst,steady,failover,rolling,restart   what follows the enrollment and the first join; see `remote/phases.ts`
  *     --seconds 60         of the phases `idle` and `steady`
  *     --burst-seconds 10   in which one check fails on every host
  *     --scheme https       with `http`, the only TLS is that inside the WebSocket
@@ -36,7 +36,7 @@ import { Servers } from './remote/servers.ts';
 import { delaysText } from './sampler.ts';
 import { Subscriber } from './subscriber.ts';
 
-const laterPhases = ['idle', 'burst', 'steady', 'failover', 'restart'] as const;
+const laterPhases = ['idle', 'burst', 'steady', 'failover', 'rolling', 'restart'] as const;
 type Phase = 'join' | (typeof laterPhases)[number];
 
 const text = (value: string) => ({ type: 'string', default: value }) as const;
@@ -149,8 +149,7 @@ async function runPhase(name: Phase): Promise<void> {
   const tookMs = performance.now() - startMs;
   const percents = cpuMs().map((usedMs, at) => Math.round((100 * (usedMs - beforeMs[at]!)) / tookMs));
   const leader = await servers.leader();
-  // After a kill, a vote may be split, so any number of terms counts as one election.
-  if (name !== 'failover' && name !== 'restart') needlessElections += leader.term - term;
+  needlessElections += leader.term - term;
   term = leader.term;
   console.log(
     `  ${(tookMs / 1_000).toFixed(1)} s, CPU ${percents.slice(0, -1).join('/')} % (agents ${percents.at(-1)} %), RSS ${servers.rssMiB().join('/')} MiB (empty ${emptyRssMiB}), ${leader.host.name} leads in term ${term}, ${delaysText(subscriber.delaysMs.slice(first))}`,
@@ -174,7 +173,7 @@ for (const [kind, value] of Object.entries(figures))
   console.log(figureLine(kind as keyof Figures, value, others));
 const { events, gaps, outOfOrder, otherFailures, otherRecoveries } = subscriber.counts;
 const faults = {
-  'needless elections': needlessElections,
+  'needless elections': needlessElections - phases.neededTerms,
   'failed hosts': [...subscriber.failedAtMs.keys()].filter((node) => node.startsWith('node-')).length,
   'false or doubled failures of checks': otherFailures,
   'doubled recoveries': otherRecoveries,

@@ -40,6 +40,8 @@ const waitFor = (what: string, isDone: () => boolean) =>
   until(what, async () => isDone() || undefined, 180_000);
 
 export class Phases {
+  /** The Raft terms that were used up to replace a stopped leader. A vote may be split, so one election can take several terms. */
+  neededTerms = 0;
   readonly #scene: Scene;
   /** The servers' CPU time in each millisecond of the phase `idle`. */
   #idleShare = 0;
@@ -98,7 +100,7 @@ export class Phases {
     const first = subscriber.delaysMs.length;
     await this.#whileChanging(async () => {
       await pause(2_000);
-      await servers.stop(host, 'SIGKILL');
+      await this.#replaceLeader(() => servers.stop(host, 'SIGKILL'));
       await Promise.all([this.#untilConnected(), pause(15_000)]);
     });
     const longestMs = subscriber.delaysMs.slice(first).reduce((one, other) => Math.max(one, other));
@@ -108,18 +110,48 @@ export class Phases {
     return { failoverS: longestMs / 1_000 };
   }
 
+  /** Restarts one server after another while checks change, as an upgrade does, but does not wait until the agents are back. */
+  async rolling(): Promise<Figures> {
+    const { servers } = this.#scene;
+    await this.#whileChanging(async () => {
+      for (const host of servers.hosts) {
+        const stop = () => servers.stop(host, 'SIGTERM');
+        await ((await servers.leader()).host === host ? this.#replaceLeader(stop) : stop());
+        const startMs = performance.now();
+        servers.start(host);
+        await servers.leader();
+        console.log(`  ${host.name} followed the leader after ${secondsSince(startMs)}`);
+        await pause(5_000);
+      }
+      await this.#untilConnected();
+    });
+    await this.#untilInSync();
+    return {};
+  }
+
   /** Kills all servers, starts them again, and waits until a host without a connection would have failed. */
   async restart(): Promise<Figures> {
     const { servers } = this.#scene;
-    await Promise.all(servers.hosts.map((host) => servers.stop(host, 'SIGKILL')));
-    for (const host of servers.hosts) servers.start(host);
-    await Promise.all([this.#untilConnected(), servers.leader().then(() => pause(verdictMs))]);
+    await this.#replaceLeader(async () => {
+      await Promise.all(servers.hosts.map((host) => servers.stop(host, 'SIGKILL')));
+      for (const host of servers.hosts) servers.start(host);
+    });
+    await Promise.all([this.#untilConnected(), pause(verdictMs)]);
     await this.#untilInSync();
     // A change shows that the real agents are back too.
     for (const status of ['critical', 'passing'] as const)
       for (let number = 0; number < this.#scene.real; number++) await this.#change(number, 'ttl-1', status);
     await this.#untilReceived();
     return {};
+  }
+
+  async #replaceLeader(stop: () => Promise<void>): Promise<void> {
+    const { servers } = this.#scene;
+    const { term } = await servers.leader();
+    const startMs = performance.now();
+    await stop();
+    this.neededTerms += (await servers.leader()).term - term;
+    console.log(`  a new leader after ${secondsSince(startMs)}`);
   }
 
   /** Returns the servers' CPU time for each change, until the webhook was told. */
