@@ -219,11 +219,9 @@ export class RemoteLink implements ServerLink {
     const attempt = (url: string) => this.#attempt(url, signal);
     this.#needed = firstMs > 0 ? new AbortController() : undefined;
     const needed = this.#needed?.signal;
-    void search(
-      { clock, random, urls, delayMsMax: this.pingMs, needed, attempt, onFailure },
-      firstMs,
-      signal,
-    );
+    const isUrgent = this.#current !== undefined;
+    const ports = { clock, random, urls, delayMsMax: this.pingMs, isUrgent, needed, attempt, onFailure };
+    void search(ports, firstMs, signal);
   }
 
   #stopSearch(): void {

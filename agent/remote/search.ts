@@ -1,5 +1,6 @@
 /**
- * Tries to connect until it is stopped. A round of attempts begins after each random delay, also while an earlier attempt still hangs.
+ * Tries to connect until it is stopped. A round of attempts begins after each random delay. An attempt that is in progress gets the longest
+ * delay unless the search is urgent, because a second attempt would only add to the work of servers that are busy with handshakes.
  * Within a round, a failed attempt is followed at once by one at the next URL. A server that answers without a leader ends the round,
  * because handshakes burden servers that try to elect one. The rounds do not become rarer: the other servers may elect a leader at any
  * time, and behind a shared URL the agent then needs several attempts to find them before its host fails.
@@ -17,6 +18,8 @@ export interface SearchPorts {
   readonly urls: Pick<ServerUrls, 'all' | 'next'>;
   /** The longest delay between the starts of two rounds. */
   readonly delayMsMax: number;
+  /** Whether the search is urgent from the start, because the current server is broken. Default: false. */
+  readonly isUrgent?: boolean;
   /** Aborts when a call needs the connection. That ends the first delay, and adds a few early rounds. Default: never. */
   readonly needed?: AbortSignal | undefined;
   /** Makes one attempt. An attempt that succeeds aborts the signal of the search. */
@@ -34,12 +37,16 @@ const earlyDelaysMs = [250, 500, 1_000];
  * each attempt may reach the broken server again: among thousands of agents, a few would miss the other servers seven times in a row.
  */
 const urgentDelays = 4;
+/** After this many of the longest delays, every search becomes urgent. Before that, the agents that connect at once need time. */
+const patientDelays = 3;
 
 export async function search(ports: SearchPorts, firstMs: number, signal: AbortSignal): Promise<void> {
   const { clock, random, delayMsMax, needed } = ports;
   let rounds = 0;
+  let startedMs = 0;
   const startRound = () => {
     rounds += 1;
+    startedMs = clock.nowMs();
     void runRound(ports, signal).finally(() => {
       rounds -= 1;
     });
@@ -51,14 +58,16 @@ export async function search(ports: SearchPorts, firstMs: number, signal: AbortS
     }
   };
   if (needed !== undefined) onAbort(needed, () => void startEarlyRounds());
-  // A search that begins with a delay follows a closed connection. Many agents then connect at once, and first need time.
-  const urgentFromMs = clock.nowMs() + (firstMs > 0 ? 2 * delayMsMax : 0);
+  const urgentFromMs = clock.nowMs() + (ports.isUrgent ? 0 : patientDelays * delayMsMax);
   await sleep(clock, firstMs, needed === undefined ? signal : AbortSignal.any([signal, needed]));
   while (!signal.aborted) {
-    if (rounds < roundsMax) startRound();
     const urgentForMs = clock.nowMs() - urgentFromMs;
     const isUrgent = urgentForMs >= 0 && urgentForMs < urgentDelays * delayMsMax;
-    await sleep(clock, (isUrgent ? delayMsMax / 2 : delayMsMax) * (0.1 + 0.9 * random.unit()), signal);
+    const patienceMs = rounds === 0 || isUrgent ? 0 : startedMs + delayMsMax - clock.nowMs();
+    if (patienceMs < 1 && rounds < roundsMax) startRound();
+    const delayMs = (isUrgent ? delayMsMax / 2 : delayMsMax) * (0.1 + 0.9 * random.unit());
+    const untilPatienceEndsMs = startedMs + delayMsMax - clock.nowMs();
+    await sleep(clock, untilPatienceEndsMs < 1 ? delayMs : Math.min(delayMs, untilPatienceEndsMs), signal);
   }
 }
 

@@ -30,6 +30,7 @@ async function attemptsOf(
     random,
     urls,
     delayMsMax: 10_000,
+    isUrgent: neededAfterMs === undefined,
     needed: needed.signal,
     attempt: noted,
     onFailure() {},
@@ -78,4 +79,10 @@ test('a call ends the first delay, and an attempt that fails is repeated soon, b
   const failing = await attemptsOf(5_900, [], refuse(false), 5_000);
   expect(failing.map(({ ms }) => ms - failing[0]!.ms)).toEqual([0, 250, 750]);
   expect(await attemptsOf(5_900, [], () => new Promise(() => {}), 5_000)).toHaveLength(1);
+});
+
+test('after a closed connection, a slow attempt gets 10 s before the next begins, until the search becomes urgent', async () => {
+  const attempts = await attemptsOf(70_000, [], () => new Promise(() => {}), 1_000);
+  expect(attempts.slice(0, 3).map(({ ms }) => Math.round(ms - attempts[0]!.ms))).toEqual([0, 10_000, 20_000]);
+  expect(attempts.length).toBeGreaterThan(12);
 });
