@@ -22,7 +22,7 @@ import type {
   RpcStreams,
   StreamMethod,
 } from '../../proto/rpc.ts';
-import { isRepeatable, needsConnection, noServersError } from '../server-client/retries.ts';
+import { isRepeatable, needsConnection, noServersError, paramsAfter } from '../server-client/retries.ts';
 import type { LinkStatus, ServerLink } from '../server-client/server-link.ts';
 import type { LinkHistory } from './link-history.ts';
 import { type Health, Pinger } from './pinger.ts';
@@ -138,10 +138,13 @@ export class RemoteLink implements ServerLink {
     options?: CallOptions,
   ): Promise<RpcCalls[M]['answer']> {
     const timeoutMs = Math.round((options?.timeoutMs ?? callTimeoutMsDefault) + this.pingMs / 2);
+    const { clock } = this.#ports;
+    const calledMs = clock.nowMs();
     const send = async () => {
       this.#hurry();
       const connection = await this.#acquire(currentReports.includes(method) ? 0 : timeoutMs);
-      return connection.call(method, params, { ...options, timeoutMs });
+      const current = paramsAfter(method, params, clock.nowMs() - calledMs);
+      return connection.call(method, current, { ...options, timeoutMs });
     };
     try {
       return await send();
@@ -233,10 +236,12 @@ export class RemoteLink implements ServerLink {
   async #attempt(url: string, signal: AbortSignal): Promise<void> {
     const connection = await this.#ports.connect(url, signal);
     try {
-      const answer = await this.#ping(connection);
+      // Any connection is better than none, so its preparation need not wait for the answer to the ping.
+      const early = this.#current === undefined && !signal.aborted ? this.#ports.prepare(connection) : null;
+      const [answer] = await Promise.all([this.#ping(connection), early]);
       const isBetter = () =>
         !signal.aborted && (answer.hasLeader || this.#current?.pinger.health !== 'noLeader');
-      if (isBetter()) await this.#ports.prepare(connection);
+      if (early === null && isBetter()) await this.#ports.prepare(connection);
       if (isBetter() && connection.usable) this.#use(url, connection, answer);
     } finally {
       if (connection !== this.#current?.connection) void connection.close();

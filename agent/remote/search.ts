@@ -30,7 +30,7 @@ export interface SearchPorts {
 /** Extra attempts in one round after a reverse proxy has chosen a server that is down. */
 const retriesAtOnceMax = 3;
 const roundsMax = 16;
-/** The delays before the early rounds. An early round is left out while an attempt is in progress. */
+/** The delays before the early rounds. An early round also waits until the round before it has ended. */
 const earlyDelaysMs = [250, 500, 1_000];
 /**
  * For this many of the longest delays, a search has twice as many rounds. The host is then about to be failed, and behind a shared URL
@@ -44,16 +44,18 @@ export async function search(ports: SearchPorts, firstMs: number, signal: AbortS
   const { clock, random, delayMsMax, needed } = ports;
   let rounds = 0;
   let startedMs = 0;
+  let lastRound: Promise<void> | undefined;
   const startRound = () => {
     rounds += 1;
     startedMs = clock.nowMs();
-    void runRound(ports, signal).finally(() => {
+    lastRound = runRound(ports, signal).finally(() => {
       rounds -= 1;
     });
   };
   const startEarlyRounds = async () => {
     for (const delayMs of earlyDelaysMs) {
       await sleep(clock, delayMs, signal);
+      await lastRound;
       if (rounds === 0) startRound();
     }
   };

@@ -1,6 +1,7 @@
 /** What the links to the servers do with a call that has no connection, or has lost it. */
+import { afterWait } from '../../proto/delivery-times.ts';
 import { ExpectedError } from '../../proto/errors.ts';
-import type { CallMethod, RpcCalls, StreamMethod } from '../../proto/rpc.ts';
+import type { CallMethod, ParamsOf, RpcCalls, StreamMethod } from '../../proto/rpc.ts';
 
 /** Creates the NO_SERVERS error. Its message begins with Consul's wording, which API clients recognise. `reason` may be ''. */
 export function noServersError(reason: string): ExpectedError {
@@ -13,6 +14,19 @@ export function noServersError(reason: string): ExpectedError {
  */
 export function needsConnection(method: StreamMethod): boolean {
   return method !== 'fleet.indexes';
+}
+
+/**
+ * Returns the parameters of a call that is sent `waitedMs` after it was made. The leader refuses a batch of changes whose times are old,
+ * and the agent would need two more round trips to correct that.
+ */
+export function paramsAfter<M extends CallMethod>(
+  method: M,
+  params: RpcCalls[M]['params'],
+  waitedMs: number,
+): RpcCalls[M]['params'] {
+  if (method !== 'journal.deliver') return params;
+  return afterWait(params as ParamsOf<'journal.deliver'>, Math.round(waitedMs)) as typeof params;
 }
 
 /** Whether a call without a response may be sent to another server without taking effect twice. */

@@ -21,7 +21,7 @@ import type {
 } from '../../proto/rpc.ts';
 import { Backoff } from '../../proto/tasks.ts';
 import { formatAddress } from '../../proto/text/address.ts';
-import { isRepeatable, needsConnection, noServersError } from './retries.ts';
+import { isRepeatable, needsConnection, noServersError, paramsAfter } from './retries.ts';
 import { ServerChange, type ServerConnection } from './server-change.ts';
 import type { LinkStatus, ServerLink } from './server-link.ts';
 import { StandbyConnections } from './standby-connections.ts';
@@ -212,11 +212,14 @@ export class ServerPool implements ServerLink {
     params: RpcCalls[M]['params'],
     options?: CallOptions,
   ): Promise<RpcCalls[M]['answer']> {
+    const { clock } = this.#ports;
+    const calledMs = clock.nowMs();
+    const current = () => paramsAfter(method, params, clock.nowMs() - calledMs);
     const connection = await this.#acquire();
     const isWatched = this.#slowCall === undefined;
     if (isWatched) this.#searchWhileSlow(connection);
     try {
-      const answer = await connection.call(method, params, options);
+      const answer = await connection.call(method, current(), options);
       if (isReadAnswer(answer)) {
         this.#change.watchLeader();
         if (!answer.knownLeader && answer.lastContactMs >= electionMs)
@@ -227,7 +230,7 @@ export class ServerPool implements ServerLink {
       if (!(await this.#canRetry(error, connection)) || !isRepeatable(method, params)) throw error;
       const next = await this.#acquire();
       if (next === connection && !isInterruptedRelay(error)) throw error;
-      return next.call(method, params, options);
+      return next.call(method, current(), options);
     } finally {
       if (isWatched) {
         this.#slowCall?.cancel();

@@ -3,8 +3,8 @@
  * and checks with the catalog (anti-entropy).
  */
 
+import { afterWait } from '../../../proto/delivery-times.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
-import type { ParamsOf } from '../../../proto/rpc.ts';
 import {
   builtInChecks,
   isLivenessCheckId,
@@ -24,8 +24,6 @@ import { requireOwnNode } from '../caller.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
 import { proposeForNode } from './limited-write.ts';
-
-type Delivery = ParamsOf<'journal.deliver'>;
 
 /**
  * Maximum difference between the send time of an agent's batch of changes (`sentAtWallMs`) and the leader's clock. The
@@ -186,22 +184,6 @@ async function proposeForAgent<Body extends Extract<CommandBody, { kind: 'journa
     if (isExpected(error, 'RATE_LIMITED')) synced(request.context, command.identity);
     throw error;
   }
-}
-
-/**
- * Returns the request as the agent would have sent it `waitedMs` later: the send time and the age of each change are
- * increased by `waitedMs`.
- */
-function afterWait(params: Delivery, waitedMs: number): Delivery {
-  if (waitedMs === 0) return params;
-  const { records, sentAtWallMs } = params;
-  return {
-    ...params,
-    records: records.map((record) =>
-      record.ageMs === undefined ? record : { ...record, ageMs: record.ageMs + waitedMs },
-    ),
-    ...(sentAtWallMs !== undefined && { sentAtWallMs: sentAtWallMs + waitedMs }),
-  };
 }
 
 function ofOwnNode({ identity }: { identity: AgentIdentity }, { context, caller }: MethodRequest): void {

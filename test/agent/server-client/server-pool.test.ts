@@ -293,3 +293,17 @@ test('in a large cluster, idle agents replace a lost connection over 10 s, and a
   await clock.settleFor(8_000);
   expect(servers.connections.get('s2')).toHaveLength(100);
 });
+
+test('the times in a batch of changes include the wait for another server', async () => {
+  const { clock, servers, pool } = setUp(['s1', 's2']);
+  servers.answers['journal.deliver'] = (_, server) => {
+    if (servers.down.size > 0) return { revision: 1 };
+    servers.kill(server);
+    return new Promise((_resolve, reject) =>
+      clock.after(700, () => reject(new ExpectedError('CONNECTION_LOST'))),
+    );
+  };
+  void pool.call('journal.deliver', { records: [{ ageMs: 5 }], sentAtWallMs: 1_000 } as never);
+  await clock.settleFor(1_000);
+  expect(servers.calls.at(-1)!.params).toEqual({ records: [{ ageMs: 705 }], sentAtWallMs: 1_700 });
+});

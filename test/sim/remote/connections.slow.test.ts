@@ -90,7 +90,7 @@ test.each([true, false])(
       const { seconds, ObservedAt } = observer.event(`check.changed ${name}/shop critical`);
       return seconds - observer.secondsAt(ObservedAt);
     });
-    // A new connection takes ten round trips of 150 ms, and each 502 of the proxy three more.
+    // A new connection takes nine round trips of 150 ms, and each 502 of the proxy three more.
     expect(Math.max(...delays)).toBeLessThan(4);
   },
 );
