@@ -25,8 +25,8 @@ export interface LinkView {
   readonly clusterMs: number;
   /** The time since the election or the last pause of the leader. */
   readonly leadingMs: number;
-  /** See `allowedMs`. Default: false. */
-  readonly isBusy?: boolean;
+  /** See `allowedMs`. Default: 0. */
+  readonly busyWith?: number;
   /** Lists the remote hosts that are alive: all, or those of one site. */
   alive(site?: string): readonly AliveHost[];
 }
@@ -174,7 +174,7 @@ function notReturned(view: LinkView): RemoteRow[] {
       remoteOutage?.changedClusterMs ?? 0,
       catalog.node(site)?.state === 'alive' ? (failure?.changedClusterMs ?? 0) : 0,
     );
-    return view.clusterMs - recoveredClusterMs >= allowedMs(row, view.isBusy ?? false);
+    return view.clusterMs - recoveredClusterMs >= allowedMs(row, view.busyWith ?? 0);
   });
 }
 

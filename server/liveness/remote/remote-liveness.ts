@@ -117,8 +117,13 @@ export class RemoteLiveness implements Presence {
     return nowMs;
   }
 
+  /** See `allowedMs`. */
+  #busyWith(nowMs: number): number {
+    return this.#lateReturns.areMany(nowMs) ? this.#watches.size : 0;
+  }
+
   async #round(): Promise<void> {
-    if (this.#watches.isEmpty) return;
+    if (this.#watches.size === 0) return;
     const { clock } = this.#context;
     const askedMs = this.#nowMs();
     const asked = this.#questions(askedMs);
@@ -139,7 +144,7 @@ export class RemoteLiveness implements Presence {
     });
     if (!isEnough || this.#signal.aborted) return;
     const nowMs = this.#nowMs();
-    const isBusy = this.#lateReturns.areMany(nowMs);
+    const busyWith = this.#busyWith(nowMs);
     const exits: CommandBody[] = [];
     const overdue: RemoteRow[] = [];
     const current = [...asked.keys()].filter((watch) => this.#watches.update(watch.row.name) === watch);
@@ -156,7 +161,10 @@ export class RemoteLiveness implements Presence {
       if (leave?.isOver === false) {
         watch.leftMs = nowMs - (leave.agoMs ?? Infinity);
         exits.push(stopCommand(row, leave.agoMs, nowMs, clock.wallMs()));
-      } else if (watch.isInDoubt && isOverdue(row, watch.silentMs(nowMs), nowMs - this.#resumedMs, isBusy)) {
+      } else if (
+        watch.isInDoubt &&
+        isOverdue(row, watch.silentMs(nowMs), nowMs - this.#resumedMs, busyWith)
+      ) {
         if (row.remote.sleeps) exits.push(leaveCommand(row, 'leave'));
         else overdue.push(row);
       }
@@ -213,7 +221,7 @@ export class RemoteLiveness implements Presence {
       state: state(),
       clusterMs: clusterMs(),
       leadingMs: nowMs - this.#resumedMs,
-      isBusy: this.#lateReturns.areMany(nowMs),
+      busyWith: this.#busyWith(nowMs),
       alive: (site) =>
         this.#watches.alive(site).map((watch) => ({
           row: watch.row,

@@ -11,9 +11,15 @@ export function siteWindowMs({ remote }: RemoteRow): number {
   return Math.min(remote.failedAfterMs / 3, 10_000);
 }
 
-/** How long a host may be silent. `isBusy` says that the servers are busy accepting other agents; see `late-returns.ts`. */
-export function allowedMs({ remote }: RemoteRow, isBusy: boolean): number {
-  return (isBusy ? 3 : 1) * remote.failedAfterMs;
+/** The longest time that busy servers get to accept one agent. */
+const acceptMs = 25;
+
+/**
+ * How long a host may be silent. `busyWith` is the number of all remote hosts while the servers are busy accepting agents (see
+ * `late-returns.ts`), and otherwise 0.
+ */
+export function allowedMs({ remote }: RemoteRow, busyWith: number): number {
+  return busyWith === 0 ? remote.failedAfterMs : Math.max(3 * remote.failedAfterMs, busyWith * acceptMs);
 }
 
 /**
@@ -21,10 +27,10 @@ export function allowedMs({ remote }: RemoteRow, isBusy: boolean): number {
  * host may have returned while there was no leader, so the host then gets half of `failed_after` to connect. That extra time has a limit,
  * or else frequent elections would hide a dead host.
  */
-export function isOverdue(row: RemoteRow, silentMs: number, leadingMs: number, isBusy: boolean): boolean {
+export function isOverdue(row: RemoteRow, silentMs: number, leadingMs: number, busyWith: number): boolean {
   const { failedAfterMs } = row.remote;
   return (
-    silentMs >= Math.max(allowedMs(row, isBusy), leadingMs >= failedAfterMs / 2 ? 0 : 1.5 * failedAfterMs)
+    silentMs >= Math.max(allowedMs(row, busyWith), leadingMs >= failedAfterMs / 2 ? 0 : 1.5 * failedAfterMs)
   );
 }
 

@@ -15,8 +15,8 @@ export class RemoteWatches {
     this.#nowMs = nowMs;
   }
 
-  get isEmpty(): boolean {
-    return this.#byNode.size === 0;
+  get size(): number {
+    return this.#byNode.size;
   }
 
   get(node: string): RemoteWatch | undefined {

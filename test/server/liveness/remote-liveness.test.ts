@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { ExpectedError } from '../../../proto/errors.ts';
+import type { RemoteRow } from '../../../proto/schema/catalog.ts';
 import { nodeLimitsDefault } from '../../../proto/schema/node-limits.ts';
 import type { RemoteContact, RunReport } from '../../../proto/schema/rpc/liveness.ts';
 import { RateLimits } from '../../../server/leader/rate-limits.ts';
@@ -7,6 +8,7 @@ import { leaveCommand } from '../../../server/liveness/commands.ts';
 import type { LivenessContext } from '../../../server/liveness/context.ts';
 import { Liveness } from '../../../server/liveness/liveness.ts';
 import { RemoteLiveness } from '../../../server/liveness/remote/remote-liveness.ts';
+import { allowedMs } from '../../../server/liveness/remote/rules.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { FakeGossip } from '../fakes.ts';
 import { type FsmHarness, membershipOf } from '../fsm-harness.ts';
@@ -154,6 +156,12 @@ test.each([
   });
   expect(seconds).toBe(row.seconds);
   expect(harness.newEvents().filter((line) => line.startsWith('node.failed'))).toHaveLength(row.failed);
+});
+
+test('busy servers get more time with 20,000 hosts, but only while they are busy', () => {
+  connect('r1');
+  const row = harness.fsm.state.catalog.node('r1') as RemoteRow;
+  expect([0, 1_000, 20_000].map((hosts) => allowedMs(row, hosts))).toEqual([60_000, 180_000, 500_000]);
 });
 
 test('a server that keeps restarting does not hide a dead host', async () => {
