@@ -8,7 +8,7 @@ import { remoteHandshakeTimeoutMs } from '../rpc/handshake/handshake.ts';
 import { HandshakeError } from '../rpc/handshake/handshake-error.ts';
 import type { OnSocket } from '../rpc/tcp.ts';
 import { tlsHandshakeByte } from '../rpc/tls.ts';
-import { handshakeOf } from './inner-tls.ts';
+import { handshakeOf, portContext } from './inner-tls.ts';
 import type { RemotePortEvents } from './network.ts';
 import { healthPath, type Refusal, refusalHeader } from './upgrade.ts';
 
@@ -30,7 +30,7 @@ export function acceptHttp(
   { hasLeader, onRejected }: Pick<RemotePortEvents, 'hasLeader' | 'onRejected'>,
   onUpgrade: OnUpgrade,
 ): OnSocket {
-  const secureContext = tls.createSecureContext(certificate);
+  const secureContext = portContext(certificate);
   /** The connections whose request has not arrived yet. */
   const waiting = new WeakMap<Socket, { budgeted: BudgetedConnection; timer: NodeJS.Timeout }>();
   const take = ({ socket }: IncomingMessage) => {

@@ -3,8 +3,7 @@
  * accept some wrong dates: OpenSSL reports only the last of several errors, so "expired" can hide a wrong signature.
  * OpenSSL still verifies that the other side has the private key of its certificate.
  */
-import { type KeyObject, X509Certificate } from 'node:crypto';
-import { once } from 'node:events';
+import { constants, type KeyObject, X509Certificate } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import tls from 'node:tls';
 import type { Endpoint } from '../host.ts';
@@ -31,11 +30,11 @@ class RemoteStream extends SocketStream {
   }
 }
 
-/** Returns the certificate of the other side if the CA with this public key has signed it, whatever its dates. */
-function signedCertificate(socket: tls.TLSSocket, caKey: KeyObject): X509Certificate | null {
-  const raw = socket.getPeerCertificate()?.raw;
-  const certificate = raw === undefined ? null : new X509Certificate(raw);
-  return certificate?.verify(caKey) ? certificate : null;
+/** Whether the other side has shown the certificate of a remote port that this CA has signed, whatever its dates. */
+function isPortOf(socket: tls.TLSSocket, ca: string): boolean {
+  const certificate = socket.getPeerX509Certificate();
+  if (!certificate?.verify(new X509Certificate(ca).publicKey)) return false;
+  return certificate.checkHost(remotePortName, { subject: 'never', wildcards: false }) !== undefined;
 }
 
 export interface Credentials {
@@ -64,10 +63,7 @@ export async function connectTls(
     rejectUnauthorized: false,
   });
   await handshakeOf(secured, 'secureConnect');
-  const certificate =
-    ca === undefined ? undefined : signedCertificate(secured, new X509Certificate(ca).publicKey);
-  if (ca === undefined || certificate?.checkHost(remotePortName, { subject: 'never', wildcards: false }))
-    return new RemoteStream(remote, secured);
+  if (ca === undefined || isPortOf(secured, ca)) return new RemoteStream(remote, secured);
   secured.destroy();
   return null;
 }
@@ -88,30 +84,44 @@ export async function acceptTls(
   const options = { isServer: true, secureContext, requestCert: true, rejectUnauthorized: false };
   const secured = new tls.TLSSocket(socket, options);
   await handshakeOf(secured, 'secure');
-  const shown = certificateOf(secured, false)();
-  const signed = shown && signedCertificate(secured, caKey);
-  const certificate = signed ? withDates(shown, signed) : shown && { ...shown, isVerified: false };
-  return new RemoteStream(
-    remote,
-    secured,
-    budgeted,
-    () => false,
-    () => certificate,
-  );
+  return streamWith(verifiedCertificate(secured, caKey), secured, remote, budgeted);
 }
 
-function withDates(shown: PeerCertificate, { validFrom, validTo }: X509Certificate): PeerCertificate {
-  const validUntilWallMs = Date.parse(validTo);
-  const isVerified = Date.parse(validFrom) <= Date.now() && Date.now() < validUntilWallMs;
+function streamWith(certificate: PeerCertificate | null, socket: tls.TLSSocket, remote: Endpoint, budgeted: BudgetedConnection) {
+  return new RemoteStream(remote, socket, budgeted, () => false, () => certificate);
+}
+
+function verifiedCertificate(socket: tls.TLSSocket, caKey: KeyObject): PeerCertificate | null {
+  const shown = certificateOf(socket, false)();
+  const x509 = socket.getPeerX509Certificate();
+  if (shown === null || !x509?.verify(caKey)) return shown && { ...shown, isVerified: false };
+  const validUntilWallMs = Date.parse(x509.validTo);
+  const isVerified = Date.parse(x509.validFrom) <= Date.now() && Date.now() < validUntilWallMs;
   return { ...shown, isVerified, validUntilWallMs };
 }
 
 /** Waits for the event that ends a handshake. Rejects after an error, and also if the socket just closes. */
-export function handshakeOf(socket: tls.TLSSocket, event: 'secure' | 'secureConnect'): Promise<unknown> {
+export function handshakeOf(socket: tls.TLSSocket, event: 'secure' | 'secureConnect'): Promise<void> {
   // A server's socket that no `tls.Server` has made reports an invalid record only with `_tlsError`.
-  for (const failure of ['error', '_tlsError']) socket.on(failure, (error: Error) => socket.destroy(error));
-  const closed = once(socket, 'close').then(() => {
-    throw Object.assign(new Error('the connection was closed'), { code: 'ECONNRESET' });
+  socket.on('error', destroyThis).on('_tlsError', destroyThis);
+  return new Promise((resolve, reject) => {
+    const onClose = () => reject(Object.assign(new Error('the connection was closed'), { code: 'ECONNRESET' }));
+    const onSecure = () => {
+      socket.off(event, onSecure).off('error', reject).off('close', onClose);
+      resolve();
+    };
+    socket.on(event, onSecure).on('error', reject).on('close', onClose);
   });
-  return Promise.race([once(socket, event), closed]);
+}
+
+function destroyThis(this: tls.TLSSocket, error: Error): void {
+  this.destroy(error);
+}
+
+/**
+ * Creates the context for one of the port's two layers of TLS. No agent resumes a session, and a session ticket would make OpenSSL
+ * encode and parse the agent's certificate again.
+ */
+export function portContext(options: tls.SecureContextOptions): tls.SecureContext {
+  return tls.createSecureContext({ ...options, secureOptions: constants.SSL_OP_NO_TICKET });
 }

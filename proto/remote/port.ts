@@ -10,7 +10,6 @@
 import { X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import tls from 'node:tls';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { fingerprintOf } from '../enrollment/join-token.ts';
 import { messageOf } from '../errors.ts';
@@ -22,7 +21,7 @@ import { remoteHandshakeTimeoutMs } from '../rpc/handshake/handshake.ts';
 import { HandshakeError } from '../rpc/handshake/handshake-error.ts';
 import { listenTcp, type OnSocket } from '../rpc/tcp.ts';
 import { acceptHttp, refuseUpgrade } from './http-listener.ts';
-import { type Acceptor, acceptTls, innerTlsVersion } from './inner-tls.ts';
+import { type Acceptor, acceptTls, innerTlsVersion, portContext } from './inner-tls.ts';
 import type { RemotePortEvents } from './network.ts';
 import { type Purpose, subprotocolOf } from './upgrade.ts';
 import { streamOf, webSocketOptions } from './websocket-stream.ts';
@@ -83,7 +82,7 @@ class RemotePort {
   constructor({ ca, inner }: PortCertificates, events: RemotePortEvents) {
     this.#events = events;
     this.#acceptor = {
-      secureContext: tls.createSecureContext({ ...inner, ca: [], minVersion: innerTlsVersion }),
+      secureContext: portContext({ ...inner, ca: [], minVersion: innerTlsVersion }),
       caKey: new X509Certificate(ca).publicKey,
     };
     const purposes = ['rpc', 'enroll'] as const;
