@@ -128,7 +128,7 @@ export class ConnectionBudget {
     this.#sources.set(name, source);
     this.#entries.set(key, entry);
     source.entries.add(entry);
-    socket.once('close', connection.release);
+    socket.on('close', connection.release);
     return connection;
   }
 
@@ -260,6 +260,7 @@ export class ConnectionBudget {
   #remove(entry: Entry): void {
     const { source } = entry;
     if (!source.entries.delete(entry)) return;
+    entry.socket.off('close', entry.connection.release);
     this.#entries.delete(entry.key);
     this.#waitingForTls.delete(entry);
     source.bytes -= entry.bytes;

@@ -4,10 +4,10 @@ import type { Socket } from 'node:net';
 import tls from 'node:tls';
 import type { BudgetedConnection } from '../listeners/connection-budget.ts';
 import { nodeHttp } from '../node-http.ts';
-import { remoteHandshakeTimeoutMs } from '../rpc/handshake/handshake.ts';
 import { HandshakeError } from '../rpc/handshake/handshake-error.ts';
 import type { OnSocket } from '../rpc/tcp.ts';
 import { tlsHandshakeByte } from '../rpc/tls.ts';
+import { type Deadline, startDeadline } from './deadline.ts';
 import { handshakeOf, portContext } from './inner-tls.ts';
 import type { RemotePortEvents } from './network.ts';
 import { healthPath, type Refusal, refusalHeader } from './upgrade.ts';
@@ -32,7 +32,7 @@ export function acceptHttp(
 ): OnSocket {
   const secureContext = portContext(certificate);
   /** The connections whose request has not arrived yet. */
-  const waiting = new WeakMap<Socket, { budgeted: BudgetedConnection; timer: NodeJS.Timeout }>();
+  const waiting = new WeakMap<Socket, { budgeted: BudgetedConnection; deadline: Deadline }>();
   const take = ({ socket }: IncomingMessage) => {
     const found = waiting.get(socket);
     if (!waiting.delete(socket)) socket.destroy();
@@ -52,17 +52,17 @@ export function acceptHttp(
   server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
     const found = take(request);
     if (found === undefined || socket.destroyed) return;
-    clearTimeout(found.timer);
+    found.deadline.cancel();
     onUpgrade(request, head, found.budgeted);
   });
   return (socket, budgeted) => {
-    const timer = setTimeout(() => socket.destroy(), remoteHandshakeTimeoutMs);
+    const deadline = startDeadline(socket);
     const serve = (connection: Socket) => {
-      waiting.set(connection, { budgeted, timer });
+      waiting.set(connection, { budgeted, deadline });
       server.emit('connection', connection);
       connection.resume();
     };
-    socket.on('error', () => {}).once('close', () => clearTimeout(timer));
+    socket.on('error', ignore);
     socket.once('data', (chunk: Buffer) => {
       socket.pause();
       if (chunk[0] !== tlsHandshakeByte) {
@@ -79,6 +79,8 @@ export function acceptHttp(
     });
   };
 }
+
+function ignore(): void {}
 
 export function refuseUpgrade(socket: Socket, refusal: Refusal): void {
   const [status, text] = refusals[refusal];

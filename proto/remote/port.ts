@@ -17,9 +17,9 @@ import type { Endpoint } from '../host.ts';
 import { type BudgetedConnection, ConnectionBudget } from '../listeners/connection-budget.ts';
 import { connectionLimit } from '../listeners/connection-limit.ts';
 import type { StreamServer } from '../rpc/byte-stream.ts';
-import { remoteHandshakeTimeoutMs } from '../rpc/handshake/handshake.ts';
 import { HandshakeError } from '../rpc/handshake/handshake-error.ts';
 import { listenTcp, type OnSocket } from '../rpc/tcp.ts';
+import { startDeadline } from './deadline.ts';
 import { acceptHttp, refuseUpgrade } from './http-listener.ts';
 import { type Acceptor, acceptTls, innerTlsVersion, portContext } from './inner-tls.ts';
 import type { RemotePortEvents } from './network.ts';
@@ -107,13 +107,12 @@ class RemotePort {
     }
     asStranger.release();
     const budgeted = this.budget.add(socket);
-    const timer = setTimeout(() => socket.destroy(), remoteHandshakeTimeoutMs);
-    socket.once('close', () => clearTimeout(timer));
+    const deadline = startDeadline(socket);
     // A caller waits before the upgrade, because then it holds the least memory.
     budgeted.queueForTls(head, () => {
-      timer.refresh();
+      deadline.restart();
       this.#webSockets.handleUpgrade(request, socket, Buffer.alloc(0), (webSocket) => {
-        void this.#secure(webSocket, socket, remote, budgeted, purpose).finally(() => clearTimeout(timer));
+        void this.#secure(webSocket, socket, remote, budgeted, purpose).finally(deadline.cancel);
       });
     });
   }

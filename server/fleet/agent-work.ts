@@ -4,6 +4,7 @@
  */
 
 import { createHash } from 'node:crypto';
+import { hashText } from '../../proto/hash.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import type { AgentWork } from '../../proto/schema/rpc/fleet.ts';
 import { mapSliced } from '../../proto/slices/lists.ts';
@@ -54,4 +55,17 @@ export function* workOf(
     checks: parsed('targets', row).checks,
   }));
   return { index, digest, work: { checks, targets } };
+}
+
+/** How many agents are told of a changed fleet check in each second. Each then calls the leader, and soon sends its first result. */
+const announcedPerSecond = 1_500;
+
+/**
+ * Returns how long a server waits before it tells an agent of the change with this index. A change of the fleet checks concerns all agents,
+ * whose calls would keep the servers from running Raft if they came at the same moment. A change of a host's targets is not delayed.
+ */
+export function announceDelayMs({ catalog }: Readonly<State>, node: string, index: number): number {
+  const [ofAll] = workTopics(node);
+  if (index !== catalog.indexes.of(ofAll) || catalog.nodeCount < announcedPerSecond / 10) return 0;
+  return Math.floor(((hashText(node) % catalog.nodeCount) * 1_000) / announcedPerSecond);
 }

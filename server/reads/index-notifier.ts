@@ -61,9 +61,12 @@ export class IndexNotifier {
     else this.#prefixLengths.set(length, count);
   }
 
-  /** Yields the index of the query's result each time it rises, starting above `after`, until `signal` aborts. `owner` is charged for the time. */
+  /**
+   * Yields the index of the query's result each time it rises, starting above `after`, until `signal` aborts. `owner` is charged for the time.
+   * `delayMs` says how long to hold back an index, except for the first one if `after` is 0. Default: not at all.
+   */
   async *indexes<Query>(
-    read: Pick<Read<Query, unknown>, 'topics' | 'index'>,
+    read: Pick<Read<Query, unknown>, 'topics' | 'index'> & { delayMs?(index: number): number },
     query: Query,
     after: number,
     signal: AbortSignal,
@@ -82,6 +85,8 @@ export class IndexNotifier {
       const found = runPromptly(this.#clock, look, owner);
       const { index, change } = found instanceof Promise ? await found : found;
       if (index > last) {
+        const delayMs = last === 0 ? 0 : (read.delayMs?.(index) ?? 0);
+        if (delayMs > 0) await sleep(this.#clock, delayMs, signal);
         last = index;
         yield { index };
         await sleep(this.#clock, gatherMs, signal);

@@ -9,7 +9,7 @@ import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { fleetRpc } from '../../../proto/schema/rpc/fleet.ts';
 import { mapSliced } from '../../../proto/slices/lists.ts';
 import { runSliced } from '../../../proto/slices/scheduler.ts';
-import { workIndex, workOf } from '../../fleet/agent-work.ts';
+import { announceDelayMs, workIndex, workOf } from '../../fleet/agent-work.ts';
 import { cronJobStatus, pingCommand } from '../../fleet/cron-jobs.ts';
 import { effectsOf } from '../../fleet/effects.ts';
 import { exportedNotify } from '../../fleet/notify-secrets.ts';
@@ -90,7 +90,10 @@ export const fleetMethods = defineMethods(fleetRpc, {
     handle: ({ node }, { context, consensus, caller }, signal) =>
       untilStopped(context, signal, (ended) =>
         consensus.indexNotifier.indexes(
-          { topics: () => workTopics(node) },
+          {
+            topics: () => workTopics(node),
+            delayMs: (index) => announceDelayMs(consensus.fsm.state, node, index),
+          },
           null,
           0,
           ended.signal,

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import type { CatalogQuery } from '../../../proto/rpc.ts';
+import { announceDelayMs } from '../../../server/fleet/agent-work.ts';
+import { workTopics } from '../../../server/fsm/fleet/state.ts';
 import { catalogRead } from '../../../server/reads/catalog.ts';
 import { IndexNotifier } from '../../../server/reads/index-notifier.ts';
 import { indexOf } from '../../../server/reads/read.ts';
@@ -65,4 +67,35 @@ test('a replaced catalog wakes every index stream', async () => {
   const index = 1_000;
   await change(() => harness.fsm.state.catalog.indexes.changeAll(index));
   expect(indexes).toEqual([index]);
+});
+
+test('a changed fleet check reaches the agents of a large fleet one after the other, and a changed target at once', async () => {
+  const harness = new FsmHarness();
+  const { state } = harness.fsm;
+  const clock = new VirtualClock();
+  const notifier = new IndexNotifier(clock, () => state);
+  const abort = new AbortController();
+  const nodes = Array.from({ length: 300 }, (_, n) => `web-${n}`);
+  for (const node of nodes) harness.alive(node);
+  let told = 0;
+  const streams = nodes.map(async (node) => {
+    const delayMs = (index: number) => announceDelayMs(state, node, index);
+    const read = { topics: () => workTopics(node), delayMs };
+    for await (const _ of notifier.indexes(read, null, 0, abort.signal, node)) told += 1;
+  });
+  const toldWithin = async (ms: number, changed?: readonly [topic: string, index: number]) => {
+    if (changed) state.catalog.indexes.change(...changed);
+    notifier.notify();
+    await clock.settleFor(ms);
+    const count = told;
+    told = 0;
+    return count;
+  };
+  expect(await toldWithin(20)).toBe(300);
+  expect(await toldWithin(1, [workTopics('web-7')[1], 1_000])).toBe(1);
+  const early = await toldWithin(50, [workTopics('')[0], 1_001]);
+  expect(early).toBeLessThan(100);
+  expect(await toldWithin(200)).toBe(300 - early);
+  abort.abort();
+  await Promise.all(streams);
 });
