@@ -108,6 +108,8 @@ export type RpcHandlers = {
    * reject to refuse the request. Default: `inputLimits.usual`.
    */
   limitOf?(method: string, peer: RpcPeer): InputLimit | Promise<InputLimit>;
+  /** Returns the small answer to a frequent call that needs no token and no waiting, or undefined to leave the call to `calls`. */
+  answerAtOnce?(method: string, params: unknown, peer: RpcPeer): object | undefined;
   calls: {
     [M in CallMethod]: (params: RpcCalls[M]['params'], peer: RpcPeer) => Promise<RpcCalls[M]['answer']>;
   };

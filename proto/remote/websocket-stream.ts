@@ -5,6 +5,9 @@ import type { WebSocket } from 'ws';
 /** Size of the largest message. A receiver holds a whole message in memory before TLS sees its first byte. */
 const messageBytesMax = 32 * 1024;
 
+/** TLS gets a message in pieces that fit into its first buffer of 1 KiB. Otherwise Node.js adds a buffer of 16 KiB, and never frees it. */
+const pieceBytes = 1_000;
+
 /** The options of `ws` for both ends. The limits on parts bound the memory of a message that arrives byte by byte. */
 export const webSocketOptions = {
   maxPayload: messageBytesMax,
@@ -26,7 +29,10 @@ export function streamOf(webSocket: WebSocket): Duplex {
       for (; bytes.length - start > messageBytesMax; start += messageBytesMax)
         webSocket.send(bytes.subarray(start, start + messageBytesMax));
       // A failed send closes the WebSocket, which ends this stream.
-      webSocket.send(bytes.subarray(start), () => done());
+      if (webSocket.bufferedAmount >= messageBytesMax) return webSocket.send(bytes.subarray(start), () => done());
+      // Waiting for a small write would cost each ping one more turn of the event loop.
+      webSocket.send(bytes.subarray(start));
+      done();
     },
     final(done) {
       webSocket.close();
@@ -38,7 +44,8 @@ export function streamOf(webSocket: WebSocket): Duplex {
     },
   });
   webSocket.on('message', (message: Buffer) => {
-    if (!stream.push(message)) webSocket.pause();
+    for (let start = 0; start < message.length; start += pieceBytes)
+      if (!stream.push(message.subarray(start, start + pieceBytes))) webSocket.pause();
   });
   // An invalid frame is only the end of the connection. Caddy 2.6 sends one to every server when it reloads.
   webSocket.on('error', () => webSocket.terminate());

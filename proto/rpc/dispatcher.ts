@@ -3,7 +3,7 @@
  * handlers is limited; further requests are rejected with BUSY.
  */
 
-import { beyondLimit, decode, type InputLimit, isWithin } from '../codec.ts';
+import { beyondLimit, decode, encode, type InputLimit, isWithin } from '../codec.ts';
 import { ExpectedError, isExpected } from '../errors.ts';
 import type { Clock } from '../host.ts';
 import { freeBuffer } from '../listeners/free-buffer.ts';
@@ -23,7 +23,7 @@ export const callsServedMax = 4096;
 export const streamsServedMax = 16_384;
 
 /** The RPC methods that this side of a connection implements. Calls of any other method are rejected. */
-export interface Handlers extends Pick<RpcHandlers, 'limitOf'> {
+export interface Handlers extends Pick<RpcHandlers, 'limitOf' | 'answerAtOnce'> {
   readonly calls?: Partial<RpcHandlers['calls']>;
   readonly messages?: Partial<RpcHandlers['messages']>;
   readonly streams?: Partial<RpcHandlers['streams']>;
@@ -117,7 +117,9 @@ export class Dispatcher {
 
   #start(frame: Frame, onIdle: () => void): void {
     const request = decodeRequest(frame);
-    if (frame.kind === 'call') void this.#answer(frame.id, request).then(onIdle);
+    const answer = frame.kind === 'call' && this.#host.handlers.answerAtOnce?.(request.method, request.params, this.#peer());
+    if (answer) this.#writeBuffer.send(encodeFrame('answer', frame.id, encode(answer)));
+    else if (frame.kind === 'call') void this.#answer(frame.id, request).then(onIdle);
     else if (frame.kind === 'open') void this.#stream(frame.id, request).then(onIdle);
     else this.#receiveMessage(request);
   }

@@ -12,6 +12,7 @@ import { ForwardingLimits } from './forwarding-limits.ts';
 import { type Method, MethodRequest, type PerRequest } from './method.ts';
 import { type MethodContext, untilStopped } from './methods/context.ts';
 import { methods } from './methods/index.ts';
+import { answerValidPing } from './methods/remote.ts';
 import { requireRemoteAccess } from './remote-access.ts';
 import { requestLimit } from './request-limit.ts';
 
@@ -36,7 +37,8 @@ export function makeHandlers(context: MethodContext): RpcHandlers {
     handlers[method.kind][name] = (raw: unknown, peer: RpcPeer, signal: AbortSignal) =>
       runners[method.kind](contextOf(peer), named, raw, peer, signal);
   }
-  return { ...(handlers as RpcHandlers), limitOf: (name, peer) => limitOf(contextOf(peer), name, peer) };
+  return { ...(handlers as RpcHandlers), limitOf: (name, peer) => limitOf(contextOf(peer), name, peer),
+ answerAtOnce: (name, params, peer) => (name === 'remote.ping' ? answerValidPing(context, params, peer) : undefined) };
 }
 
 function limitOf(context: MethodContext, name: string, peer: RpcPeer) {

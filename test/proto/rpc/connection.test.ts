@@ -390,3 +390,12 @@ test('random input never crashes a connection', async () => {
     { numRuns: 150 },
   );
 });
+
+test('a call that is answered at once does not reach its handler, and any other call does', async () => {
+  const { near } = await connected({
+    answerAtOnce: (_, params) => ((params as { urls: number }).urls === 1 ? { hasLeader: true } : undefined),
+    calls: { 'remote.ping': async () => ({ hasLeader: false }) },
+  });
+  const answers = await Promise.all([1, 2].map((urls) => near.call('remote.ping', { urls })));
+  expect(answers).toEqual([{ hasLeader: true }, { hasLeader: false }]);
+});
