@@ -87,8 +87,19 @@ export async function acceptTls(
   return streamWith(verifiedCertificate(secured, caKey), secured, remote, budgeted);
 }
 
-function streamWith(certificate: PeerCertificate | null, socket: tls.TLSSocket, remote: Endpoint, budgeted: BudgetedConnection) {
-  return new RemoteStream(remote, socket, budgeted, () => false, () => certificate);
+function streamWith(
+  certificate: PeerCertificate | null,
+  socket: tls.TLSSocket,
+  remote: Endpoint,
+  budgeted: BudgetedConnection,
+) {
+  return new RemoteStream(
+    remote,
+    socket,
+    budgeted,
+    () => false,
+    () => certificate,
+  );
 }
 
 function verifiedCertificate(socket: tls.TLSSocket, caKey: KeyObject): PeerCertificate | null {
@@ -105,7 +116,8 @@ export function handshakeOf(socket: tls.TLSSocket, event: 'secure' | 'secureConn
   // A server's socket that no `tls.Server` has made reports an invalid record only with `_tlsError`.
   socket.on('error', destroyThis).on('_tlsError', destroyThis);
   return new Promise((resolve, reject) => {
-    const onClose = () => reject(Object.assign(new Error('the connection was closed'), { code: 'ECONNRESET' }));
+    const onClose = () =>
+      reject(Object.assign(new Error('the connection was closed'), { code: 'ECONNRESET' }));
     const onSecure = () => {
       socket.off(event, onSecure).off('error', reject).off('close', onClose);
       resolve();

@@ -29,7 +29,8 @@ export function streamOf(webSocket: WebSocket): Duplex {
       for (; bytes.length - start > messageBytesMax; start += messageBytesMax)
         webSocket.send(bytes.subarray(start, start + messageBytesMax));
       // A failed send closes the WebSocket, which ends this stream.
-      if (webSocket.bufferedAmount >= messageBytesMax) return webSocket.send(bytes.subarray(start), () => done());
+      if (webSocket.bufferedAmount >= messageBytesMax)
+        return webSocket.send(bytes.subarray(start), () => done());
       // Waiting for a small write would cost each ping one more turn of the event loop.
       webSocket.send(bytes.subarray(start));
       done();

@@ -117,7 +117,9 @@ export class Dispatcher {
 
   #start(frame: Frame, onIdle: () => void): void {
     const request = decodeRequest(frame);
-    const answer = frame.kind === 'call' && this.#host.handlers.answerAtOnce?.(request.method, request.params, this.#peer());
+    const answer =
+      frame.kind === 'call' &&
+      this.#host.handlers.answerAtOnce?.(request.method, request.params, this.#peer());
     if (answer) this.#writeBuffer.send(encodeFrame('answer', frame.id, encode(answer)));
     else if (frame.kind === 'call') void this.#answer(frame.id, request).then(onIdle);
     else if (frame.kind === 'open') void this.#stream(frame.id, request).then(onIdle);

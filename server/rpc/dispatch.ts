@@ -37,8 +37,12 @@ export function makeHandlers(context: MethodContext): RpcHandlers {
     handlers[method.kind][name] = (raw: unknown, peer: RpcPeer, signal: AbortSignal) =>
       runners[method.kind](contextOf(peer), named, raw, peer, signal);
   }
-  return { ...(handlers as RpcHandlers), limitOf: (name, peer) => limitOf(contextOf(peer), name, peer),
- answerAtOnce: (name, params, peer) => (name === 'remote.ping' ? answerValidPing(context, params, peer) : undefined) };
+  return {
+    ...(handlers as RpcHandlers),
+    limitOf: (name, peer) => limitOf(contextOf(peer), name, peer),
+    answerAtOnce: (name, params, peer) =>
+      name === 'remote.ping' ? answerValidPing(context, params, peer) : undefined,
+  };
 }
 
 function limitOf(context: MethodContext, name: string, peer: RpcPeer) {

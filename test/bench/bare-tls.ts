@@ -62,7 +62,9 @@ async function measure(layers: number, pair: KeyPair, count: number): Promise<vo
   const handshakeMs = ((full.micros - empty.micros) / count / 1_000).toFixed(2);
   const kibibytes = ((full.rss - empty.rss) / count / 1_024).toFixed(0);
   const pingMicros = ((after.micros - before.micros) / pings).toFixed(0);
-  console.log(`${layers} layers of TLS: ${handshakeMs} ms to connect, ${kibibytes} KiB, ${pingMicros} µs for a ping`);
+  console.log(
+    `${layers} layers of TLS: ${handshakeMs} ms to connect, ${kibibytes} KiB, ${pingMicros} µs for a ping`,
+  );
   for (const socket of sockets) socket.destroy();
   server.disconnect();
 }

@@ -35,14 +35,14 @@ export function answerValidPing(context: MethodContext, params: unknown, { isRem
 }
 
 function pingAnswer(context: MethodContext, urlsHash: number): ResultOf<'remote.ping'> {
-      const urls = context.remoteUrls.current();
-      const { raftNode, fsm } = context.consensus() ?? {};
-      const hasLeader = (raftNode?.softState.leader ?? null) !== null;
-      const spreadMs = Math.round(spreadMsPerNode * (fsm?.state.catalog.nodeCount ?? 0));
-      return {
-        hasLeader,
-        ...(!hasLeader && raftNode && { leaderlessMs: Math.round(raftNode.lastContactMs) }),
-        ...(spreadMs >= spreadMsMin && { spreadMs }),
-        ...(hashOfUrls(urls) !== urlsHash && { urls }),
-      };
+  const urls = context.remoteUrls.current();
+  const { raftNode, fsm } = context.consensus() ?? {};
+  const hasLeader = (raftNode?.softState.leader ?? null) !== null;
+  const spreadMs = Math.round(spreadMsPerNode * (fsm?.state.catalog.nodeCount ?? 0));
+  return {
+    hasLeader,
+    ...(!hasLeader && raftNode && { leaderlessMs: Math.round(raftNode.lastContactMs) }),
+    ...(spreadMs >= spreadMsMin && { spreadMs }),
+    ...(hashOfUrls(urls) !== urlsHash && { urls }),
+  };
 }
