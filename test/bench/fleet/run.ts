@@ -10,6 +10,7 @@
  *     --seconds 60         of the phases `idle` and `steady`
  *     --burst-seconds 10   in which one check fails on every host
  *     --scheme https       with `http`, the only TLS is that inside the WebSocket
+ *     --failed-after 60    seconds of `remote.failed_after` for the light agents; 120 halves their pings, for a machine that is too slow
  *     --network 127.25     the first two bytes of all addresses
  *     --prepared FOLDER    keeps the enrolled hosts there, and uses them in later runs with the same `--real` and at most as many agents
  *     --profile FOLDER     writes a CPU profile of each server and phase, and prints the live heap
@@ -48,6 +49,7 @@ const { values } = parseArgs({
     seconds: text('60'),
     'burst-seconds': text('10'),
     scheme: text('https'),
+    'failed-after': text('60'),
     network: text('127.25'),
     prepared: { type: 'string' },
     profile: { type: 'string' },
@@ -62,6 +64,7 @@ const chosen = values.phases.split(',').filter((name) => name !== '') as Phase[]
 if (chosen.some((name) => name === 'join' || !laterPhases.includes(name)))
   throw new Error(`--phases takes some of ${laterPhases.join()}`);
 const { network, scheme, profile } = values;
+const failedAfterMs = Number(values['failed-after']) * 1_000;
 
 console.log(`${machineLine()}, ${JSON.stringify(values)}`);
 const others = values.compare === undefined ? {} : await figuresOf(values.compare);
@@ -83,7 +86,7 @@ const agents = new Agents({
   ...common,
   count,
   real,
-  urls: servers.remoteUrls,
+  settings: { urls: servers.remoteUrls, failedAfterMs },
   serviceUrl: await new CheckedService().listen(() => {}),
   onLog: (line) => logs.add('an agent', line),
 });
@@ -103,6 +106,7 @@ const phases = new Phases({
   real,
   seconds,
   burstSeconds,
+  failedAfterMs,
   emptyRssMiB,
 });
 const figures: Figures = { enrollMs };

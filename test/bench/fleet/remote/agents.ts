@@ -1,4 +1,5 @@
 /** All remote agents: `node-0` and so on. The first ones are real processes, and the others are light agents in a few processes. */
+
 import { getPriority, setPriority } from 'node:os';
 import { cpuMs } from '../../support/figures.ts';
 import { serviceNames } from '../changes.ts';
@@ -7,14 +8,15 @@ import { agentConfig, outputOf } from './checks.ts';
 import { Driver } from './driver.ts';
 import type { BulkEnrollment, EnrolledHost } from './enroll.ts';
 import { Host, type HostOptions } from './host.ts';
+import type { RemoteSettings } from './light-agent.ts';
 
 export interface AgentsOptions extends HostOptions {
   readonly network: string;
   readonly count: number;
   /** How many of them are real. At most 250. */
   readonly real: number;
-  /** Of the servers' remote ports. */
-  readonly urls: readonly string[];
+  /** Of the light agents. */
+  readonly settings: RemoteSettings;
   /** What the HTTP checks of the real agents ask. */
   readonly serviceUrl: string;
 }
@@ -78,11 +80,15 @@ export class Agents {
   }
 
   start(number: number): void {
-    const { count, urls, serviceUrl } = this.#options;
+    const { count, settings, serviceUrl } = this.#options;
     const services = serviceNames(number, count);
     const real = this.#real[number];
     if (real === undefined) {
-      void this.#driverOf(number).call('start', { host: this.enrolled[`node-${number}`]!, urls, services });
+      void this.#driverOf(number).call('start', {
+        host: this.enrolled[`node-${number}`]!,
+        settings,
+        services,
+      });
       return;
     }
     real.configure(agentConfig(services, serviceUrl + real.name));

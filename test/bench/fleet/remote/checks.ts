@@ -23,6 +23,12 @@ export function agentConfig(serviceNames: readonly string[], url: string): objec
       tags: ['v1'],
       checks: at === serviceOf('http') ? [http] : [],
     })),
-    checks: ttlCheckIds.map((id) => ({ id, name: id, ttl: '240h', status: 'passing', affects_discovery: true })),
+    checks: ttlCheckIds.map((id) => ({
+      id,
+      name: id,
+      ttl: '240h',
+      status: 'passing',
+      affects_discovery: true,
+    })),
   };
 }

@@ -3,7 +3,7 @@ import { Socket, type TcpSocketConnectOpts } from 'node:net';
 import type { Logger } from '../../../../proto/logger.ts';
 import type { CheckChange } from '../messages.ts';
 import { type EnrolledHost, enrollHost, enrollInBulk } from './enroll.ts';
-import { type LightAgent, startLightAgent } from './light-agent.ts';
+import { type LightAgent, type RemoteSettings, startLightAgent } from './light-agent.ts';
 
 // The servers count connections by address, and the product has no setting for the source address.
 const connect = Socket.prototype.connect as (options: TcpSocketConnectOpts) => Socket;
@@ -24,13 +24,13 @@ const methods = {
   enrollInBulk,
   start: async ({
     host,
-    urls,
+    settings,
     services,
   }: {
     host: EnrolledHost;
-    urls: readonly string[];
+    settings: RemoteSettings;
     services: readonly string[];
-  }) => void agents.set(host.node, await startLightAgent(host, urls, services, logger)),
+  }) => void agents.set(host.node, await startLightAgent(host, settings, services, logger)),
   change: async ({ node, check, status }: CheckChange) => agents.get(node)!.setStatus(check, status),
   count: async (_: null) => {
     const all = [...agents.values()];

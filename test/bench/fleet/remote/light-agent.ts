@@ -28,10 +28,14 @@ import { checkIds, outputOf, serviceOf } from './checks.ts';
 import type { EnrolledHost } from './enroll.ts';
 
 const [clock, random] = [hostClock(), hostRandom()];
-/** The default of `remote.failed_after`. */
-const failedAfterMs = 60_000;
 /** As in `agent/start/remote-cluster.ts`. */
 const claimWaitMs = 1_500;
+
+/** `remote.urls` and `remote.failed_after`. */
+export interface RemoteSettings {
+  readonly urls: readonly string[];
+  readonly failedAfterMs: number;
+}
 
 export interface LightAgent {
   isConnected(): boolean;
@@ -54,7 +58,7 @@ function unused(): never {
 
 export async function startLightAgent(
   { node, nodeId, secret, credentials }: EnrolledHost,
-  urls: readonly string[],
+  { urls, failedAfterMs }: RemoteSettings,
   serviceNames: readonly string[],
   logger: Logger,
 ): Promise<LightAgent> {

@@ -23,6 +23,7 @@ export interface Scene {
   readonly seconds: number;
   /** The time in which all hosts fail in the phase `burst`. */
   readonly burstSeconds: number;
+  readonly failedAfterMs: number;
   /** Of the largest server before the first host was enrolled. */
   readonly emptyRssMiB: number;
 }
@@ -32,8 +33,8 @@ const joiningMax = 250;
 const steadyPerSecond = 50;
 /** Most failures of the phase `steady` end before the default delay of notifications, 3 s. */
 const failure = { shortMs: 1_000, lastingMs: 10_000, lastingEvery: 100 };
-/** A host without a connection fails after 60 s. */
-const verdictMs = 75_000;
+/** How long after `remote.failed_after` a false failure is still awaited. */
+const verdictMarginMs = 15_000;
 
 const secondsSince = (startMs: number) => `${((performance.now() - startMs) / 1_000).toFixed(1)} s`;
 const waitFor = (what: string, isDone: () => boolean) =>
@@ -136,7 +137,7 @@ export class Phases {
       await Promise.all(servers.hosts.map((host) => servers.stop(host, 'SIGKILL')));
       for (const host of servers.hosts) servers.start(host);
     });
-    await Promise.all([this.#untilConnected(), pause(verdictMs)]);
+    await Promise.all([this.#untilConnected(), pause(this.#scene.failedAfterMs + verdictMarginMs)]);
     await this.#untilInSync();
     // A change shows that the real agents are back too.
     for (const status of ['critical', 'passing'] as const)
