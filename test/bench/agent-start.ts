@@ -110,13 +110,14 @@ interface Cluster {
   readonly token: string;
 }
 
-async function startCluster(checkout: string, isSecure: boolean): Promise<Cluster> {
+async function startCluster(checkout: string, isSecure: boolean, hasRemotePort = false): Promise<Cluster> {
   const server = new Host(checkout);
   const { address, home } = server;
   if (isSecure) {
     await server.setUp('init', '--bind', address);
     const remote = `remote: { advertise_url: "https://${address}:8443" }`;
-    server.write('remote.yaml', `ports: { remote: 8443 }\naddresses: { remote: ${address} }\n${remote}\n`);
+    if (hasRemotePort)
+      server.write('remote.yaml', `ports: { remote: 8443 }\naddresses: { remote: ${address} }\n${remote}\n`);
   } else server.configure('server: true\nbootstrap_expect: 1\n');
   await server.start();
   const token = isSecure ? readFileSync(`${home}/etc/operator.token`, 'utf8').trim() : '';
@@ -129,7 +130,7 @@ async function addAgents(checkout: string, kinds: readonly string[]) {
   const agents = [];
   let secure: Cluster | undefined;
   for (const kind of kinds) {
-    if (kind !== 'client') secure ??= await startCluster(checkout, true);
+    if (kind !== 'client') secure ??= await startCluster(checkout, true, kinds.includes('remote'));
     const cluster = kind === 'client' ? await startCluster(checkout, false) : secure!;
     const host = new Host(checkout);
     if (kind === 'client') host.configure(`retry_join: [${cluster.server.address}]\n`);
