@@ -78,6 +78,10 @@ export async function startServer(
   let onWait = () => {};
   const authority = config.enrollment === null ? undefined : await loadAuthority(config);
   const state = () => server.consensus?.fsm.state ?? null;
+  const isBehind = () => {
+    const { leader = null, term } = server.consensus?.raftNode.softState ?? {};
+    return leader === null || state()?.electedTerm !== term;
+  };
   const keysText = () => context.keyring().keys.map(keyToBase64).join();
   /** The gossip keys that this server used when it last knew a Raft leader. */
   let keysUnderLeader = '';
@@ -149,7 +153,7 @@ export async function startServer(
               state(),
               node,
               certificate,
-              isRemote ? { nowWallMs: clock.wallMs() } : undefined,
+              isRemote ? { nowWallMs: clock.wallMs(), isBehind: isBehind() } : undefined,
             ),
           agentHandlers: context.handlers,
           keys: () => context.keyring().keys,

@@ -54,13 +54,13 @@ export function isRemoteCertificate(
 /**
  * Throws a `HandshakeError` if the certificate is not for this port, belongs to a removed node or to a node other than `node`, or states
  * another role or site than the host has now. `state` is null while this server is in no cluster. `remotePort` is given for a connection
- * to the remote port.
+ * to the remote port. Its `isBehind` says that this server may not have applied the newest enrollments.
  */
 export function checkCertificate(
   state: Readonly<EnrollmentState> | null,
   node: string,
   certificate: PeerCertificate,
-  remotePort?: { readonly nowWallMs: number },
+  remotePort?: { readonly nowWallMs: number; readonly isBehind?: boolean },
 ): void {
   const { publicKey, enrolledAs, remote } = certificate;
   const refused = (text: string) => new HandshakeError('tls', 'PROTOCOL', text);
@@ -83,6 +83,12 @@ export function checkCertificate(
   const row = state?.enrolledNodes.get(node);
   const site = row?.publicKey === publicKey && row.role === 'remote' ? (row.site ?? '') : undefined;
   if (site === remote?.site) return;
+  if (remotePort?.isBehind)
+    throw new HandshakeError(
+      'tls',
+      'BUSY',
+      `this server cannot verify ${node} until it has a leader and has caught up`,
+    );
   throw refused(
     remote
       ? `this server does not know ${node} as a ${roleText('remote', remote.site)}`

@@ -104,6 +104,16 @@ test('7: the only server is off for 10 minutes', async () => {
   expect(observer.everything().filter((line) => ofRemoteHosts.test(line))).toEqual([]);
 });
 
+test('7: a server that starts before the others does not call an enrolled host unknown', async () => {
+  const { cluster, run } = await started({ hosts });
+  for (const name of ['s1', 's2', 's3']) cluster.host(name).end('power');
+  cluster.host('s1').start();
+  await run(minuteMs);
+  const log = cluster.system.timeline.join('\n');
+  expect(log).toContain('cannot verify r1 until it has a leader');
+  expect(log).not.toContain('does not know r1');
+});
+
 test.each(['hangs', 'is cut off from the other servers'])('9: the server of an agent %s', async (fault) => {
   const { cluster, system, observer, run } = await started({ hosts });
   const { proxy } = cluster;
