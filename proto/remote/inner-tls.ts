@@ -2,6 +2,9 @@
  * The mutual TLS inside the WebSocket. Both ends verify the other's certificate here and not in OpenSSL, because they
  * accept some wrong dates: OpenSSL reports only the last of several errors, so "expired" can hide a wrong signature.
  * OpenSSL still verifies that the other side has the private key of its certificate.
+ *
+ * Do not use `getPeerX509Certificate` here. Before Node.js 24, that method leaks the memory of each further certificate
+ * that the other side has sent, and any stranger can send certificates.
  */
 import { constants, type KeyObject, X509Certificate } from 'node:crypto';
 import type { Duplex } from 'node:stream';
@@ -10,7 +13,7 @@ import type { Endpoint } from '../host.ts';
 import type { BudgetedConnection } from '../listeners/connection-budget.ts';
 import type { ByteStream, PeerCertificate } from '../rpc/byte-stream.ts';
 import { SocketStream } from '../rpc/tcp.ts';
-import { certificateOf } from '../rpc/tls.ts';
+import { certificateOf, type Verification } from '../rpc/tls.ts';
 
 /**
  * The only name in the certificate of a remote port. TLS shows the certificate before the caller has authenticated, so
@@ -32,7 +35,8 @@ class RemoteStream extends SocketStream {
 
 /** Whether the other side has shown the certificate of a remote port that this CA has signed, whatever its dates. */
 function isPortOf(socket: tls.TLSSocket, ca: string): boolean {
-  const certificate = socket.getPeerX509Certificate();
+  const raw = socket.getPeerCertificate()?.raw;
+  const certificate = raw === undefined ? undefined : new X509Certificate(raw);
   if (!certificate?.verify(new X509Certificate(ca).publicKey)) return false;
   return certificate.checkHost(remotePortName, { subject: 'never', wildcards: false }) !== undefined;
 }
@@ -84,7 +88,8 @@ export async function acceptTls(
   const options = { isServer: true, secureContext, requestCert: true, rejectUnauthorized: false };
   const secured = new tls.TLSSocket(socket, options);
   await handshakeOf(secured, 'secure');
-  return streamWith(verifiedCertificate(secured, caKey), secured, remote, budgeted);
+  const certificate = certificateOf(secured, false, (shown) => verify(shown, caKey))();
+  return streamWith(certificate, secured, remote, budgeted);
 }
 
 function streamWith(
@@ -102,13 +107,11 @@ function streamWith(
   );
 }
 
-function verifiedCertificate(socket: tls.TLSSocket, caKey: KeyObject): PeerCertificate | null {
-  const shown = certificateOf(socket, false)();
-  const x509 = socket.getPeerX509Certificate();
-  if (shown === null || !x509?.verify(caKey)) return shown && { ...shown, isVerified: false };
-  const validUntilWallMs = Date.parse(x509.validTo);
-  const isVerified = Date.parse(x509.validFrom) <= Date.now() && Date.now() < validUntilWallMs;
-  return { ...shown, isVerified, validUntilWallMs };
+function verify(certificate: X509Certificate, caKey: KeyObject): Verification {
+  if (!certificate.verify(caKey)) return { isVerified: false };
+  const validUntilWallMs = Date.parse(certificate.validTo);
+  const isVerified = Date.parse(certificate.validFrom) <= Date.now() && Date.now() < validUntilWallMs;
+  return { isVerified, validUntilWallMs };
 }
 
 /** Waits for the event that ends a handshake. Rejects after an error, and also if the socket just closes. */

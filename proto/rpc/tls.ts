@@ -81,17 +81,33 @@ function urisIn(altNames: string, prefix: string): string[] {
   return altNames.split(', ').flatMap((name) => (name.startsWith(start) ? name.slice(start.length) : []));
 }
 
-/** Returns a function that returns the other side's certificate. The certificate is parsed only on the first call. */
-export function certificateOf(socket: net.Socket, isServer: boolean): () => PeerCertificate | null {
+export type Verification = Pick<PeerCertificate, 'isVerified' | 'validUntilWallMs'>;
+
+/**
+ * Returns a function that returns the other side's certificate. The certificate is parsed only on the first call.
+ * `verify` decides whether the certificate is trusted. Default: OpenSSL's verification in the handshake decides.
+ */
+export function certificateOf(
+  socket: net.Socket,
+  isServer: boolean,
+  verify?: (certificate: X509Certificate) => Verification,
+): () => PeerCertificate | null {
   const { raw, subject, subjectaltname } =
     (socket instanceof tls.TLSSocket && socket.getPeerCertificate()) || {};
   const isVerified = socket instanceof tls.TLSSocket && socket.authorized;
   let parsed: PeerCertificate | undefined;
   return () => {
     if (raw === undefined) return null;
+    if (parsed !== undefined) return parsed;
     try {
-      const enrolledAs = subject?.OU === enrolledUnit ? String(subject.CN) : null;
-      parsed ??= { ...describe(raw), isVerified, isServer, enrolledAs, ...servicesIn(subjectaltname) };
+      const certificate = new X509Certificate(raw);
+      parsed = {
+        ...describe(certificate),
+        ...(verify?.(certificate) ?? { isVerified }),
+        isServer,
+        enrolledAs: subject?.OU === enrolledUnit ? String(subject.CN) : null,
+        ...servicesIn(subjectaltname),
+      };
     } catch {
       // Node.js throws for public keys of a type that it cannot export. Enrolled hosts never use such keys, so treat
       // the certificate as missing.
@@ -101,8 +117,7 @@ export function certificateOf(socket: net.Socket, isServer: boolean): () => Peer
   };
 }
 
-function describe(raw: Buffer): Pick<PeerCertificate, 'publicKey' | 'isP256' | 'remote'> {
-  const certificate = new X509Certificate(raw);
+function describe(certificate: X509Certificate): Pick<PeerCertificate, 'publicKey' | 'isP256' | 'remote'> {
   const { publicKey } = certificate;
   return {
     ...remoteIn(certificate),

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { text } from 'node:stream/consumers';
 import tls from 'node:tls';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { fingerprintOf } from '../../../proto/enrollment/join-token.ts';
 import { ConnectionLimit } from '../../../proto/listeners/connection-limit.ts';
 import { RemoteDialer } from '../../../proto/remote/dialer.ts';
@@ -75,6 +75,15 @@ test.each([
   await roundTrip(await dialer.dialEnrollment(url, { ...own, caFingerprint: fingerprintOf(cluster.ca) }));
   const shown = seen.enrollments[0]!.certificate!();
   expect([shown?.isVerified ?? false, shown?.validUntilWallMs]).toEqual([false, undefined]);
+});
+
+test('neither end calls getPeerX509Certificate, which leaks the further certificates before Node.js 24', async () => {
+  const leaking = vi.spyOn(tls.TLSSocket.prototype, 'getPeerX509Certificate');
+  onTestFinished(() => leaking.mockRestore());
+  const { url, seen } = await openPort(cluster.certificates);
+  await roundTrip(await dialer.dial(url, { ...till, cert: [till.cert, other.ca, cluster.ca].join('\n') }));
+  expect(seen.streams[0]!.certificate!()).toMatchObject({ enrolledAs: 'till', isVerified: true });
+  expect(leaking).not.toHaveBeenCalled();
 });
 
 test('a stranger gets no WebSocket, and no answer or certificate has a name', async () => {
