@@ -3,8 +3,7 @@
  * accept some wrong dates: OpenSSL reports only the last of several errors, so "expired" can hide a wrong signature.
  * OpenSSL still verifies that the other side has the private key of its certificate.
  *
- * Do not use `getPeerX509Certificate` here. Before Node.js 24, that method leaks the memory of each further certificate
- * that the other side has sent, and any stranger can send certificates.
+ * Do not use `getPeerX509Certificate` here. Before Node.js 24, that method can leak memory.
  */
 import { constants, type KeyObject, X509Certificate } from 'node:crypto';
 import type { Duplex } from 'node:stream';

@@ -62,7 +62,8 @@ const announcedPerSecond = 1_500;
 
 /**
  * Returns how long a server waits before it tells an agent of the change with this index. A change of the fleet checks concerns all agents,
- * whose calls would keep the servers from running Raft if they came at the same moment. A change of a host's targets is not delayed.
+ * whose calls would keep the servers from running Raft if they came at the same moment. A change of a host's targets is delayed only
+ * if it comes during that wait.
  */
 export function announceDelayMs({ catalog }: Readonly<State>, node: string, index: number): number {
   const [ofAll] = workTopics(node);

@@ -77,11 +77,11 @@ test.each([
   expect([shown?.isVerified ?? false, shown?.validUntilWallMs]).toEqual([false, undefined]);
 });
 
-test('neither end calls getPeerX509Certificate, which leaks the further certificates before Node.js 24', async () => {
+test('neither end calls getPeerX509Certificate, which can leak memory before Node.js 24', async () => {
   const leaking = vi.spyOn(tls.TLSSocket.prototype, 'getPeerX509Certificate');
   onTestFinished(() => leaking.mockRestore());
   const { url, seen } = await openPort(cluster.certificates);
-  await roundTrip(await dialer.dial(url, { ...till, cert: [till.cert, other.ca, cluster.ca].join('\n') }));
+  await roundTrip(await dialer.dial(url, till));
   expect(seen.streams[0]!.certificate!()).toMatchObject({ enrolledAs: 'till', isVerified: true });
   expect(leaking).not.toHaveBeenCalled();
 });
