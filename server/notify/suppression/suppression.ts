@@ -50,7 +50,7 @@ export interface Suppression {
  */
 export const parentMaintenanceMsMax = hostSilenceLimits.durationMs;
 
-const starting: Suppression = { kind: 'start_period', reason: 'it is new and has not passed yet' };
+const starting: Suppression = { kind: 'start_period', reason: 'it or its agent has just started' };
 
 /**
  * Returns the reason why the problem must not be notified: a silence, maintenance, a failed dependency, or the start
