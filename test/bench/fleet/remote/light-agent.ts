@@ -13,6 +13,7 @@ import { ServerUrls } from '../../../../agent/remote/server-urls.ts';
 import { NodeIdCheck } from '../../../../agent/server-client/node-id-check.ts';
 import { AntiEntropy } from '../../../../agent/sync/anti-entropy.ts';
 import { Journal } from '../../../../agent/sync/journal.ts';
+import { ExpectedError } from '../../../../proto/errors.ts';
 import { hostClock } from '../../../../proto/host-clock.ts';
 import { hostRandom } from '../../../../proto/host-random.ts';
 import type { Logger } from '../../../../proto/logger.ts';
@@ -42,6 +43,27 @@ export interface LightAgent {
   /** Whether the servers have acknowledged all changes, and the catalog was compared since the last connection began. */
   isInSync(): boolean;
   setStatus(check: string, status: 'passing' | 'critical'): void;
+}
+
+/**
+ * The attempts to connect that one process makes at a time. A real agent has a CPU of its own. Without this limit, thousands of
+ * handshakes share one thread, all of them time out, and their repetitions keep the thread busy for good.
+ */
+const attemptsMax = 200;
+let attempts = 0;
+const waiting: Array<() => void> = [];
+
+async function inTurn<Result>(signal: AbortSignal, attempt: () => Promise<Result>): Promise<Result> {
+  if (attempts < attemptsMax) attempts += 1;
+  else await new Promise<void>((resolve) => waiting.push(resolve));
+  try {
+    if (signal.aborted) throw new ExpectedError('STOPPING');
+    return await attempt();
+  } finally {
+    const next = waiting.shift();
+    if (next === undefined) attempts -= 1;
+    else next();
+  }
 }
 
 function valueInMemory<T>(): StoredValue<T> {
@@ -118,7 +140,7 @@ export async function startLightAgent(
     failedAfterMs,
     history: new LinkHistory(clock, logger),
     urls: new ServerUrls(urls, valueInMemory(), random),
-    connect: (url, signal) => connectRemote(network, url, rpcHost, signal),
+    connect: (url, signal) => inTurn(signal, () => connectRemote(network, url, rpcHost, signal)),
     prepare: async (connection) => {
       const asked = idCheck.ask(connection).then((hasAnswer) => hasAnswer || idCheck.askSoon());
       await (clusterId === '' ? asked : Promise.race([asked, sleep(clock, claimWaitMs)]));
