@@ -245,7 +245,7 @@ test('after a restore from a backup that lacks it, a remote agent returns by its
       () => '',
     );
   await expect.poll(siteOf, { ...patiently, timeout: 60_000 }).toBe('lisbon');
-  expect(await restored.runInProcess('allowed-services', 'list')).toMatch(/till-1 +!\*/);
+  expect(await restored.runInProcess('allowed-services', 'list')).toMatch(/till-1 +no services/);
   expect(await restored.runInProcess('force-leave', '--revoke', 'till-1')).toMatch(/^0 /);
   await expect.poll(till.log, patiently).toContain('was removed from the cluster');
 });
