@@ -59,7 +59,8 @@ export async function connectTls(
 ): Promise<ByteStream | null> {
   const secured = tls.connect({
     socket,
-    ca,
+    // With the CA here, OpenSSL would send it along, and the server would parse and keep a copy for each connection.
+    ca: [],
     cert,
     key,
     minVersion: innerTlsVersion,

@@ -95,6 +95,13 @@ const applyMsMax = 20;
 const electionTicksMax = 20;
 
 /**
+ * How much longer than the election timeout the servers of a large cluster wait for each other: 1 s with 5,000 nodes, and 4 s from 20,000
+ * on. The pauses of garbage collection grow with the catalog and the connections, and reached 2 s with 16,000 hosts on a busy machine.
+ * A leader whose connection closes is replaced without this wait.
+ */
+const grace = { msPerNode: 0.2, msMax: 4_000 };
+
+/**
  * The kinds of commands that grant or revoke access. A follower checks each caller against its own state, so it must
  * learn of their commit at once, even if it has no readers.
  */
@@ -153,7 +160,7 @@ export class RaftNode {
       this.#input((raft) => {
         if (isLate) raft.expireLease();
         const mayCampaign = this.isLeader || (ports.mayCampaign?.() ?? true);
-        raft.tick(mayCampaign);
+        raft.tick(mayCampaign, this.#graceTicks());
         if (!mayCampaign) return;
         if (this.#isStarting) this.#campaignIfSingleVoter(raft);
         const { leader } = this.#softState;
@@ -346,6 +353,11 @@ export class RaftNode {
     return this.#call((raft) => raft.transferLeadership(to));
   }
 
+  #graceTicks(): number {
+    const graceMs = Math.min(grace.msMax, grace.msPerNode * this.#ports.fsm.state.catalog.nodeCount);
+    return Math.floor(graceMs / this.#limits.tickMs);
+  }
+
   /** Starts an election at once if this server is the only voter, instead of waiting for the election timeout. */
   #campaignIfSingleVoter(raft: Raft): void {
     this.#isStarting = false;
@@ -520,7 +532,8 @@ export class RaftNode {
     const nowMs = this.#ports.clock.nowMs();
     // Backdate the last contact by the longest election timeout. A leader without a quorum takes up to that long to
     // step down, and a newer leader may have existed in that time.
-    if (before.role === 'leader') this.#lastContactMs = nowMs - electionTicksMax * this.#limits.tickMs;
+    if (before.role === 'leader')
+      this.#lastContactMs = nowMs - (electionTicksMax + this.#graceTicks()) * this.#limits.tickMs;
     if (softState.leader !== null) this.#lastContactMs = nowMs;
     for (const listener of this.#listeners) listener(softState);
   }

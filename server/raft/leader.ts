@@ -55,11 +55,12 @@ export function stepLeader(state: RaftState, message: RaftMessage): void {
   else handleAppendResponse(state, peer, message);
 }
 
-export function tickLeader(state: RaftState): void {
+export function tickLeader(state: RaftState, graceTicks: number): void {
   const leaderState = leaderStateOf(state);
   // Step down without a quorum or with a stuck disk. If a leader that cannot write kept sending heartbeats, no other
   // leader would be elected, and nothing could be committed.
-  if (state.diskIsStuck || !isQuorumActive(state, leaderState)) {
+  const timeoutTicks = state.config.electionTicks + graceTicks;
+  if (state.isDiskStuck(timeoutTicks) || !isQuorumActive(state, leaderState, timeoutTicks)) {
     state.becomeFollower(state.term, null);
     return;
   }
@@ -198,12 +199,11 @@ function hasCaughtUp({ log }: RaftState, { match, pendingSnapshot }: Progress): 
   );
 }
 
-/** Whether a quorum responded within the last election timeout (thesis 6.2). */
-function isQuorumActive(state: RaftState, leaderState: LeaderState): boolean {
-  const { electionTicks } = state.config;
+/** Whether a quorum responded within the last `ticks` (thesis 6.2). */
+function isQuorumActive(state: RaftState, leaderState: LeaderState, ticks: number): boolean {
   return isQuorum(state.members.current, (voter) => {
     const lastActiveTicks = leaderState.peer(voter)?.lastActiveTicks ?? Number.NEGATIVE_INFINITY;
-    return voter === state.id || state.ticks - lastActiveTicks < electionTicks;
+    return voter === state.id || state.ticks - lastActiveTicks < ticks;
   });
 }
 

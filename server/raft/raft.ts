@@ -109,16 +109,20 @@ export class Raft {
   /**
    * Advances time by one tick. After a pause of the process, call this once, not once for each missed tick. If
    * `mayCampaign` is false, this tick starts no election.
+   *
+   * `graceTicks` is how much longer than the election timeout a follower waits for its leader, and a leader for its quorum and its disk.
+   * It does not lengthen the leader's lease, so the servers need not agree on it.
    */
-  tick(mayCampaign = true): void {
+  tick(mayCampaign = true, graceTicks = 0): void {
     const state = this.#state;
     state.ticks++;
     if (state.role === 'leader') {
-      tickLeader(state);
+      tickLeader(state, graceTicks);
       return;
     }
     state.electionElapsed++;
-    if (state.electionElapsed < state.electionTimeout + state.slowElectionTicks) return;
+    const extraTicks = state.leader === null ? state.slowElectionTicks : graceTicks;
+    if (state.electionElapsed < state.electionTimeout + extraTicks) return;
     state.setLeader(null);
     if (mayCampaign && state.canCampaign) startPreVote(state);
   }

@@ -169,7 +169,7 @@ export class RaftState {
   }
 
   get canCampaign(): boolean {
-    if (!this.mayVote || this.role === 'leader' || this.snapshotFetch !== null || this.diskIsStuck)
+    if (!this.mayVote || this.role === 'leader' || this.snapshotFetch !== null || this.isDiskStuck())
       return false;
     return isVoter(this.members.current, this.id) || this.#wasVoter;
   }
@@ -194,8 +194,8 @@ export class RaftState {
    * Whether a disk write has been pending for a whole election timeout longer than this disk needs. Such a server must
    * not be the leader. A write may have to wait for the previous write, so it may need the time of two.
    */
-  get diskIsStuck(): boolean {
-    return this.log.oldestWriteAge(this.ticks) >= this.config.electionTicks + 2 * this.#slowWriteTicks;
+  isDiskStuck(timeoutTicks = this.config.electionTicks): boolean {
+    return this.log.oldestWriteAge(this.ticks) >= timeoutTicks + 2 * this.#slowWriteTicks;
   }
 
   /** Records how many ticks a write took. A slow write counts at once, and each faster write halves its effect. */

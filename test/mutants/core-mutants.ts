@@ -104,8 +104,8 @@ export const coreMutants: readonly Mutant[] = [
     name: 'no-check-quorum',
     bug: 'a leader without contact to a quorum does not step down',
     file: 'server/raft/leader.ts',
-    from: 'if (state.diskIsStuck || !isQuorumActive(state, leaderState)) {',
-    to: 'if (state.diskIsStuck) {',
+    from: 'if (state.isDiskStuck(timeoutTicks) || !isQuorumActive(state, leaderState, timeoutTicks)) {',
+    to: 'if (state.isDiskStuck(timeoutTicks)) {',
   },
   {
     name: 'leader-ignores-higher-term',

@@ -134,10 +134,10 @@ export const journalMethods = defineMethods(journalRpc, {
 
 function inGroups(
   { identity }: { identity: AgentIdentity },
-  { context }: MethodRequest,
+  { context, caller }: MethodRequest,
   run: () => Promise<unknown>,
 ): Promise<unknown> {
-  return context.journalWrites.run(identity.node, run);
+  return context.journalWrites.run(identity.node, run, caller.kind === 'server');
 }
 
 function ensureNode(request: MethodRequest, identity: AgentIdentity): Promise<void> {

@@ -131,6 +131,36 @@ test('a leader that stepped down reports roughly when it last had a quorum', asy
   expect(leader.consensus.raftNode.lastContactMs).toBeLessThanOrEqual(12_000);
 });
 
+/** The servers wait one second longer for each other with this many nodes. */
+const manyNodes = 5_000;
+
+test('the servers of a large cluster wait longer for each other, but still replace a leader that hangs', async () => {
+  const cluster = new TestCluster('large');
+  const leader = await cluster.grow(3);
+  const followers = othersOf(cluster, leader);
+  const { raftNode } = leader.consensus;
+  const names = Array.from({ length: manyNodes }, (_, at) => `web-${at}`);
+  await until(cluster, Promise.all(names.map((name) => raftNode.propose(register(name)))));
+  await cluster.settle(1_000);
+  const { term } = raftNode.softState;
+  for (const paused of [[leader], followers]) {
+    for (const server of paused) server.process.pause();
+    await cluster.settle(1_800);
+    for (const server of paused) server.process.resume();
+    await cluster.settle(3_000);
+    expect(raftNode.softState).toMatchObject({ role: 'leader', term });
+  }
+  leader.disk.hang();
+  const written = raftNode.propose(register('db'));
+  await cluster.settle(1_800);
+  leader.disk.release();
+  await until(cluster, written);
+  expect(raftNode.softState).toMatchObject({ role: 'leader', term });
+  leader.process.pause();
+  await cluster.settle(3_500);
+  expect(followers.some((server) => server.consensus.raftNode.isLeader)).toBe(true);
+});
+
 test('a large batch is appended without waiting for the previous write', async () => {
   const cluster = new TestCluster('early');
   const leader = await cluster.grow(3, { consensus: { earlyBatch: 10 } });

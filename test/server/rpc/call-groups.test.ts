@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { CallGroups, groupMs, quietLoad } from '../../../server/rpc/call-groups.ts';
+import { CallGroups, groupMs, quietLoad, running, waitMsMax } from '../../../server/rpc/call-groups.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 
 function setUp() {
@@ -46,4 +46,47 @@ test('each call of a group has its own result', async () => {
   ]);
   await clock.settleFor(groupMs);
   expect(await results).toMatchObject([{ reason: 'refused' }, { value: 7 }]);
+});
+
+/** Makes calls of `count` agents, which end only when the test says so. */
+function overload(count: number) {
+  const { clock, groups, makeBusy } = setUp();
+  makeBusy();
+  const ends = new Map<string, () => void>();
+  const refused: string[] = [];
+  const call = (node: string, isForwarded = false) =>
+    void groups
+      .run(node, () => new Promise<void>((end) => ends.set(node, end)), isForwarded)
+      .catch((error) => refused.push(`${node} ${error.code}`));
+  for (let at = 0; at < count; at++) call(`db-${at}`);
+  return { clock, ends, refused, call };
+}
+
+test('further agents wait until a call has ended, but forwarded calls do not', async () => {
+  const { clock, ends, call } = overload(running.agentsMax + 2);
+  call('forwarded', true);
+  await clock.settleFor(10 * groupMs);
+  expect([...ends.keys()].filter((node) => node.startsWith('db-'))).toHaveLength(running.agentsMax);
+  expect(ends.has('forwarded')).toBe(true);
+  ends.get('db-7')!();
+  await clock.settleFor(2 * groupMs);
+  expect([...ends.keys()].slice(running.agentsMax + 1)).toEqual([`db-${running.agentsMax}`]);
+});
+
+test('the many calls of one agent do not make the others wait', async () => {
+  const { clock, ends, call } = overload(0);
+  for (let at = 0; at < 2 * running.agentsMax; at++) call('loud');
+  call('quiet');
+  await clock.settleFor(groupMs);
+  expect(ends.has('quiet')).toBe(true);
+});
+
+test('calls that do not end make room after a while, and a call that waits too long is refused without running', async () => {
+  const rounds = Math.ceil(waitMsMax / running.countedMs);
+  const last = `db-${rounds * running.agentsMax}`;
+  const { clock, ends, refused } = overload(rounds * running.agentsMax + 1);
+  await clock.settleFor(waitMsMax - groupMs);
+  expect([ends.size, refused]).toEqual([rounds * running.agentsMax, []]);
+  await clock.settleFor(waitMsMax);
+  expect([ends.has(last), refused]).toEqual([false, [`${last} BUSY`]]);
 });

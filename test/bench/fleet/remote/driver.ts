@@ -3,6 +3,14 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { endWithBenchmark } from '../../support/program.ts';
 import type { DriverMethods } from './driver-main.ts';
 
+/** These flags trade memory for CPU time. */
+const nodeFlags = [
+  '--v8-pool-size=1',
+  '--max-semi-space-size=32',
+  '--initial-old-space-size=1024',
+  '--external-memory-accounted-in-global-limit',
+];
+
 export class Driver {
   readonly #child: ChildProcess;
   readonly #waiting = new Map<number, (answer: never) => void>();
@@ -10,7 +18,10 @@ export class Driver {
 
   constructor(network: string, onLog: (line: string) => void) {
     this.#child = fork(new URL('driver-main.ts', import.meta.url), [network], {
-      execArgv: [...process.execArgv, '--v8-pool-size=1', '--max-semi-space-size=32'],
+      execArgv: [...process.execArgv, ...nodeFlags],
+      // This process must leave the cores to the servers. The system's configuration of OpenSSL may ask for expensive key shares, and
+      // huge pages make it cheaper to go through the memory of thousands of connections.
+      env: { OPENSSL_CONF: '/dev/null', GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1' },
     });
     endWithBenchmark(this.#child);
     this.#child.on('exit', (code, signal) => {

@@ -35,10 +35,11 @@ const steadyPerSecond = 50;
 const failure = { shortMs: 1_000, lastingMs: 10_000, lastingEvery: 100 };
 /** How long after `remote.failed_after` a false failure is still awaited. */
 const verdictMarginMs = 15_000;
+const waitMsMax = 600_000;
 
 const secondsSince = (startMs: number) => `${((performance.now() - startMs) / 1_000).toFixed(1)} s`;
 const waitFor = (what: string, isDone: () => boolean) =>
-  until(what, async () => isDone() || undefined, 180_000);
+  until(what, async () => isDone() || undefined, waitMsMax);
 
 export class Phases {
   /** The Raft terms that were used up to replace a stopped leader. A vote may be split, so one election can take several terms. */
@@ -229,6 +230,6 @@ export class Phases {
       await pause(900);
       return (await this.#scene.agents.waiting())[kind] === 0 || undefined;
     };
-    await until(`no agent is ${kind}`, isDone, 180_000);
+    await until(`no agent is ${kind}`, isDone, waitMsMax);
   }
 }
