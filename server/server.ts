@@ -151,6 +151,7 @@ export class Server {
   readonly #stopping = new AbortController();
   readonly #onCluster = new Set<(consensus: Consensus) => void>();
   #address: Endpoint | null = null;
+  #isLoading = false;
   #consensus: Consensus | null = null;
   #leaderTasks: LeaderTasks | null = null;
   #stopTasks = async (): Promise<void> => {};
@@ -328,6 +329,11 @@ export class Server {
     this.#bootstrap.start();
   }
 
+  /** Whether this server is reading its snapshot and its logs, which takes seconds in a large cluster. */
+  get isLoading(): boolean {
+    return this.#isLoading;
+  }
+
   /** Calls `listener` once, as soon as this server belongs to a cluster. */
   onCluster(listener: (consensus: Consensus) => void): void {
     if (this.#consensus !== null) listener(this.#consensus);
@@ -452,6 +458,7 @@ export class Server {
     const { peerConnections } = this.#transport;
     const rpc = (id: ServerId) => peerConnections.rpc(id);
     const { name, datacenter } = config;
+    this.#isLoading = true;
     const consensus: Consensus = await Consensus.open(
       identity,
       {
@@ -483,6 +490,7 @@ export class Server {
       },
       config.consensus,
     );
+    this.#isLoading = false;
     await this.notifyRules.open(identity.clusterId, () => consensus.fsm.state);
     const guard = this.#makeGuard(consensus, rpc, isNew ? 0 : (config.singleVoterWaitMs ?? 0));
     this.#guard = guard;

@@ -192,7 +192,10 @@ export async function startServer(
   for (const host of config.ports.remote === -1 ? [] : config.remoteHosts) {
     const at = { host, port: config.ports.remote };
     await transport!
-      .listenRemote(context.remoteNetwork!, at, () => hasLeader(server))
+      .listenRemote(context.remoteNetwork!, at, {
+        hasLeader: () => hasLeader(server),
+        isLoading: () => server.isLoading,
+      })
       .catch(async (error: unknown) => {
         await transport!.stop();
         throw listenError('remote agents', 'ports.remote', at, error);

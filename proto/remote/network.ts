@@ -6,14 +6,19 @@ import { ExpectedError } from '../errors.ts';
 import type { Endpoint } from '../host.ts';
 import type { ByteStream, OnRejected, StreamServer } from '../rpc/byte-stream.ts';
 
-export interface RemotePortEvents {
+export interface ServerStatus {
+  /** Whether this server knows a leader. The health check for reverse proxies fails while it does not. */
+  hasLeader(): boolean;
+  /** Whether this server is still reading its snapshot and its logs. The port closes all new connections in that time. */
+  isLoading(): boolean;
+}
+
+export interface RemotePortEvents extends ServerStatus {
   /** Called with each RPC connection whose certificate our CA has signed. The certificate may have expired. */
   onStream(stream: ByteStream): void;
   /** Called with each connection of a host that wants to enroll. Such a host needs no signed certificate. */
   onEnrollment(stream: ByteStream): void;
   readonly onRejected: OnRejected;
-  /** Whether this server knows a leader. The health check for reverse proxies fails while it does not. */
-  hasLeader(): boolean;
 }
 
 /** All streams of this network have `isRemote`. */

@@ -7,7 +7,7 @@
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Endpoint } from '../../proto/host.ts';
 import type { ConnectionLimit } from '../../proto/listeners/connection-limit.ts';
-import type { RemoteNetwork } from '../../proto/remote/network.ts';
+import type { RemoteNetwork, ServerStatus } from '../../proto/remote/network.ts';
 import type { ByteStream, StreamServer } from '../../proto/rpc/byte-stream.ts';
 import type { RpcHost } from '../../proto/rpc/client.ts';
 import { RpcConnection } from '../../proto/rpc/connection.ts';
@@ -76,12 +76,12 @@ export class RpcListener {
   }
 
   /** Also accepts the connections of a remote port. Resolves and rejects like `start`. */
-  async listenRemote(network: RemoteNetwork, at: Endpoint, hasLeader: () => boolean): Promise<Endpoint> {
+  async listenRemote(network: RemoteNetwork, at: Endpoint, status: ServerStatus): Promise<Endpoint> {
     const server = await network.listen(at, {
       onStream: (stream) => void this.#accept(stream),
       onEnrollment: this.#options.onEnrollment ?? ((stream) => stream.destroy()),
       onRejected: (remote, error) => this.#countRejected({ remote, isRemote: true }, error),
-      hasLeader,
+      ...status,
     });
     this.#servers.push(server);
     return server.address;

@@ -4,7 +4,7 @@ import { ExpectedError } from '../../proto/errors.ts';
 import type { Endpoint } from '../../proto/host.ts';
 import { type OnRefused, sourceOf } from '../../proto/listeners/connection-budget.ts';
 import { ConnectionLimit } from '../../proto/listeners/connection-limit.ts';
-import type { RemoteNetwork } from '../../proto/remote/network.ts';
+import type { RemoteNetwork, ServerStatus } from '../../proto/remote/network.ts';
 import { type Handlers, makeRpcHost, type RpcConnection, type RpcHost } from '../../proto/rpc/client.ts';
 import type { Rpc, RpcPeer } from '../../proto/rpc.ts';
 import type { ServerUsages } from '../../proto/schema/rpc/self-monitoring.ts';
@@ -107,8 +107,8 @@ export class RpcTransport implements ServerTransport {
   }
 
   /** Opens a remote port. Rejects like `start`. */
-  listenRemote(network: RemoteNetwork, at: Endpoint, hasLeader: () => boolean): Promise<Endpoint> {
-    return this.#listener.listenRemote(network, at, hasLeader);
+  listenRemote(network: RemoteNetwork, at: Endpoint, status: ServerStatus): Promise<Endpoint> {
+    return this.#listener.listenRemote(network, at, status);
   }
 
   agents(nodeId: string): readonly AgentConnection[] {

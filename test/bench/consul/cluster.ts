@@ -130,7 +130,14 @@ export class Cluster {
     const rollcall = join(tree, 'dist/agent/cli/main.js');
     const program = isConsul
       ? new Program(consul, ['agent', `-config-file=${file}`])
-      : new Program(process.execPath, [...nodeFlagsOfService(), ...nodeFlags, rollcall, 'agent', '-c', file]);
+      : new Program(process.execPath, [
+          ...nodeFlagsOfService(tree),
+          ...nodeFlags,
+          rollcall,
+          'agent',
+          '-c',
+          file,
+        ]);
     const agent = { program, port, dnsPort: port + 3 };
     this.#agents.push(agent);
     return agent;

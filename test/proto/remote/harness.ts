@@ -36,6 +36,7 @@ export async function openPort(certificates: PortCertificates, limit?: Connectio
     enrollments: [] as ByteStream[],
     rejected: [] as string[],
     hasLeader: true,
+    isLoading: false,
   };
   const echo = (list: ByteStream[]) => (stream: ByteStream) => {
     list.push(stream);
@@ -50,6 +51,7 @@ export async function openPort(certificates: PortCertificates, limit?: Connectio
       onEnrollment: echo(seen.enrollments),
       onRejected: (_, error) => seen.rejected.push(error.message),
       hasLeader: () => seen.hasLeader,
+      isLoading: () => seen.isLoading,
     },
     limit,
   );

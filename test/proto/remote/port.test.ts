@@ -123,6 +123,15 @@ test('a full port closes new connections and says why, until a connection has cl
   await roundTrip(await dialer.dial(url, till));
 });
 
+test('a server that is still loading closes connections before any handshake, and logs nothing', async () => {
+  const { url, seen } = await openPort(cluster.certificates);
+  seen.isLoading = true;
+  expect(await failureOf(dialer.dial(url, till))).toMatchObject({ step: 'websocket' });
+  expect(seen.rejected).toEqual([]);
+  seen.isLoading = false;
+  await roundTrip(await dialer.dial(url, till));
+});
+
 test('the health check fails without a leader', async () => {
   const { port, seen } = await openPort(cluster.certificates);
   expect(await ask(port, '/health')).toContain(' 200 ');
