@@ -11,7 +11,7 @@ import { enrollCopy, setupOf } from '../enrollment/advice.ts';
 import { askToRejoin, type Lockout, needsRepair } from '../enrollment/ask-to-rejoin.ts';
 import { addressesToAsk, readServerList } from '../enrollment/server-list.ts';
 import { RealDisk } from '../host/disk.ts';
-import { critical, passing, type Result, warning } from './finding.ts';
+import { critical, passing, type Result, skipped, warning } from './finding.ts';
 
 /**
  * Asks the servers whether they still accept this host, using the certificate files of an agent that is not running.
@@ -46,8 +46,10 @@ export async function examineAdmission(config: AgentConfig, reply: Admission | L
       const advice = `If the log says that the node name is in use, this host is the copy: ${enrollCopy(setupOf(config))}. Otherwise: ${reply.advice}`;
       return critical(`${reply.message} Another host has had a copy of this data directory.`, advice);
     }
-    // On a server, getting no answer from other servers is only a warning, because this server may be the only one in
-    // the cluster.
+    const others = addressesToAsk(config, await readServerList(new RealDisk(), config));
+    if (config.server && reply.cause === 'unreachable' && others.length === 0)
+      return skipped('This server knows no other server that it could ask.');
+    // On a server, getting no answer from other servers is only a warning, because they may have been removed.
     const isMinor = config.server && !needsRepair(reply);
     return (isMinor ? warning : critical)(reply.message, reply.advice);
   }

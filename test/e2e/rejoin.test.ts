@@ -121,6 +121,10 @@ test('a copy of a host is told that it is one and what to delete, and that advic
   expect(await original.runInProcess('checks')).toMatch(/^0 /);
 });
 
+test('`doctor` does not miss other servers in a cluster with one server', async () => {
+  expect(await s1.run('doctor', '--config', `${s1.home}/etc`)).toMatch(/skipped +servers/);
+});
+
 test('`enroll` and `doctor` say so when the servers cannot reach the advertised address', async () => {
   const web = await hosts.add('web-1');
   // The agent listens on 127.0.0.1, so nothing answers at this address.
