@@ -1,6 +1,5 @@
 /** HTTP client of the commands. Every failure is an `Exit` with a one-line message. */
 
-import type { Agent } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { text as readText } from 'node:stream/consumers';
@@ -16,6 +15,7 @@ import {
   type HttpResponse,
   openConnection,
   sendRequest,
+  takingTurns,
 } from './http-request.ts';
 import { defaultTls, tlsConnectOptions, tlsProblem } from './https.ts';
 import { withoutProgress } from './output/progress.ts';
@@ -65,10 +65,10 @@ export interface ApiOptions {
   readonly progress?: Io['progress'];
 }
 
-/** `open` opens one connection, with TLS if the address asks for it. `pool` keeps such connections for later requests. */
+/** `open` opens one connection, with TLS if the address asks for it. `send` keeps such connections for later requests. */
 interface Connections {
   open(): Promise<Socket>;
-  readonly pool: Agent;
+  send(url: URL, request: HttpRequest): Promise<HttpResponse>;
 }
 
 export class Api {
@@ -109,8 +109,8 @@ export class Api {
    */
   async send(url: string, request: HttpRequest): Promise<HttpResponse> {
     this.#connections ??= this.#prepareConnections();
-    const { open, pool } = await this.#connections;
-    if (this.#ownAgent === undefined) return sendRequest(pool, new URL(url), request);
+    const { open, send } = await this.#connections;
+    if (this.#ownAgent === undefined) return send(new URL(url), request);
     // Use a new connection for each request, so that the request's AbortSignal can also end the wait for the agent's
     // proof of identity.
     const socket = await open();
@@ -129,7 +129,15 @@ export class Api {
     const { host, port } = parseAddress(url.host, isTls ? 443 : 80);
     const tls = isTls ? await tlsConnectOptions(this.#tls, host) : null;
     const open = () => openConnection(this.#ownAgent === undefined ? host : ownAgentHost(host), port, tls);
-    return { open, pool: connectionPool(open) };
+    const pool = connectionPool(open);
+    const send: Connections['send'] = (url, request) => sendRequest(pool, url, request);
+    return { open, send: isTls ? takingTurns(send) : send };
+  }
+
+  /** Sends later requests on the connections of `other`, which must have the same address and TLS settings. Returns this client. */
+  onConnectionsOf(other: Api): this {
+    if (this.#ownAgent === undefined && other.#ownAgent === undefined) this.#connections = other.#connections;
+    return this;
   }
 
   /** Returns a client for the same agent and connections that shows no progress line. `signal` cancels its requests. */

@@ -11,6 +11,8 @@ import { nodeHttp } from '../../proto/node-http.ts';
 const connectTimeoutMs = 10_000;
 /** How long a pool keeps an unused connection. An agent keeps it longer, so it does not close one that is about to be used. */
 const unusedTimeoutMs = 30_000;
+/** How long a request waits for the connection of the request before it. A new TLS connection would not take much longer. */
+const turnMsMax = 30;
 const tcpKeepAliveMs = 60_000;
 
 export interface HttpRequest {
@@ -61,6 +63,24 @@ export function connectionPool(open: () => Promise<Socket>): Agent {
       open().then((socket) => done(null, socket), done);
     },
   });
+}
+
+type Send = (url: URL, request: HttpRequest) => Promise<HttpResponse>;
+
+/** Makes concurrent requests through a pool share a connection, as long as the responses are quick. That saves TLS handshakes. */
+export function takingTurns(send: Send): Send {
+  let lastEnded: Promise<unknown> = Promise.resolve();
+  return (url, request) => {
+    const response = new Promise<void>((resolve) => {
+      const timer = setTimeout(resolve, turnMsMax);
+      void lastEnded.then(() => resolve(clearTimeout(timer)));
+    }).then(() => send(url, request));
+    lastEnded = response.then(
+      ({ body }) => new Promise((resolve) => body.once('close', resolve)),
+      () => {},
+    );
+    return response;
+  };
 }
 
 /**

@@ -46,8 +46,9 @@ export function command(io: Io): Command {
 async function show(name: string | undefined, options: Options, io: Io): Promise<void> {
   const api = apiOf(options, io, 'recovery');
   const ofGossip = await unlessRemote(api.json('/v1/agent/members').then((members) => members ?? []));
-  const reading = readRemoteHosts(apiOf(options, io));
-  const corrected = await correctMembers(ofGossip ?? [], reading, apiOf(options, io));
+  const ofServers = apiOf(options, io).onConnectionsOf(api);
+  const reading = readRemoteHosts(ofServers);
+  const corrected = await correctMembers(ofGossip ?? [], reading, ofServers);
   const remote = await reading;
   if (ofGossip === null && remote === null) throw new Exit(exitFailed, notConnected);
   const all = [...corrected, ...(remote ?? [])];

@@ -2,8 +2,9 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { Api } from '../../../agent/cli/http-api.ts';
+import { type HttpRequest, takingTurns } from '../../../agent/cli/http-request.ts';
 import { fakeAgent } from './harness.ts';
 
 /** A client of a TCP server that calls `answer` whenever it receives data. */
@@ -43,6 +44,24 @@ test('a response that does not start or does not continue times out', async () =
 test('requests share a connection', async () => {
   const { api, sockets } = await clientOf((socket) => socket.write(response(200)));
   expect([await api.get('/'), await api.get('/'), sockets.length]).toEqual(['ab', 'ab', 1]);
+});
+
+test('a request waits for the end of the response before it, but not for a slow one', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const bodies: PassThrough[] = [];
+  const send = takingTurns(async () => {
+    bodies.push(new PassThrough());
+    return { statusCode: 200, headers: {}, body: bodies.at(-1)! };
+  });
+  for (let count = 0; count < 3; count++) void send(new URL('https://agent/'), {} as HttpRequest);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(bodies).toHaveLength(1);
+  bodies[0]!.destroy();
+  await vi.advanceTimersByTimeAsync(1);
+  expect(bodies).toHaveLength(2);
+  await vi.advanceTimersByTimeAsync(100);
+  expect(bodies).toHaveLength(3);
 });
 
 test.each(['cancels', 'stops reading'])('the connection is closed when the caller %s', async (how) => {
