@@ -9,6 +9,7 @@ import { deserialize, serialize } from 'node:v8';
 import { ExpectedError } from '../../proto/errors.ts';
 import { loadSafely } from '../../proto/open-files.ts';
 import { programVersion } from '../../proto/version.ts';
+import { envWithCompileCache } from '../host/compile-cache.ts';
 import type { Inputs } from './cache/inputs.ts';
 import { deepFreeze } from './deep-freeze.ts';
 import type { LoadRequest, LoadResult } from './load.ts';
@@ -70,7 +71,7 @@ function checked({ version, ...loaded }: ChildResult): LoadedConfig {
  */
 function ask(program: string, request: LoadRequest): Promise<ChildResult | undefined> {
   return new Promise((resolve) => {
-    const options = { encoding: 'buffer', maxBuffer: answerBytesMax } as const;
+    const options = { encoding: 'buffer', maxBuffer: answerBytesMax, env: envWithCompileCache() } as const;
     const started = execFile(process.execPath, [...childFlags, program], options, (error, stdout) => {
       resolve(error === null ? (deserialize(stdout) as ChildResult) : undefined);
     });

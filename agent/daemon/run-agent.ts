@@ -20,6 +20,7 @@ import { type AgentLogger, makeLogger } from '../logger.ts';
 import type { AgentHost, AgentOptions } from '../start/context.ts';
 import { isUserError, oneLine } from '../startup-errors.ts';
 import { exitCodeAfterLeave, exitCodeOf, exitFailed, exitProcess } from './exit.ts';
+import { tuneGarbageCollector, tuneGarbageCollectorAfterStartup } from './garbage-collector.ts';
 import { followAddress, withAddress } from './own-address.ts';
 import { openOwnCertificate } from './own-certificate.ts';
 import { openCheckHost, openHost } from './real-host.ts';
@@ -183,7 +184,9 @@ async function runOnce({
         end(failure);
       },
     };
+    if (config.server) tuneGarbageCollector();
     const agent = await startWithPortLock(config, logger, () => startAgent(options));
+    if (!config.server) tuneGarbageCollectorAfterStartup();
     logger.info(`agent ${config.nodeName} started`, { nodeId: folder.meta.nodeId, server: config.server });
     const removeSignalHandlers = handleSignals({ signals, logger, manager }, agent, () => {
       newAddress = null;

@@ -20,6 +20,7 @@ import type {
   QueryResult,
   UserEvent,
 } from '../gossip/membership.ts';
+import { envWithCompileCache } from '../host/compile-cache.ts';
 import { acknowledgingListener } from './flow-control.ts';
 import type { GossipHostPorts } from './gossip-host.ts';
 import { startHeartbeat } from './main-thread-watchdog.ts';
@@ -124,8 +125,9 @@ interface Thread {
 
 function startWorker(settings: GossipSettings): Thread {
   const heartbeats = new Int32Array(new SharedArrayBuffer(4));
-  const worker = new Worker(new URL('../gossip-runtime/gossip-worker.js', import.meta.url), {
+  const worker = new Worker(new URL('../gossip-runtime/gossip-worker.cjs', import.meta.url), {
     workerData: { settings, heartbeats },
+    env: envWithCompileCache(),
     // Limit V8's young generation to save memory. By default it grows to 48 MiB, but gossip creates little garbage.
     resourceLimits: { maxYoungGenerationSizeMb: 3 },
   });

@@ -1,6 +1,7 @@
 /** The gossip thread. Only gossip runs in it, so the rest of the agent cannot delay the response to a probe. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { assert } from '../../proto/assert.ts';
+import { saveCompileCache, startupMs } from '../host/compile-cache.ts';
 import { type Acknowledgement, Outbox } from './flow-control.ts';
 import { GossipHost } from './gossip-host.ts';
 import { watchMainThread } from './main-thread-watchdog.ts';
@@ -9,6 +10,9 @@ import type { FromThread, GossipSettings, ThreadChannel, ToThread } from './thre
 const { settings, heartbeats } = workerData as { settings: GossipSettings; heartbeats: Int32Array };
 assert(parentPort !== null, 'this file runs in a worker thread');
 const port = parentPort;
+
+// See `tuneGarbageCollectorAfterStartup`.
+setTimeout(saveCompileCache, startupMs).unref();
 
 const outbox = new Outbox((message) => port.postMessage(message));
 const channel: ThreadChannel<FromThread, ToThread> = {
@@ -21,6 +25,8 @@ const channel: ThreadChannel<FromThread, ToThread> = {
   },
 };
 
-const host = await GossipHost.start(channel, settings);
-if (host === null) port.close();
-else watchMainThread({ heartbeats, gossip: host.gossip, channel, name: settings.name });
+// No top-level `await`, because this file is bundled as CommonJS, which starts faster.
+void GossipHost.start(channel, settings).then((host) => {
+  if (host === null) port.close();
+  else watchMainThread({ heartbeats, gossip: host.gossip, channel, name: settings.name });
+});

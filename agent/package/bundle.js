@@ -30,6 +30,8 @@ const startLibraries = [
 const configLibraries = ['zod', 'yaml', 'jsonc-parser'];
 /** The most source code that a command with a file of its own can reach. Above it, the copies would make the package large. */
 const smallCommandBytesMax = 500_000;
+/** The commands that `fill-cache.js` runs. Other commands would prepare a cache that most users cannot store. */
+const cachedCommands = ['agent', 'members', 'problems', 'checks'];
 
 const options = {
   bundle: true,
@@ -49,11 +51,17 @@ const options = {
   outdir: 'dist',
 };
 const inChunks = { splitting: true, chunkNames: 'agent/chunks/[name]-[hash]' };
+const asCommonJs = {
+  format: 'cjs',
+  outExtension: { '.js': '.cjs' },
+  banner: { js: "'use strict';" },
+  logOverride: { 'empty-import-meta': 'error' },
+};
 const program = 'agent/cli/program.ts';
 /** The folders of the packages whose code is in a bundle, such as `node_modules/commander`. */
 const bundledFolders = new Set();
 
-for (const folder of ['chunks', 'programs'])
+for (const folder of ['chunks', 'programs', 'compile-cache'])
   await rm(`dist/agent/${folder}`, { recursive: true, force: true });
 const allLibraries = [...startLibraries, ...configLibraries];
 const agentCommand = 'agent/cli/commands/agent.ts';
@@ -71,16 +79,16 @@ const [sources] = await Promise.all([
     [oneCommand, keepTogether(agentFiles, agentCommand)],
     inChunks,
   ),
-  bundle(['agent/config/child-main.ts', 'agent/gossip-runtime/gossip-worker.ts'], allLibraries),
+  bundle(['agent/config/child-main.ts'], allLibraries),
+  bundle(['agent/gossip-runtime/gossip-worker.ts'], allLibraries, [], {
+    ...asCommonJs,
+    define: { 'import.meta.url': 'importMetaUrl' },
+    banner: { js: "'use strict';const importMetaUrl=require('node:url').pathToFileURL(__filename).href;" },
+  }),
   writeOpenApiDocument(),
 ]);
 const smallCommands = findSmallCommands(sources);
-await bundle(smallCommands.map(programOf), startLibraries, [oneCommand], {
-  format: 'cjs',
-  outExtension: { '.js': '.cjs' },
-  banner: { js: "'use strict';" },
-  logOverride: { 'empty-import-meta': 'error' },
-});
+await bundle(smallCommands.map(programOf), startLibraries, [oneCommand], asCommonJs);
 await writeMain(smallCommands);
 await writeBundledPackages();
 
@@ -163,9 +171,20 @@ async function writeMain(smallCommands) {
     await readFile('agent/package/rollcall', 'utf8'),
   );
   const launcher = `#!/bin/sh\n':' //; ${recordCaller}; exec node "$0" "$@"\n;`;
+  const {
+    outputFiles: [cacheModule],
+  } = await build({
+    ...options,
+    entryPoints: ['agent/host/compile-cache.ts'],
+    format: 'iife',
+    globalName: 'compileCache',
+    write: false,
+    plugins: [builtinsOnDemand],
+  });
   const files = {
     'main.cjs': [
-      'const name = process.argv[2];',
+      `${cacheModule.text}const name = process.argv[2];`,
+      `if (${JSON.stringify(cachedCommands)}.includes(name)) compileCache.useCompileCache(__dirname + '/..');`,
       `if (${JSON.stringify(smallCommands)}.includes(name)) require('../programs/' + name + '.cjs');`,
       "else import(name === 'agent' ? '../programs/agent.js' : '../programs/others.js');",
     ],

@@ -20,7 +20,7 @@ import type { AddressInfo } from 'node:net';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
-import { nodeFlagsOfService, ownCheckout } from './service-flags.ts';
+import { mallocEnvOfService, nodeFlagsOfService, ownCheckout } from './service-flags.ts';
 import { childrenCpuMs, cpuMs, machineLine, median, privateMiB } from './support/figures.ts';
 import { Program, temporaryFolder, until } from './support/program.ts';
 
@@ -93,7 +93,10 @@ class Host {
     await this.program?.stop('SIGTERM');
     this.startedAtMs = performance.now();
     const args = [...nodeFlagsOfService(this.checkout), ...this.command];
-    this.program = new Program(process.execPath, args, this.#env);
+    this.program = new Program(process.execPath, args, {
+      ...this.#env,
+      ...mallocEnvOfService(this.checkout),
+    });
     await until(`${this.name} answers`, () => this.get('/v1/status/leader'), 60_000);
   }
 

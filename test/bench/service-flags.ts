@@ -25,3 +25,9 @@ export function nodeFlagsOfService(checkout = ownCheckout): string[] {
   const { words, programAt } = execStartOf(checkout);
   return words.slice(1, programAt);
 }
+
+/** The variables of the service that change the memory of an agent. */
+export function mallocEnvOfService(checkout = ownCheckout): Record<string, string> {
+  const lines = readFileSync(join(checkout, unit), 'utf8').matchAll(/^Environment=(MALLOC_\w+)=(.*)$/gm);
+  return Object.fromEntries([...lines].map(([, name, value]) => [name!, value!]));
+}

@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { requestOf, withAgentFlags } from '../../agent/cli/commands/agent.ts';
-import { nodeFlagsOfService, serviceCommand } from '../bench/service-flags.ts';
+import { mallocEnvOfService, nodeFlagsOfService, serviceCommand } from '../bench/service-flags.ts';
 
 test('Node.js accepts the flags of the systemd service', async () => {
   const flags = nodeFlagsOfService();
@@ -25,5 +25,7 @@ test('the agent accepts the options of the systemd service', () => {
 
 test('an agent of the packages and of the container has the flags of the systemd service', () => {
   const script = readFileSync(new URL('../../agent/package/rollcall', import.meta.url), 'utf8');
-  expect(/^.* agent ].*$/m.exec(script)?.[0].match(/--\S+/g)).toEqual(nodeFlagsOfService());
+  expect(/^exec .*$/m.exec(script)?.[0].match(/--\S+/g)).toEqual(nodeFlagsOfService());
+  const defaults = [...script.matchAll(/\{(MALLOC_\w+):-(\w+)\}/g)].map(([, name, value]) => [name, value]);
+  expect(Object.fromEntries(defaults)).toEqual(mallocEnvOfService());
 });

@@ -80,6 +80,14 @@ describe('the tarball', () => {
     expect(configurationFiles.filter((name) => !purgeScript.includes(name))).toEqual([]);
   });
 
+  test('fills a compile cache that all users can read and only the owner can write', async () => {
+    await shell(unpacked, 'umask 0; bin/node fill-cache.js');
+    const cache = 'dist/agent/compile-cache';
+    expect(await shell(unpacked, `find ${cache} -printf '%y %m\\n' | sort -u`)).toBe('d 755\nf 644');
+    // The agent loads execa for its first script.
+    await shell(unpacked, `grep -rq ExecaError ${cache}`);
+  });
+
   test('has an SBOM that names exactly its Node.js, its node_modules and the libraries of the web page', async () => {
     const text = readFileSync(join(unpacked, 'sbom.cdx.json'), 'utf8');
     const components: Component[] = JSON.parse(text).components;
