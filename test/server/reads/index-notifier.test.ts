@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import { expect, test } from 'vitest';
 import type { CatalogQuery } from '../../../proto/rpc.ts';
 import { announceDelayMs } from '../../../server/fleet/agent-work.ts';
@@ -75,6 +76,7 @@ test('a changed fleet check reaches the agents of a large fleet one after the ot
   const clock = new VirtualClock();
   const notifier = new IndexNotifier(clock, () => state);
   const abort = new AbortController();
+  setMaxListeners(0, abort.signal);
   const nodes = Array.from({ length: 300 }, (_, n) => `web-${n}`);
   for (const node of nodes) harness.alive(node);
   let told = 0;

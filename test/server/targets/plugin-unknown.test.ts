@@ -1,4 +1,5 @@
 /** A plugin's UNKNOWN on its way from the script to the catalog, in virtual time. */
+import { setMaxListeners } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import { TargetChecks } from '../../../agent/fleet/target-checks.ts';
 import { scriptCheck } from '../../../checks/types/script.ts';
@@ -15,6 +16,7 @@ const unknown: Answer = [3, 'NTP UNKNOWN: Offset unknown|\n'];
 
 async function passingTarget(agentCount: number) {
   const [clock, harness, term] = [new VirtualClock(), new FsmHarness(), new AbortController()];
+  setMaxListeners(0, term.signal);
   onTestFinished(() => term.abort());
   const { state } = harness.fsm;
   const keys = { id: 'time', tcp: 'ntp:123', interval: '2s', failures_before_critical: 3 };
