@@ -9,7 +9,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { nodeFlagsOfService } from '../service-flags.ts';
+import { mallocEnvOfService, nodeFlagsOfService } from '../service-flags.ts';
 import { machineLine, median } from '../support/figures.ts';
 import { Program, until } from '../support/program.ts';
 import type { LoadResult } from '../support/raw-client.ts';
@@ -130,14 +130,11 @@ export class Cluster {
     const rollcall = join(tree, 'dist/agent/cli/main.js');
     const program = isConsul
       ? new Program(consul, ['agent', `-config-file=${file}`])
-      : new Program(process.execPath, [
-          ...nodeFlagsOfService(tree),
-          ...nodeFlags,
-          rollcall,
-          'agent',
-          '-c',
-          file,
-        ]);
+      : new Program(
+          process.execPath,
+          [...nodeFlagsOfService(tree), ...nodeFlags, rollcall, 'agent', '-c', file],
+          { ...process.env, ...mallocEnvOfService(tree) },
+        );
     const agent = { program, port, dnsPort: port + 3 };
     this.#agents.push(agent);
     return agent;

@@ -8,8 +8,10 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 /** Also after an uncaught error, no program keeps its ports. */
 const running = new Set<ChildProcess>();
+const folders: string[] = [];
 process.once('exit', () => {
   for (const child of running) child.kill('SIGKILL');
+  for (const folder of folders) rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
 });
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1));
 
@@ -21,7 +23,7 @@ export function endWithBenchmark(child: ChildProcess): void {
 /** A new folder that is removed when the benchmark ends, after its programs. */
 export function temporaryFolder(parent = tmpdir()): string {
   const folder = mkdtempSync(join(parent, 'rollcall-bench-'));
-  process.once('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
+  folders.push(folder);
   return folder;
 }
 
