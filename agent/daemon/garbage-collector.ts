@@ -8,11 +8,18 @@
 import { setFlagsFromString } from 'node:v8';
 import { saveCompileCache, startupMs } from '../host/compile-cache.ts';
 
-const flags = ['--heap-growing-percent=100', '--no-allocation-site-pretenuring'];
+const commonFlags = ['--heap-growing-percent=100', '--no-allocation-site-pretenuring'];
+/**
+ * By default, V8 collects the whole heap after every 64 MiB of new buffers, however large the heap is. A server with thousands of
+ * connections then spends much of its time on that. Older versions of Node.js lack this flag, and newer ones were not tested.
+ */
+const serverFlags = process.version.startsWith('v24.') ? ['--external-memory-accounted-in-global-limit'] : [];
+/** Lets the collections that follow a start free the bytecode of the start. A server would have to compile too much again. */
+const agentFlags = ['--bytecode-old-age=1'];
 
 /** Call it before a server starts, because a server is busy at once, while it reads its snapshot and its logs. */
 export function tuneGarbageCollector(): void {
-  for (const flag of flags) setFlagsFromString(flag);
+  for (const flag of [...commonFlags, ...serverFlags]) setFlagsFromString(flag);
 }
 
 /** Call it when a client agent or a remote agent has started, so that the gossip thread stores its code first. */
@@ -20,8 +27,6 @@ export function tuneGarbageCollectorAfterStartup(): void {
   setTimeout(() => {
     // Code that is stored with the new flags would be rejected by the next start.
     saveCompileCache();
-    tuneGarbageCollector();
-    // Lets the collections that follow a start free the bytecode of the start. A server would have to compile too much again.
-    setFlagsFromString('--bytecode-old-age=1');
+    for (const flag of [...commonFlags, ...agentFlags]) setFlagsFromString(flag);
   }, startupMs).unref();
 }

@@ -67,7 +67,7 @@ export class DiskProbe {
     if (this.#clock.nowMs() - this.#loggedMs < logEveryMs) return;
     this.#loggedMs = this.#clock.nowMs();
     this.#logger.warn(
-      `the disk is slow: a write to data_dir takes more than ${slowMs} ms, which delays events and notifications. ${slowDiskAdvice}`,
+      `the disk is slow or this server is overloaded: a write to data_dir takes more than ${slowMs} ms, which delays events and notifications. ${slowDiskAdvice}`,
     );
   }
 

@@ -10,7 +10,7 @@
  *     --seconds 60         of the phases `idle` and `steady`
  *     --burst-seconds 10   in which one check fails on every host
  *     --scheme https       with `http`, the only TLS is that inside the WebSocket
- *     --failed-after 60    seconds of `remote.failed_after` for the light agents; 120 halves their pings, for a machine that is too slow
+ *     --failed-after 60    seconds of `remote.failed_after`; 120 halves the pings, for a machine that is too slow
  *     --network 127.25     the first two bytes of all addresses
  *     --prepared FOLDER    keeps the enrolled hosts there, and uses them in later runs with the same `--real` and at most as many agents
  *     --profile FOLDER     writes a CPU profile of each server and phase, and prints the live heap

@@ -91,7 +91,8 @@ export class Agents {
       });
       return;
     }
-    real.configure(agentConfig(services, serviceUrl + real.name));
+    const remote = { failed_after: `${settings.failedAfterMs}ms` };
+    real.configure({ ...agentConfig(services, serviceUrl + real.name), remote });
     real.start();
     lowerPriority(real.pid!);
   }

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
-import { nodeFlagsOfService } from '../../service-flags.ts';
+import { mallocEnvOfService, nodeFlagsOfService } from '../../service-flags.ts';
 import { cpuMs } from '../../support/figures.ts';
 import { endWithBenchmark } from '../../support/program.ts';
 
@@ -73,7 +73,7 @@ export class Host {
       `${this.#home}/etc`,
     ];
     const child = spawn(process.execPath, args, {
-      env: { HOME: this.#home },
+      env: { HOME: this.#home, ...mallocEnvOfService(checkout) },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     this.#child = child;
