@@ -6,7 +6,7 @@
  * `agent/package/fill-cache.js` fills the cache at the installation. Node.js adds what is missing when a process of the folder's owner
  * ends, and ignores entries that are damaged or belong to other source code.
  */
-import { lstatSync, mkdirSync, statSync } from 'node:fs';
+import { lstatSync, mkdirSync, readdirSync, statSync } from 'node:fs';
 import nodeModule from 'node:module';
 import { dirname, join } from 'node:path';
 
@@ -17,24 +17,37 @@ const { enableCompileCache, flushCompileCache, getCompileCacheDir } = nodeModule
   getCompileCacheDir?(): string | undefined;
 };
 
+const writableByOthers = 0o022;
+
 /** Uses the cache in `programFolder` for the modules that are loaded from now on, unless another user could write to it. Never throws. */
 export function useCompileCache(programFolder: string): void {
   if (enableCompileCache === undefined) return;
   const directory = join(programFolder, 'compile-cache');
-  // Node.js creates a folder below `directory`, which a umask such as 002 would leave open to others.
-  const umask = process.umask(0o022);
   try {
-    const owners = [0, statSync(programFolder).uid];
-    if (owners.includes(process.geteuid!())) mkdirSync(directory, { recursive: true });
-    const facts = lstatSync(directory);
+    const [owner, user] = [statSync(programFolder).uid, process.geteuid!()];
+    // Root would leave files in the installation of another user, who could then neither upgrade nor remove it.
+    if (user === 0 && owner !== 0) return;
+    if (user === owner) {
+      // Each thread and child process may create a folder in the cache, which a umask such as 002 would leave open to others.
+      if ((currentUmask() & writableByOthers) !== writableByOthers) return;
+      mkdirSync(directory, { recursive: true });
+    }
+    const isProtected = (path: string) => {
+      const facts = lstatSync(path);
+      return facts.isDirectory() && facts.uid === owner && (facts.mode & writableByOthers) === 0;
+    };
     // A portable cache is the same for all users.
-    if (facts.isDirectory() && owners.includes(facts.uid) && (facts.mode & 0o022) === 0)
+    if (isProtected(directory) && readdirSync(directory).every((name) => isProtected(join(directory, name))))
       enableCompileCache({ directory, portable: true });
   } catch {
     // The folder is missing or read-only, or this version of Node.js has no portable cache.
-  } finally {
-    process.umask(umask);
   }
+}
+
+function currentUmask(): number {
+  const umask = process.umask(0o077);
+  process.umask(umask);
+  return umask;
 }
 
 /** Returns the environment with which a worker thread or a child process of this program uses the same cache. */

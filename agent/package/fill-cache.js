@@ -24,6 +24,8 @@ function start(...args) {
   return { child, ended: once(child, 'exit') };
 }
 
+// All users must be able to read the cache, and only root to change it.
+process.umask(0o022);
 rmSync(cache, { recursive: true, force: true });
 const folder = mkdtempSync(join(tmpdir(), 'rollcall-'));
 let hasChecked = false;

@@ -20,6 +20,11 @@ export interface PingerPorts {
 
 /** The time between two pings while the server has no leader. Most elections are over after this time. */
 const electionMs = 2_500;
+/**
+ * In a large cluster, such pings would keep the servers from electing a leader. So an agent sends at most this many within `spreadMs`,
+ * which grows with the cluster: one in 10 s with 20,000 nodes.
+ */
+const quickPingsPerSpread = 3;
 /** The number of such pings in a row, so that a long outage does not multiply the traffic. */
 const quickPingsMax = 24;
 
@@ -69,13 +74,18 @@ export class Pinger {
     });
   }
 
-  #onAnswer({ hasLeader, leaderlessMs = Number.POSITIVE_INFINITY }: ResultOf<'remote.ping'>): void {
+  #onAnswer({
+    hasLeader,
+    leaderlessMs = Number.POSITIVE_INFINITY,
+    spreadMs = 0,
+  }: ResultOf<'remote.ping'>): void {
     if (this.#stopped) return;
     const { intervalMs } = this.#ports;
     this.#answersWithoutLeader = hasLeader ? 0 : this.#answersWithoutLeader + 1;
     const isLost = this.#answersWithoutLeader > 1 && leaderlessMs >= intervalMs;
     // A search goes on until the agent has learned of the new leader.
-    if (!hasLeader && this.#answersWithoutLeader <= quickPingsMax) this.#pingIn(electionMs);
+    if (!hasLeader && this.#answersWithoutLeader <= quickPingsMax)
+      this.#pingIn(Math.max(electionMs, Math.min(intervalMs, spreadMs / quickPingsPerSpread)));
     this.#set(isLost ? 'noLeader' : 'good');
     this.#watchSilence();
   }

@@ -6,13 +6,13 @@
  * Do not use `getPeerX509Certificate` here. Before Node.js 24, that method can leak memory.
  */
 import { constants, type KeyObject, X509Certificate } from 'node:crypto';
-import type { Duplex } from 'node:stream';
 import tls from 'node:tls';
 import type { Endpoint } from '../host.ts';
 import type { BudgetedConnection } from '../listeners/connection-budget.ts';
 import type { ByteStream, PeerCertificate } from '../rpc/byte-stream.ts';
 import { SocketStream } from '../rpc/tcp.ts';
 import { certificateOf, type Verification } from '../rpc/tls.ts';
+import type { WebSocketStream } from './websocket-stream.ts';
 
 /**
  * The only name in the certificate of a remote port. TLS shows the certificate before the caller has authenticated, so
@@ -25,10 +25,16 @@ export const innerTlsVersion = 'TLSv1.3';
 class RemoteStream extends SocketStream {
   readonly isRemote = true;
   override readonly remote: Endpoint;
+  readonly #lower: WebSocketStream;
 
-  constructor(remote: Endpoint, ...rest: ConstructorParameters<typeof SocketStream>) {
+  constructor(remote: Endpoint, lower: WebSocketStream, ...rest: ConstructorParameters<typeof SocketStream>) {
     super(...rest);
     this.remote = remote;
+    this.#lower = lower;
+  }
+
+  get waitedMs(): number {
+    return this.#lower.waitedMs;
   }
 }
 
@@ -53,7 +59,7 @@ export interface Credentials {
  * certificate do not count, because a host may boot with a wrong clock, and every server has the key of the CA anyway.
  */
 export async function connectTls(
-  socket: Duplex,
+  socket: WebSocketStream,
   remote: Endpoint,
   { ca, cert, key }: Credentials,
 ): Promise<ByteStream | null> {
@@ -67,7 +73,7 @@ export async function connectTls(
     rejectUnauthorized: false,
   });
   await handshakeOf(secured, 'secureConnect');
-  if (ca === undefined || isPortOf(secured, ca)) return new RemoteStream(remote, secured);
+  if (ca === undefined || isPortOf(secured, ca)) return new RemoteStream(remote, socket, secured);
   secured.destroy();
   return null;
 }
@@ -80,7 +86,7 @@ export interface Acceptor {
 
 /** Performs the port's handshake, and accepts any certificate or none. `PeerCertificate` says what the caller has shown. */
 export async function acceptTls(
-  socket: Duplex,
+  socket: WebSocketStream,
   remote: Endpoint,
   budgeted: BudgetedConnection,
   { secureContext, caKey }: Acceptor,
@@ -89,17 +95,19 @@ export async function acceptTls(
   const secured = new tls.TLSSocket(socket, options);
   await handshakeOf(secured, 'secure');
   const certificate = certificateOf(secured, false, (shown) => verify(shown, caKey))();
-  return streamWith(certificate, secured, remote, budgeted);
+  return streamWith(certificate, socket, secured, remote, budgeted);
 }
 
 function streamWith(
   certificate: PeerCertificate | null,
+  lower: WebSocketStream,
   socket: tls.TLSSocket,
   remote: Endpoint,
   budgeted: BudgetedConnection,
 ) {
   return new RemoteStream(
     remote,
+    lower,
     socket,
     budgeted,
     () => false,

@@ -22,6 +22,7 @@ import { listenTcp, type OnSocket } from '../rpc/tcp.ts';
 import { startDeadline } from './deadline.ts';
 import { acceptHttp, refuseUpgrade } from './http-listener.ts';
 import { type Acceptor, acceptTls, innerTlsVersion, portContext } from './inner-tls.ts';
+import { InputPacer } from './input-pacer.ts';
 import type { RemotePortEvents } from './network.ts';
 import { type Purpose, subprotocolOf } from './upgrade.ts';
 import { streamOf, webSocketOptions } from './websocket-stream.ts';
@@ -79,6 +80,7 @@ class RemotePort {
   readonly #events: RemotePortEvents;
   readonly #acceptor: Acceptor;
   readonly #purposes: ReadonlyMap<string, Purpose>;
+  readonly #pacer = new InputPacer();
   readonly #webSockets = new WebSocketServer({ ...webSocketOptions, noServer: true, clientTracking: false });
 
   constructor({ ca, inner }: PortCertificates, events: RemotePortEvents) {
@@ -130,11 +132,13 @@ class RemotePort {
     const reject = (text: string) => onRejected(remote, new HandshakeError('tls', 'PROTOCOL', text));
     // Whatever arrives may stay in a buffer of the WebSocket, of TLS or of the RPC handshake.
     socket.on('data', (chunk: Buffer) => budgeted.hold(chunk.length)).resume();
-    const stream = await acceptTls(streamOf(webSocket), remote, budgeted, this.#acceptor).catch((error) => {
-      socket.destroy();
-      // A connection that just ends is nobody's fault: a proxy has reloaded, or the agent has kept another connection.
-      if (error?.code !== 'ECONNRESET') reject(`TLS: ${messageOf(error).trim()}`);
-    });
+    const stream = await acceptTls(streamOf(webSocket, this.#pacer), remote, budgeted, this.#acceptor).catch(
+      (error) => {
+        socket.destroy();
+        // A connection that just ends is nobody's fault: a proxy has reloaded, or the agent has kept another connection.
+        if (error?.code !== 'ECONNRESET') reject(`TLS: ${messageOf(error).trim()}`);
+      },
+    );
     if (stream === undefined) return;
     if (purpose === 'enroll') onEnrollment(stream);
     else if (stream.certificate?.()?.validUntilWallMs !== undefined) onStream(stream);

@@ -1,6 +1,10 @@
 /** A WebSocket as a stream of bytes, over which TLS can run. */
 import { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
+import type { InputPacer } from './input-pacer.ts';
+
+/** `waitedMs` means the same as in `ByteStream`. */
+export type WebSocketStream = Duplex & { readonly waitedMs: number };
 
 /** Size of the largest message. A receiver holds a whole message in memory before TLS sees its first byte. */
 const messageBytesMax = 32 * 1024;
@@ -18,9 +22,9 @@ export const webSocketOptions = {
 
 /**
  * Unlike `createWebSocketStream` of `ws`, this stream splits a large write into messages, and does not wait for the
- * closing handshake when it is destroyed, because the other side may be gone.
+ * closing handshake when it is destroyed, because the other side may be gone. With `pacer`, received data may have to wait for its turn.
  */
-export function streamOf(webSocket: WebSocket): Duplex {
+export function streamOf(webSocket: WebSocket, pacer?: InputPacer): WebSocketStream {
   const stream = new Duplex({
     allowHalfOpen: false,
     read: () => webSocket.resume(),
@@ -44,12 +48,30 @@ export function streamOf(webSocket: WebSocket): Duplex {
       done(error);
     },
   });
+  const result = Object.assign(stream, { waitedMs: 0 });
+  /** The messages that wait for `pacer`, and when the first of them arrived. */
+  const waiting = { messages: [] as Buffer[], sinceMs: 0, isClosed: false };
+  const passOn = () => {
+    result.waitedMs = Math.floor(performance.now() - waiting.sinceMs);
+    for (const message of waiting.messages.splice(0))
+      for (let start = 0; start < message.length; start += pieceBytes)
+        if (!stream.push(message.subarray(start, start + pieceBytes))) webSocket.pause();
+    result.waitedMs = 0;
+    if (waiting.isClosed) stream.destroy();
+  };
   webSocket.on('message', (message: Buffer) => {
-    for (let start = 0; start < message.length; start += pieceBytes)
-      if (!stream.push(message.subarray(start, start + pieceBytes))) webSocket.pause();
+    if (message.length === 0) return;
+    // Further data stays in the kernel, until `read` asks for it.
+    if (waiting.messages.push(message) > 1) return webSocket.pause();
+    waiting.sinceMs = performance.now();
+    if (pacer === undefined) passOn();
+    else pacer.run(passOn);
   });
   // An invalid frame is only the end of the connection. Caddy 2.6 sends one to every server when it reloads.
   webSocket.on('error', () => webSocket.terminate());
-  webSocket.on('close', () => stream.destroy());
-  return stream;
+  webSocket.on('close', () => {
+    waiting.isClosed = true;
+    if (waiting.messages.length === 0) stream.destroy();
+  });
+  return result;
 }

@@ -50,6 +50,8 @@ export interface ByteStream {
    * NAT. Default: false.
    */
   readonly isRemote?: boolean;
+  /** During `onData`: for how many milliseconds the chunk has waited in this process, because the process is busy. Default: 0. */
+  readonly waitedMs?: number;
   /**
    * The stream's entry in the listener's `ConnectionBudget`, which limits unauthenticated connections. The stream
    * counts against that limit until the caller has authenticated. Only incoming streams have this entry.

@@ -132,7 +132,9 @@ export class RpcConnection implements Rpc {
     this.#writeBuffer = new WriteBuffer(stream, host.defer, () => {
       this.#fail(new HandshakeError('slow_reader', 'CONNECTION_LOST', 'the other side reads too slowly'));
     });
-    this.#dispatcher = new Dispatcher(host, this.#writeBuffer, () => this.#peer);
+    this.#dispatcher = new Dispatcher(host, this.#writeBuffer, () =>
+      stream.waitedMs ? { ...this.#peer, waitedMs: stream.waitedMs } : this.#peer,
+    );
     // A remote agent sends its own, rarer pings (`remote.ping`). Its connection is only closed here when these stay away.
     this.#keepalive = new Keepalive(
       host.clock,
@@ -309,7 +311,7 @@ export class RpcConnection implements Rpc {
 
   #drain(): void {
     this.#keepalive.received();
-    this.#receivedMs = this.#host.clock.nowMs();
+    this.#receivedMs = this.#host.clock.nowMs() - (this.#stream.waitedMs ?? 0);
     try {
       // Check the other side's certificate again: since the handshake, a reload may have turned on the verification of
       // servers, or the node may have been removed.

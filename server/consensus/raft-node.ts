@@ -18,6 +18,7 @@ import type { Command, CommandBody, CommandResultOf } from '../fsm/command.ts';
 import { levelOf } from '../fsm/command.ts';
 import type { Applied, Fsm } from '../fsm/fsm.ts';
 import { RecurringSilences } from '../fsm/silences/match.ts';
+import { isQuorum } from '../raft/quorum.ts';
 import type { MembershipTarget, Raft } from '../raft/raft.ts';
 import type { RaftStatus, Ready, SoftState, Write } from '../raft/ready.ts';
 import type { IndexNotifier } from '../reads/index-notifier.ts';
@@ -226,11 +227,12 @@ export class RaftNode {
     return this.#lastLedWallMs;
   }
 
-  /** Returns the present moment on the clocks of the cluster, or null while no leader has logged its election. */
+  /** Returns the present moment on the clocks of the cluster, or null while no leader has logged its election or the leader is silent. */
   leaderMoment(): LeaderMoment | null {
     const { wallClock, clusterMs } = this;
     const { leader, term } = this.#softState;
     if (leader === null || term !== this.#ports.fsm.state.electedTerm) return null;
+    if (this.#graceTicks() > 0 && !this.#ports.raft.isInContact) return null;
     return { wallMs: Math.round(wallClock.ms), clusterMs, bootOffset: wallClock.bootOffset() };
   }
 
@@ -355,7 +357,14 @@ export class RaftNode {
 
   #graceTicks(): number {
     const graceMs = Math.min(grace.msMax, grace.msPerNode * this.#ports.fsm.state.catalog.nodeCount);
-    return Math.floor(graceMs / this.#limits.tickMs);
+    const ticks = Math.floor(graceMs / this.#limits.tickMs);
+    // Followers whose connections have closed elect a new leader at once, so the old leader must not linger.
+    return ticks > 0 && this.isLeader && !this.#isConnectedToMajority() ? 0 : ticks;
+  }
+
+  #isConnectedToMajority(): boolean {
+    const { id, raft, isDisconnected } = this.#ports;
+    return isQuorum(raft.status().membership, (voter) => voter === id || !isDisconnected?.(voter));
   }
 
   /** Starts an election at once if this server is the only voter, instead of waiting for the election timeout. */

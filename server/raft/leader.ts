@@ -200,7 +200,7 @@ function hasCaughtUp({ log }: RaftState, { match, pendingSnapshot }: Progress): 
 }
 
 /** Whether a quorum responded within the last `ticks` (thesis 6.2). */
-function isQuorumActive(state: RaftState, leaderState: LeaderState, ticks: number): boolean {
+export function isQuorumActive(state: RaftState, leaderState: LeaderState, ticks: number): boolean {
   return isQuorum(state.members.current, (voter) => {
     const lastActiveTicks = leaderState.peer(voter)?.lastActiveTicks ?? Number.NEGATIVE_INFINITY;
     return voter === state.id || state.ticks - lastActiveTicks < ticks;

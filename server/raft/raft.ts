@@ -22,7 +22,7 @@ import { withKeys } from '../../proto/with-keys.ts';
 import { countOwnVote, startPreVote, stepCandidate } from './candidate.ts';
 import { completeConfig, leaseEndTicks, type RaftConfig } from './config.ts';
 import { respondToVote, stepFollower } from './follower.ts';
-import { advanceCommit, flushLeader, readIndex, stepLeader, tickLeader } from './leader.ts';
+import { advanceCommit, flushLeader, isQuorumActive, readIndex, stepLeader, tickLeader } from './leader.ts';
 import { startTransfer, type TransferResult } from './leadership-transfer.ts';
 import { RaftLog } from './log.ts';
 import { isVoter, MembershipHistory, type MembershipTarget } from './membership.ts';
@@ -272,6 +272,14 @@ export class Raft {
    */
   expireLease(): void {
     this.#state.leaderState?.reads.expireLease();
+  }
+
+  /** Whether a leader has heard from a quorum, or a follower from its leader, within the election timeout. `graceTicks` do not count. */
+  get isInContact(): boolean {
+    const state = this.#state;
+    if (state.leaderState !== null)
+      return isQuorumActive(state, state.leaderState, state.config.electionTicks);
+    return state.leader !== null && state.electionElapsed < state.electionTimeout;
   }
 
   status(): RaftStatus {

@@ -21,6 +21,8 @@ export const groupMs = 50;
 export const running = { agentsMax: 256, countedMs: 2_000 };
 /** A call that has waited for this long is refused, so that the agent hears of it before its call times out. */
 export const waitMsMax = 5_000;
+/** Roughly how long a slow cluster needs for each call of one server, while the other servers have as many. */
+const msPerCall = 5;
 
 interface Waiting {
   readonly node: string;
@@ -98,9 +100,15 @@ export class CallGroups {
         if (!this.#startedMs.has(call.node)) this.#startedMs.set(call.node, nowMs);
         call.start();
       } else if (nowMs - call.sinceMs >= waitMsMax) {
-        call.refuse(new ExpectedError('BUSY', 'the agents send more changes than the servers can write'));
+        call.refuse(busyError(own.size));
       } else return;
       own.delete(call);
     }
   }
+}
+
+/** An agent comes back when the calls that are waiting now are done. Otherwise refusing the same calls would keep the server busy. */
+function busyError(waitingCalls: number): ExpectedError {
+  const text = 'the servers have no leader, or get more changes than they can write';
+  return new ExpectedError('BUSY', text, { data: { retryAfterMs: waitingCalls * msPerCall } });
 }

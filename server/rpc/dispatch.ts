@@ -60,7 +60,7 @@ async function runCall(
   peer: RpcPeer,
 ): Promise<unknown> {
   const { clock } = context;
-  const receivedMs = clock.nowMs();
+  const receivedMs = clock.nowMs() - (peer.waitedMs ?? 0);
   const params = validate(method, raw);
   const caller = knownCaller(context, method, peer) ?? (await waitForToken(context, method, peer));
   const request = authorizedRequest(context, method, params, caller);

@@ -10,9 +10,21 @@ let folder = '';
 let cache = '';
 
 /** Runs a command, and returns what Node.js says about the cache. */
-async function run(): Promise<string> {
+async function run(umask = '022'): Promise<string> {
   const options = { extendEnv: false, env: { NODE_DEBUG_NATIVE: 'COMPILE_CACHE' } };
-  const { stdout, stderr } = await execa(options)`${process.execPath} ${folder}/cli/main.cjs members --help`;
+  const { stdout, stderr } = await execa(
+    '/bin/sh',
+    [
+      '-c',
+      `umask ${umask}; exec "$@"`,
+      'sh',
+      process.execPath,
+      `${folder}/cli/main.cjs`,
+      'members',
+      '--help',
+    ],
+    options,
+  );
   expect(stdout).toContain('Usage: rollcall members');
   return stderr;
 }
@@ -40,6 +52,25 @@ describe.skipIf(Number.parseInt(process.versions.node, 10) < 24)('with the Node.
     chmodSync(cache, mode);
     expect(await run()).toBe('');
   });
+
+  test('a cache with a subfolder that others may write to is not read', async () => {
+    chmodSync(join(cache, readdirSync(cache)[0]!), 0o777);
+    expect(await run()).toBe('');
+  });
+
+  test('the owner does not use the cache with a umask that would let others write to new folders', async () => {
+    expect(await run('002')).toBe('');
+  });
+
+  test.runIf(process.geteuid?.() === 0)(
+    'root leaves no files in the installation of another user',
+    async () => {
+      rmSync(cache, { recursive: true });
+      chownSync(folder, 12_345, 0);
+      await run();
+      expect(readdirSync(folder)).not.toContain('compile-cache');
+    },
+  );
 
   test.runIf(process.geteuid?.() === 0)('the cache of another user is not read', async () => {
     chownSync(cache, 12_345, 0);

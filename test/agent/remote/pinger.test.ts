@@ -52,3 +52,19 @@ test('an election of 9 s starts no search, and a new leader ends a search before
   await clock.settleFor(5_000);
   expect(changes).toEqual(['noLeader at 20', 'good at 22.5']);
 });
+
+test.each([
+  { spreadMs: 0, pings: 8 },
+  { spreadMs: 30_000, pings: 2 },
+])('without a leader and with a spread of $spreadMs ms, an agent pings $pings times in 20 s', async (row) => {
+  const clock = new VirtualClock();
+  const answer = { hasLeader: false, spreadMs: row.spreadMs };
+  let pings = 0;
+  const ping = async () => {
+    pings += 1;
+    return answer;
+  };
+  new Pinger({ clock, intervalMs: 10_000, receivedMs: () => clock.nowMs(), ping, onChange() {} }, answer);
+  await clock.settleFor(20_500);
+  expect(pings).toBe(row.pings);
+});

@@ -2,6 +2,8 @@ import { expect, test, vi } from 'vitest';
 import { z } from 'zod';
 import type { CatalogCommand } from '../../../proto/schema/command.ts';
 import { commandSchemas } from '../../../server/consensus/command-schemas.ts';
+import { Consensus } from '../../../server/consensus/consensus.ts';
+import { Server } from '../../../server/server.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
 import { operationOf } from '../fsm/kv/fixtures.ts';
 
@@ -131,8 +133,8 @@ test('a leader that stepped down reports roughly when it last had a quorum', asy
   expect(leader.consensus.raftNode.lastContactMs).toBeLessThanOrEqual(12_000);
 });
 
-/** The servers wait one second longer for each other with this many nodes. */
-const manyNodes = 5_000;
+/** The servers wait 1.5 s longer for each other with this many nodes. */
+const manyNodes = 7_500;
 
 test('the servers of a large cluster wait longer for each other, but still replace a leader that hangs', async () => {
   const cluster = new TestCluster('large');
@@ -157,8 +159,31 @@ test('the servers of a large cluster wait longer for each other, but still repla
   await until(cluster, written);
   expect(raftNode.softState).toMatchObject({ role: 'leader', term });
   leader.process.pause();
-  await cluster.settle(3_500);
+  await cluster.settle(2_200);
+  // The followers still wait, but uptime reports must not count this as time with a leader.
+  for (const { consensus } of followers)
+    expect([consensus.raftNode.softState.leader, consensus.raftNode.leaderMoment()]).toEqual([
+      leader.id,
+      null,
+    ]);
+  await cluster.settle(1_800);
   expect(followers.some((server) => server.consensus.raftNode.isLeader)).toBe(true);
+});
+
+test('a server says that it is loading only while it opens its snapshot and logs', async () => {
+  const cluster = new TestCluster('loading');
+  const server = await cluster.grow(1);
+  await server.stop();
+  const start = vi.spyOn(Server.prototype, 'start');
+  const isLoading = () => (start.mock.contexts[0] as Server).isLoading;
+  const seen: boolean[] = [];
+  const open = Consensus.open;
+  vi.spyOn(Consensus, 'open').mockImplementationOnce((...args) => {
+    seen.push(isLoading());
+    return open(...args);
+  });
+  await server.start();
+  expect([...seen, isLoading()]).toEqual([true, false]);
 });
 
 test('a large batch is appended without waiting for the previous write', async () => {

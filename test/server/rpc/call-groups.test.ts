@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { retryAfterMsOf } from '../../../proto/errors.ts';
 import { CallGroups, groupMs, quietLoad, running, waitMsMax } from '../../../server/rpc/call-groups.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 
@@ -57,7 +58,7 @@ function overload(count: number) {
   const call = (node: string, isForwarded = false) =>
     void groups
       .run(node, () => new Promise<void>((end) => ends.set(node, end)), isForwarded)
-      .catch((error) => refused.push(`${node} ${error.code}`));
+      .catch((error) => refused.push(`${node} ${error.code} ${retryAfterMsOf(error)}`));
   for (let at = 0; at < count; at++) call(`db-${at}`);
   return { clock, ends, refused, call };
 }
@@ -88,5 +89,5 @@ test('calls that do not end make room after a while, and a call that waits too l
   await clock.settleFor(waitMsMax - groupMs);
   expect([ends.size, refused]).toEqual([rounds * running.agentsMax, []]);
   await clock.settleFor(waitMsMax);
-  expect([ends.has(last), refused]).toEqual([false, [`${last} BUSY`]]);
+  expect([ends.has(last), refused]).toEqual([false, [`${last} BUSY 5`]]);
 });
