@@ -1,6 +1,7 @@
 /**
  * Three servers and thousands of client agents join, idle, change, lose the leader and lose a fifth of the hosts, while a subscriber and a
- * webhook count. Gossip is a stand-in; docs/performance.md says what else differs from production. The exit code is 1 if a count is wrong.
+ * webhook count. Gossip is a stand-in, and the client agents open no ports and keep all files except the journal in memory. The exit
+ * code is 1 if a count is wrong.
  *
  *     npm run build && node dist/test/bench/fleet/clients.js [options]
  *
