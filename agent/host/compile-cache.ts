@@ -32,16 +32,21 @@ export function useCompileCache(programFolder: string): void {
       if ((currentUmask() & writableByOthers) !== writableByOthers) return;
       mkdirSync(directory, { recursive: true });
     }
-    const isProtected = (path: string) => {
-      const facts = lstatSync(path);
-      return facts.isDirectory() && facts.uid === owner && (facts.mode & writableByOthers) === 0;
-    };
     // A portable cache is the same for all users.
-    if (isProtected(directory) && readdirSync(directory).every((name) => isProtected(join(directory, name))))
-      enableCompileCache({ directory, portable: true });
+    if (isProtected(directory, owner)) enableCompileCache({ directory, portable: true });
   } catch {
     // The folder is missing or read-only, or this version of Node.js has no portable cache.
   }
+}
+
+/** Whether only `owner` can change this file, or this folder and everything in it. */
+function isProtected(path: string, owner: number): boolean {
+  const facts = lstatSync(path);
+  if (facts.uid !== owner || (facts.mode & writableByOthers) !== 0) return false;
+  return (
+    facts.isFile() ||
+    (facts.isDirectory() && readdirSync(path).every((name) => isProtected(`${path}/${name}`, owner)))
+  );
 }
 
 function currentUmask(): number {

@@ -53,10 +53,16 @@ describe.skipIf(Number.parseInt(process.versions.node, 10) < 24)('with the Node.
     expect(await run()).toBe('');
   });
 
-  test('a cache with a subfolder that others may write to is not read', async () => {
-    chmodSync(join(cache, readdirSync(cache)[0]!), 0o777);
-    expect(await run()).toBe('');
-  });
+  test.each(['isDirectory', 'isFile'] as const)(
+    'a cache with an entry that others may write to is not read (%s)',
+    async (kind) => {
+      const entry = readdirSync(cache, { recursive: true, withFileTypes: true }).find((each) =>
+        each[kind](),
+      )!;
+      chmodSync(join(entry.parentPath, entry.name), 0o777);
+      expect(await run()).toBe('');
+    },
+  );
 
   test('the owner does not use the cache with a umask that would let others write to new folders', async () => {
     expect(await run('002')).toBe('');
