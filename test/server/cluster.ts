@@ -110,6 +110,8 @@ export class TestServer {
   readonly dialedHosts = new Map<string, string>();
   /** How far the wall clock of this server is ahead. */
   wallOffsetMs = 0;
+  /** Whether this server sees its connections to the others as open. It has no effect on messages. */
+  isConnected = true;
   halted: Error | null = null;
   id = '';
   handlers: RpcHandlers | null = null;
@@ -254,7 +256,7 @@ export class TestServer {
       peerConnections: {
         setAddress: (id, address) => void this.dialedHosts.set(id, address.host),
         forget() {},
-        isConnected: () => true,
+        isConnected: () => this.isConnected,
         send: (to, messages) => this.#send(host.identity(), process, to, messages),
         rpc: (to) => this.#rpc(host, process, to),
       },

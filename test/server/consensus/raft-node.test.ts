@@ -167,7 +167,13 @@ test('the servers of a large cluster wait longer for each other, but still repla
       null,
     ]);
   await cluster.settle(1_800);
-  expect(followers.some((server) => server.consensus.raftNode.isLeader)).toBe(true);
+  const next = followers.find((server) => server.consensus.raftNode.isLeader)!;
+  // Followers whose connections have closed elect another leader at once, so the leader must not wait longer for them.
+  await cluster.settle(1_000);
+  followers.find((server) => server !== next)!.process.pause();
+  next.isConnected = false;
+  await cluster.settle(2_000);
+  expect(next.consensus.raftNode.isLeader).toBe(false);
 });
 
 test('a server says that it is loading only while it opens its snapshot and logs', async () => {

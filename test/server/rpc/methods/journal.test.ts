@@ -88,6 +88,29 @@ test('an agent can compare only its own node', async () => {
   );
 });
 
+test('a change that has waited in a busy server keeps the time at which it was observed', async () => {
+  const { cluster, leader } = await setUp();
+  const { clock } = cluster;
+  const follower = cluster.servers.find((server) => server !== leader)!;
+  const [waitedMs, ageMs] = [3_000, 100];
+  const peer = { nodeId: identity.nodeId, node: 'web-1', kind: 'agent' as const, clusterId: '', waitedMs };
+  const sentAtWallMs = clock.wallMs() - waitedMs;
+  const observedAtWallMs = sentAtWallMs - ageMs;
+  const change = {
+    kind: 'check.status',
+    check: 'door',
+    status: 'critical',
+    output: '',
+    cause: 'check',
+  } as const;
+  const records = [{ ...change, revision: 4, observedAtWallMs, ageMs }];
+  const rpc = localRpc(follower.handlers!, peer, clock);
+  const answer = rpc.call('journal.deliver', { identity, journalId: 'j', records, sentAtWallMs });
+  expect(await until(cluster, answer)).toMatchObject({ revision: 4 });
+  const event = leader.events.findLast(({ Kind }) => Kind === 'check.changed');
+  expect(event?.ObservedAt).toBe(new Date(observedAtWallMs).toISOString());
+});
+
 test('the changes of many agents share appends to the Raft log, and keep their own results', async () => {
   const cluster = new TestCluster('groups');
   const leader = await cluster.grow(3);
