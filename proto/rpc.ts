@@ -95,6 +95,8 @@ export interface RpcPeer {
   readonly inProcess?: boolean;
   /** True if the caller has connected to the remote port. Its certificate then proves `node`. The other side cannot set this. */
   readonly isRemote?: boolean;
+  /** The number that the listener has given to the connection of a client host. The other side cannot set it. */
+  readonly connectionId?: number;
   /** For how many milliseconds the current call has waited in this process before it was decoded. The other side cannot set it. */
   readonly waitedMs?: number;
   /** The key under which the listener counts the limits of a client host. The other side cannot set it. */

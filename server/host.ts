@@ -24,6 +24,8 @@ export interface AgentConnection {
   readonly node: string;
   /** True if this is the agent in the server's own process. */
   readonly isLocal: boolean;
+  /** See `RpcPeer.connectionId`. Undefined for the agent in the server's own process. */
+  readonly connectionId: number | undefined;
   /** Calls the agent, and validates its answer. `rpc/agent-connection.ts` lists the errors. */
   call<M extends AgentCall>(
     method: M,

@@ -20,6 +20,7 @@ const errorLengthMax = 300;
 export function withValidAnswers(
   node: string,
   rpc: Pick<Rpc, 'call'> & { readonly usable?: boolean },
+  connectionId?: number,
 ): AgentConnection {
   const isLocal = rpc.usable === undefined;
   const answered = (text: string) => {
@@ -36,6 +37,7 @@ export function withValidAnswers(
   return {
     node,
     isLocal,
+    connectionId,
     async call(method, params, options) {
       const { schema, bytesMax } = agentAnswers[method];
       const answer = await rpc

@@ -23,7 +23,9 @@ export interface Caller {
   /** The caller's node id; '' for an unknown caller. */
   readonly nodeId: string;
   /** The node name in the caller's certificate, if the caller is connected to this server's remote port. */
-  readonly remoteHost?: string;
+  readonly remoteHost?: string | undefined;
+  /** See `RpcPeer.connectionId`. */
+  readonly connectionId?: number | undefined;
   /**
    * Who is charged for the time slices of this request (`proto/slices/scheduler.ts`): the client host, or else the server
    * and the token, because a forwarded request does not name its host. It can contain a secret, so never log it.
@@ -49,6 +51,11 @@ const tokenTimeoutMs = 1_000;
  */
 const shownTokens = new WeakMap<AgentConnection, string>();
 
+/** Remembers the token of a call that an agent has made for itself on this connection. */
+export function noteShownToken(agent: AgentConnection, { credentials }: Caller): void {
+  shownTokens.set(agent, credentials.token ?? '');
+}
+
 const unrestricted = () => fullAccess;
 
 /**
@@ -60,20 +67,21 @@ export function secretOn(isRemotePort: boolean, secret: string): string {
 }
 
 export function callerOf(context: MethodContext, peer: RpcPeer): Caller {
-  const { nodeId } = peer;
+  const { nodeId, connectionId } = peer;
   const owner = peer.hostKey ?? `${nodeId} ${peer.token ?? ''}`;
   const kind = peer.inProcess === true ? 'local' : peer.kind;
-  const port = peer.isRemote && { remoteHost: peer.node };
+  const remoteHost = peer.isRemote ? peer.node : undefined;
   // Everything is allowed without ACLs, and for a server or the agent in a server's process. If such a caller does send
   // a token, it is acting for an API client, and that token's permissions apply.
   if (context.tokens === null || (kind !== 'agent' && peer.token === undefined)) {
-    return { kind, nodeId, ...port, owner, credentials: {}, access: unrestricted };
+    return { kind, nodeId, connectionId, remoteHost, owner, credentials: {}, access: unrestricted };
   }
   const token = secretOn(peer.isRemote === true, peer.token ?? '');
   const caller: Caller = {
     kind,
     nodeId,
-    ...port,
+    connectionId,
+    remoteHost,
     owner,
     credentials: { token },
     access: context.tokens.follow(token),

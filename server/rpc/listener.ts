@@ -55,6 +55,7 @@ export class RpcListener {
     handshakeErrorReasons.map((reason) => [reason, 0]),
   );
   #accepted = 0;
+  #lastConnectionId = 0;
   readonly #servers: StreamServer[] = [];
   #stopping = false;
 
@@ -147,7 +148,9 @@ export class RpcListener {
       stream.certificate?.()?.enrolledAs ?? `${stream.remote.host} ${result.peer.node} ${result.peer.nodeId}`;
     const ofHost = this.#byHost.get(key) ?? new HostConnections(this.#host.clock);
     this.#byHost.set(key, ofHost);
-    const connection = new RpcConnection(stream, 'listener', result, {
+    this.#lastConnectionId += 1;
+    const numbered = { ...result, peer: { ...result.peer, connectionId: this.#lastConnectionId } };
+    const connection = new RpcConnection(stream, 'listener', numbered, {
       ...this.#host,
       client: { hostKey: key, memory: this.#memory },
       onData: () => ofHost.onData(),

@@ -126,8 +126,8 @@ export class RpcTransport implements ServerTransport {
   }
 
   #addAgent(connection: RpcConnection): void {
-    const { node, nodeId } = connection.peer;
-    const agent = withValidAnswers(node, connection);
+    const { node, nodeId, connectionId } = connection.peer;
+    const agent = withValidAnswers(node, connection, connectionId);
     this.#agents.set(nodeId, [agent, ...(this.#agents.get(nodeId) ?? [])]);
     connection.onUnusable(() => {
       const left = (this.#agents.get(nodeId) ?? []).filter((each) => each !== agent);

@@ -6,7 +6,7 @@ import type { NodeIdHolder, RpcCalls } from '../../../proto/rpc.ts';
 import { nodeClaimRpc } from '../../../proto/schema/rpc/node-claim.ts';
 import { isEnrolledHost } from '../../enrollment/verified-address.ts';
 import type { AgentConnection } from '../../host.ts';
-import { ownsNode, verifyAgent } from '../caller.ts';
+import { noteShownToken, ownsNode, verifyAgent } from '../caller.ts';
 import { defineMethods, type MethodRequest } from '../method.ts';
 import { linkDelayMs } from '../slow-links.ts';
 
@@ -79,6 +79,11 @@ async function findHolder(
   const agentMs = agentTimeoutMs + linkDelayMs(owner);
   const serverMs = serverTimeoutMs + linkDelayMs(owner);
   const agents = context.agents(nodeId).map((agent) => {
+    // The caller is no copy of itself. Asking it would cost each new connection two round trips before its first change.
+    if (caller.connectionId !== undefined && agent.connectionId === caller.connectionId) {
+      noteShownToken(agent, caller);
+      return null;
+    }
     const answer = verifyAgent(context, agent, { node, nodeId }).then(() => ask(agent, agentMs));
     return holderOf(answer, context.clock, agentMs);
   });

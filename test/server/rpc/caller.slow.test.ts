@@ -35,10 +35,18 @@ async function start(token = 'a1') {
   const output = async (node: string) =>
     (await wait(rpc.call('agent.output', { node, checks: ['shop'] }))).outputs.shop?.output;
 
+  /** The questions about tokens and node ids that the hosts of `pose` have got. */
+  const asked: string[] = [];
   /** Connects to the leader, and answers every question in the name of that node id. */
   const pose = (node: string, nodeId: string, secret: string) => {
     const { host } = system.addHost(`host-${system.newNumber()}`, false);
     const clock = host.boot();
+    const answer =
+      <Answer>(method: string, value: Answer) =>
+      async () => {
+        asked.push(method);
+        return value;
+      };
     const rpcHost = makeRpcHost({
       clock,
       random: system.random.fork(host.name),
@@ -47,9 +55,9 @@ async function start(token = 'a1') {
       ownToken: () => secret,
       handlers: {
         calls: {
-          'agent.token': async () => ({ secret }),
+          'agent.token': answer('agent.token', { secret }),
           'agent.output': async () => ({ outputs: { shop: { output: 'forged', atWallMs: 1 } } }),
-          'node.claim': async () => ({ holder: { node, address: 'forged' } }),
+          'node.claim': answer('node.claim', { holder: { node, address: 'forged' } }),
         },
       },
       onBug: (error) => {
@@ -77,7 +85,7 @@ async function start(token = 'a1') {
         .rows;
     return { nodes: (await read('node')).nodes, checks: (await read('nodeChecks')).checks };
   };
-  return { system, agent, rows, rpc, settle, wait, output, pose, startCopy, restart };
+  return { system, agent, rows, rpc, settle, wait, output, pose, asked, startCopy, restart };
 }
 
 const idOf = ({ api }: SystemHost) => api!.facts.nodeId;
@@ -129,6 +137,16 @@ test('a node id that is not in the catalog yet is held only with a token for the
   expect(await wait(rpc.call('node.claim', claimOf('a2', 'new-id')))).toEqual({ holder: null });
   await pose('a2', 'new-id', 'shared');
   expect((await wait(rpc.call('node.claim', claimOf('a2', 'new-id')))).holder?.node).toBe('a2');
+});
+
+test('a claim is not passed back to its own connection, and shows the token of that connection', async () => {
+  const { wait, pose, asked } = await start();
+  const first = await pose('a2', 'new-id', 'shared');
+  expect(await wait(first.call('node.claim', claimOf('a2', 'new-id')))).toEqual({ holder: null });
+  expect(asked).toEqual([]);
+  const second = await pose('a2', 'new-id', 'shared');
+  expect((await wait(second.call('node.claim', claimOf('a2', 'new-id')))).holder?.node).toBe('a2');
+  expect(asked).toEqual(['node.claim']);
 });
 
 test('an agent cannot report a failure in the name of another one', async () => {
