@@ -23,6 +23,11 @@ export interface AgentsOptions extends HostOptions {
 
 /** An agent may have several attempts to connect open, and a process can open only 20,000 files. */
 const agentsPerDriver = 5_000;
+/**
+ * The first agents have a process of their own, and only their checks change while a server is down. The other processes are then so busy
+ * with handshakes that each turn of their event loop takes half a second, and the delay of a change would measure them and not the servers.
+ */
+export const promptAgents = 500;
 const enrollingMax = 40;
 const sampleMax = 200;
 
@@ -44,10 +49,10 @@ export class Agents {
       (_, at) => new Host(`node-${at}`, `${network}.1.${at + 1}`, options),
     );
     this.#drivers = Array.from(
-      { length: Math.ceil(count / agentsPerDriver) },
+      { length: 1 + Math.ceil(Math.max(0, count - promptAgents) / agentsPerDriver) },
       () => new Driver(network, onLog),
     );
-    for (const { pid } of this.#drivers) lowerPriority(pid);
+    for (const { pid } of this.#drivers.slice(1)) lowerPriority(pid);
   }
 
   /** Enrolls the real agents and the first light ones as `rollcall enroll` does. Returns their number. */
@@ -126,6 +131,6 @@ export class Agents {
   }
 
   #driverOf(number: number): Driver {
-    return this.#drivers[number % this.#drivers.length]!;
+    return this.#drivers[number < promptAgents ? 0 : 1 + (number % (this.#drivers.length - 1))]!;
   }
 }

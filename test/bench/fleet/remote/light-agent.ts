@@ -47,35 +47,22 @@ export interface LightAgent {
 
 /**
  * The attempts to connect that one process makes at a time. A real agent has a CPU of its own. Without this limit, thousands of
- * handshakes share one thread, all of them time out, and their repetitions keep the thread busy for good. An agent that has a change to
- * send does not wait, because the delay of that change would otherwise measure this process.
+ * handshakes share one thread, all of them time out, and their repetitions keep the thread busy for good.
  */
 const attemptsMax = 200;
 let attempts = 0;
-const waiting = new Set<() => void>();
+const waiting: Array<() => void> = [];
 
-async function inTurn<Result>(
-  journal: Journal,
-  signal: AbortSignal,
-  attempt: () => Promise<Result>,
-): Promise<Result> {
-  await new Promise<void>((resolve) => {
-    const start = () => {
-      unsubscribe();
-      waiting.delete(start);
-      attempts += 1;
-      resolve();
-    };
-    const unsubscribe = journal.onAppend(start);
-    if (attempts < attemptsMax || journal.length > 0) start();
-    else waiting.add(start);
-  });
+async function inTurn<Result>(signal: AbortSignal, attempt: () => Promise<Result>): Promise<Result> {
+  if (attempts < attemptsMax) attempts += 1;
+  else await new Promise<void>((resolve) => waiting.push(resolve));
   try {
     if (signal.aborted) throw new ExpectedError('STOPPING');
     return await attempt();
   } finally {
-    attempts -= 1;
-    if (attempts < attemptsMax) waiting.values().next().value?.();
+    const next = waiting.shift();
+    if (next === undefined) attempts -= 1;
+    else next();
   }
 }
 
@@ -153,7 +140,7 @@ export async function startLightAgent(
     failedAfterMs,
     history: new LinkHistory(clock, logger),
     urls: new ServerUrls(urls, valueInMemory(), random),
-    connect: (url, signal) => inTurn(journal, signal, () => connectRemote(network, url, rpcHost, signal)),
+    connect: (url, signal) => inTurn(signal, () => connectRemote(network, url, rpcHost, signal)),
     prepare: async (connection) => {
       const asked = idCheck.ask(connection).then((hasAnswer) => hasAnswer || idCheck.askSoon());
       await (clusterId === '' ? asked : Promise.race([asked, sleep(clock, claimWaitMs)]));

@@ -6,7 +6,7 @@ import { atRate } from '../../support/steady-rate.ts';
 import type { CheckChange } from '../messages.ts';
 import { delaysText } from '../sampler.ts';
 import type { Subscriber } from '../subscriber.ts';
-import type { Agents } from './agents.ts';
+import { type Agents, promptAgents } from './agents.ts';
 import { ttlCheckIds } from './checks.ts';
 import type { Figures } from './figures.ts';
 import type { Servers } from './servers.ts';
@@ -90,7 +90,7 @@ export class Phases {
   async steady(): Promise<Figures> {
     const { servers, subscriber, seconds } = this.#scene;
     const [beforeMs, startMs, first] = [servers.cpuMs(), performance.now(), subscriber.delaysMs.length];
-    await this.#whileChanging(() => pause(seconds * 1_000));
+    await this.#whileChanging(() => pause(seconds * 1_000), this.#scene.count);
     const usedMs = servers.cpuMs() - beforeMs - this.#idleShare * (performance.now() - startMs);
     return { steadyMs: usedMs / (subscriber.delaysMs.length - first) };
   }
@@ -180,9 +180,9 @@ export class Phases {
     return (servers.cpuMs() - beforeMs) / count;
   }
 
-  /** Fails the TTL checks in turn while `work` runs. Resolves when the subscriber knows that all pass again. */
-  async #whileChanging(work: () => Promise<unknown>): Promise<void> {
-    const { count } = this.#scene;
+  /** Fails the TTL checks of the first `hosts` in turn while `work` runs. Resolves when the subscriber knows that all pass again. */
+  async #whileChanging(work: () => Promise<unknown>, hosts = promptAgents): Promise<void> {
+    const count = Math.min(hosts, this.#scene.count);
     const failing = new Map<number, Promise<void>>();
     const fail = async (place: number, forMs: number) => {
       const [number, check] = [
