@@ -20,6 +20,8 @@ export interface Batch extends Pick<Incident, 'kind' | 'lane' | 'scope'> {
   readonly news: readonly News[];
   /** The open incident that the batch's problems are added to; undefined if the batch opens a new incident. */
   readonly incident: Incident | undefined;
+  /** Numbers the parts of a batch that was too large for one incident, from 0. See `splitBatch`. */
+  readonly part?: number;
 }
 
 /** Failures are of the same kind if they are all about nodes, or about checks with the same name and severity. */

@@ -77,3 +77,26 @@ test('dead hosts do not join a combined incident of warnings', () => {
   run.seconds(10);
   expect(totals()).toEqual([5, 6]);
 });
+
+test.each([
+  [4, [1, 1, 1, 1]],
+  [20, [20]],
+])('%i failures that the leader gets to only after two minutes are sent at once as %j', (count, expected) => {
+  const { run, nodes, fail, totals } = fleetOf(count);
+  nodes.forEach(fail);
+  run.seconds(4);
+  run.withoutLeader(130);
+  run.settle();
+  expect(totals()).toEqual(expected);
+});
+
+test('a full disk is not combined with failures that have waited for two minutes', () => {
+  const { run, nodes, fail, totals } = fleetOf(20);
+  nodes.forEach(fail);
+  run.seconds(4);
+  run.withoutLeader(130);
+  run.check('disk', { status: 'critical' });
+  run.withoutLeader(3);
+  run.settle();
+  expect(totals()).toEqual([20, 1]);
+});
