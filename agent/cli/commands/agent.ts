@@ -5,6 +5,7 @@ import type { LoadRequest } from '../../config/load.ts';
 import { type LoadedConfig, loadConfigInChild, loaderProgram } from '../../config/load-in-child.ts';
 import { formatProblem } from '../../config/problems.ts';
 import type { AgentFlags } from '../../config/sources/flags.ts';
+import { restartWithServerHeap } from '../../daemon/server-heap.ts';
 import { collect, wholeNumber } from '../common-options.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
@@ -18,22 +19,24 @@ export function command(io: Io): Command {
     const cache = new ConfigCache(loaderProgram);
     const cached = await cache.read(request);
     // The agent's code is loaded while a child process reads the configuration.
-    const [loaded, { runAgent }] = await Promise.all([
-      loadOrExit(request, io, cached),
+    const [result, { runAgent }] = await Promise.all([
+      cached ?? loadConfigInChild(request),
       import('../../daemon/run-agent.ts'),
     ]);
+    if (result.config?.server) restartWithServerHeap();
+    const loaded = await loadOrExit(request, io, result);
     const { dataDir } = loaded.config;
-    const store = (result: LoadedConfig) => {
-      if (dataDir !== null) void cache.write(dataDir, result);
+    const store = (config: LoadedConfig) => {
+      if (dataDir !== null) void cache.write(dataDir, config);
     };
     const { exitCode, reason } = await runAgent(loaded.config, {
       onFolderOpened: () => {
         if (cached === null) store(loaded);
       },
       reload: async () => {
-        const result = await loadConfigInChild(request);
-        store(result);
-        return result;
+        const reloaded = await loadConfigInChild(request);
+        store(reloaded);
+        return reloaded;
       },
     });
     if (exitCode !== 0) throw new Exit(exitCode, reason);
@@ -78,13 +81,13 @@ export function requestOf(options: Options): LoadRequest {
   return { paths: config, flags };
 }
 
-/** Loads the configuration unless it is `cached`, and prints its errors and warnings. Throws `Exit` if there is an error. */
+/** Loads the configuration unless it is `known`, and prints its errors and warnings. Throws `Exit` if there is an error. */
 export async function loadOrExit(
   request: LoadRequest,
   io: Io,
-  cached: LoadedConfig | null = null,
+  known: LoadedConfig | null = null,
 ): Promise<LoadedConfig & { config: NonNullable<LoadedConfig['config']> }> {
-  const result = cached ?? (await loadConfigInChild(request));
+  const result = known ?? (await loadConfigInChild(request));
   for (const problem of result.problems)
     await io.printError(`${stripControlChars(formatProblem(problem))}\n`);
   const { config } = result;
