@@ -11,30 +11,11 @@ import { membersMax } from './batches.ts';
 import { alertOf, asListed, contentOf, failingContent, notify } from './content.ts';
 import type { News } from './due.ts';
 import { currentMember } from './follow-up.ts';
-import { isOverdue } from './mass-failure.ts';
 import { groupBy } from './multi-map.ts';
 import type { Batch } from './news-queue.ts';
 import type { Pass } from './pass.ts';
 import { returnedLane } from './returned-nodes.ts';
 import type { ReceiverInput } from './types.ts';
-
-/**
- * Splits a batch with overdue failures that is too large for its incident. The parts open further incidents in the same
- * pass. What does not fit normally waits for the next pass, but a pass of an overloaded leader can take a minute.
- */
-export function splitBatch(pass: Pass, batch: Batch): Batch[] {
-  const room = membersMax - (batch.incident?.members.length ?? 0);
-  const fresh = batch.news.filter(({ known }) => known === undefined);
-  if (fresh.length <= room || !fresh.some((each) => isOverdue(pass, each))) return [batch];
-  const excess = fairly(rareFirst(fresh)).slice(room);
-  const moved = new Set(excess);
-  const parts = [{ ...batch, news: batch.news.filter((each) => !moved.has(each)) }];
-  for (let start = 0; start < excess.length; start += membersMax) {
-    const news = excess.slice(start, start + membersMax);
-    parts.push({ ...batch, news, incident: undefined, part: parts.length });
-  }
-  return parts;
-}
 
 /**
  * Creates the notification about a batch of new problems, and returns a list that holds the updated incident.
@@ -214,12 +195,12 @@ function restOfOutage(
 function newIncident(
   { input }: Pass,
   receiver: string,
-  { kind, lane, scope, part = 0 }: Batch,
+  { kind, lane, scope }: Batch,
   first: Member,
 ): Incident {
   // Use a hash instead of the names of the group (`lane`) and the outage (`scope`), because the incident id is sent in
-  // HTTP and mail headers, which do not allow all characters. Each `part` uses up a sequence number, so the sum is unique.
-  const digest = hash('sha256', `${lane} ${scope} ${input.previous.sequence + part}`);
+  // HTTP and mail headers, which do not allow all characters.
+  const digest = hash('sha256', `${lane} ${scope} ${input.previous.sequence}`);
   const id = `${input.logId.slice(0, 8)}-${first.alert.offset}-${digest.slice(0, 8)}`;
   return { id, receiver, kind, lane, scope, hasEnded: false, number: 0, notifiedClusterMs: 0, members: [] };
 }

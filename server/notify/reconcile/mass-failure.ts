@@ -1,11 +1,11 @@
 /**
  * Keeps the number of notifications small when many hosts fail and the servers learn of them one by one. For each
- * receiver, the rule counts the hosts that have had a failure of the same kind (see `kindOf`) in the last two minutes:
+ * receiver, the rule counts the hosts that have had a failure of the same kind (see `kindOf`) in the last two minutes, or
+ * whose failure is older and still unsent, as after a time without a leader or with an overloaded one:
  *
  * - The failures of the first two hosts are sent at once.
  * - From the third host on (half of `outage.min`), failures wait up to 10 s for further failures.
  * - From the fifth host on (`outage.min`), or in an outage, the failures that have waited join one combined incident.
- * - Failures that are still unsent after the two minutes are combined too, if they are on five hosts or more.
  *
  * Times are cluster time in milliseconds.
  */
@@ -55,8 +55,8 @@ export function limitMassFailures(
     const heldClusterMs = isHeld ? holdEndClusterMs(alike.flatMap(({ news }) => news)) : -never;
     const large = hosts < min ? [] : combined.filter(({ incident }) => isWidespreadIn(pass, incident, kind));
     for (const batch of alike) {
-      const { problem } = mainNewsOf(batch);
-      const scope = isHeld ? scopeOf(pass, batch) : '';
+      const { problem, severity } = mainNewsOf(batch);
+      const scope = (isHeld && severity === 'critical' && outageOf(pass.input.state, problem)?.scope) || '';
       // A route's `group` has already made a few messages of these checks.
       const isGrouped = batch.kind === 'group' && problem.kind !== 'node' && alike.length < min;
       if (scope === '' && (!isHeld || hosts < min || isGrouped)) {
@@ -70,33 +70,7 @@ export function limitMassFailures(
       (pass.hasReached(atClusterMs) ? due : waiting).push(joined);
     }
   }
-  return { due: combineOverdue(pass, combined, due), waiting };
-}
-
-/**
- * Combines the `due` batches whose failures are too old to be counted, for example because the leader is overloaded or
- * there was no leader. Each of them would otherwise be sent as an isolated failure. No batch waits longer because of this.
- */
-function combineOverdue(pass: Pass, combined: readonly IndexedIncident[], due: Batch[]): Batch[] {
-  const overdue = new Set(
-    due.filter((batch) => batch.kind !== 'combined' && isOverdue(pass, mainNewsOf(batch))),
-  );
-  const hosts = new Set([...overdue].map((batch) => hostOfProblem(mainNewsOf(batch).problem)));
-  if (hosts.size < pass.input.config.outage.min) return due;
-  return due.map((batch) =>
-    overdue.has(batch) ? combine(combined, batch.news, scopeOf(pass, batch)) : batch,
-  );
-}
-
-/** Whether an unsent failure became due so long ago that it is no longer counted as recent. */
-export function isOverdue({ now }: Pass, { atClusterMs }: News): boolean {
-  return atClusterMs < now.clusterMs - recentMs;
-}
-
-/** Returns the scope of the outage that a batch belongs to, or ''. */
-function scopeOf({ input }: Pass, batch: Batch): string {
-  const { problem, severity } = mainNewsOf(batch);
-  return (severity === 'critical' && outageOf(input.state, problem)?.scope) || '';
+  return { due, waiting };
 }
 
 /** Returns the failure by which the batch of a route's group is counted. */
@@ -131,8 +105,20 @@ function byKind(
 ): Array<{ kind: string; alike: Batch[]; hosts: number }> {
   if (batches.length === 0) return [];
   const { min } = pass.input.config.outage;
-  const { hostsByKind, times } = queue.recent(Math.max(0, pass.now.clusterMs - recentMs), min);
+  const fromClusterMs = Math.max(0, pass.now.clusterMs - recentMs);
+  // The update of an open group is left out, because it is old only by the `group_interval` of its route.
+  const unsent = batches
+    .filter(({ incident }) => incident === undefined)
+    .map(mainNewsOf)
+    .filter(({ atClusterMs }) => atClusterMs < fromClusterMs);
+  const times = [...queue.recent(fromClusterMs, min), ...unsent];
   pass.work += times.length;
+  const hostsByKind = new Map(
+    [...groupBy(times, kindOf)].map(([kind, alike]) => [
+      kind,
+      Math.min(min, new Set(alike.map(({ problem }) => problem.node)).size),
+    ]),
+  );
   const countedAs = (failure: Pick<News, 'problem' | 'severity'>) => {
     const kind = kindOf(failure);
     return failure.problem.kind === 'node' || hostsByKind.get(kind) === min ? kind : failure.severity;

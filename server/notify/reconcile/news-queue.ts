@@ -20,8 +20,6 @@ export interface Batch extends Pick<Incident, 'kind' | 'lane' | 'scope'> {
   readonly news: readonly News[];
   /** The open incident that the batch's problems are added to; undefined if the batch opens a new incident. */
   readonly incident: Incident | undefined;
-  /** Numbers the parts of a batch that was too large for one incident, from 0. See `splitBatch`. */
-  readonly part?: number;
 }
 
 /** Failures are of the same kind if they are all about nodes, or about checks with the same name and severity. */
@@ -57,12 +55,8 @@ export class NewsQueue {
     if (lane !== undefined) lane.readyClusterMs = -never;
   }
 
-  /**
-   * Counts for each kind the hosts with a failure from `fromClusterMs` on, up to `hostsMax`, and returns the counted
-   * failures as `times`. Forgets the earlier failures.
-   */
-  recent(fromClusterMs: number, hostsMax: number): { hostsByKind: Map<string, number>; times: DueTime[] } {
-    const hostsByKind = new Map<string, number>();
+  /** Returns the failures from `fromClusterMs` on, for each kind those of up to `hostsMax` hosts. Forgets the earlier failures. */
+  recent(fromClusterMs: number, hostsMax: number): DueTime[] {
     const times: DueTime[] = [];
     for (const kind of this.#timesByKind.keys()) {
       const hosts = new Set<string>();
@@ -74,8 +68,7 @@ export class NewsQueue {
         times.push(time);
         if (hosts.add(time.problem.node).size === hostsMax) break;
       }
-      hostsByKind.set(kind, hosts.size);
     }
-    return { hostsByKind, times };
+    return times;
   }
 }

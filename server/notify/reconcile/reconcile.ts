@@ -28,7 +28,7 @@ import { type Flap, updateFlap } from '../suppression/flapping.ts';
 import { batchesOf } from './batches.ts';
 import { Deadlines } from './deadlines.ts';
 import { type FoundNews, findNews, progressOf, receiversOf } from './due.ts';
-import { fire, splitBatch } from './fire.ts';
+import { fire } from './fire.ts';
 import { currentMember, followUp, summaryOf } from './follow-up.ts';
 import { IncidentIndex, type IndexedIncident, type Membership, nameOf } from './incident-index.ts';
 import { AcknowledgementWatch, HoursWatch, inputOf, Readers, SilenceWatch } from './inputs.ts';
@@ -377,8 +377,7 @@ export class Reconciler {
     const handled = new Set<IndexedIncident | undefined>();
     for (const receiver of this.#receivers.values()) {
       const fired: Incident[] = [];
-      const batches = yield* batchesOf(pass, receiver, receiver.queue);
-      for (const batch of batches.flatMap((each) => splitBatch(pass, each))) {
+      for (const batch of yield* batchesOf(pass, receiver, receiver.queue)) {
         yield* pass.budget.spend(1 + batch.news.length * recordCost);
         fired.push(...fire(pass, receiver, batch));
       }

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { outageDefaults, surveyOutages } from '../../../../server/notify/suppression/outage-guard.ts';
-import { checkOf, identityOf, put } from '../../fsm-harness.ts';
 import { silenceNodes } from '../commands.ts';
 import { type Route, Scenario } from '../scenario.ts';
 
@@ -193,22 +192,4 @@ test('the second of two hosts that went down together is not reported as failed 
   reportAbsence(run, 'room-1', goneWallMs);
   run.seconds(35);
   expect(run.sent.filter(({ alerts }) => alerts[0]!.node === 'room-1')).toMatchObject([{ kind: 'resolved' }]);
-});
-
-test('overdue failures that do not fit into one incident are all notified in the same pass', () => {
-  const run = new Scenario();
-  const checks = Array.from({ length: 401 }, (_, n) =>
-    checkOf(`c${n}`, { status: 'critical', definition: { StartPeriodMs: 0 } }),
-  );
-  for (const node of ['a', 'b', 'c', 'd', 'e']) {
-    const records = checks.map((check, n) => ({ ...put(n + 1, check), observedAtWallMs: run.fsm.wallMs }));
-    run.write({ kind: 'journal', v: 1, identity: identityOf(node), journalId: node, records });
-  }
-  run.seconds(4);
-  run.withoutLeader(130);
-  while (run.core.deliveries.sequence === 0) run.core.run(run.fsm);
-  expect(run.core.deliveries.sequence).toBe(2);
-  run.settle();
-  expect(run.sent.map(({ total }) => total)).toEqual([2_000, 5]);
-  expect(run.sent[0]!.incident).not.toBe(run.sent[1]!.incident);
 });
