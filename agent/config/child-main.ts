@@ -10,7 +10,9 @@ import type { ChildResult } from './load-in-child.ts';
 import { thisHost } from './sources/host-addresses.ts';
 
 const request = deserialize(await buffer(process.stdin)) as LoadRequest;
-const { config, problems, inputs } = await recordInputs(request, thisHost(), (host) =>
+const { config, problems, inputs, hasPipe } = await recordInputs(request, thisHost(), (host) =>
   loadConfig(request, host),
 );
-process.stdout.write(serialize({ version: programVersion, config, problems, inputs } satisfies ChildResult));
+process.stdout.write(
+  serialize({ version: programVersion, config, problems, inputs, hasPipe } satisfies ChildResult),
+);

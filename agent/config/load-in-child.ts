@@ -18,6 +18,8 @@ import type { LoadRequest, LoadResult } from './load.ts';
 export interface LoadedConfig extends Pick<LoadResult, 'config' | 'problems'> {
   /** What the result depends on. Only a result with inputs can be cached. */
   readonly inputs?: Inputs | null;
+  /** Whether the loader has read a pipe or a device, which may not give the same text again. Default: unknown. */
+  readonly hasPipe?: boolean;
 }
 
 /** Output of the child process. */

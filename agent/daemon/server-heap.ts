@@ -10,15 +10,20 @@ const serviceFlag = '--max-semi-space-size=4';
 const serverFlag = '--max-semi-space-size=16';
 
 /** Node.js 20 lacks this function. */
-const { execve } = process as { execve?(file: string, args: readonly string[]): never };
+const { execve } = process as { execve?(file: string, args: readonly string[], env: object): never };
+
+/** Returns the flags of Node.js for a server that was started with `flags`. Only the size of the service is replaced, so any other is respected. */
+export function flagsOfServer(flags: readonly string[]): string[] {
+  return flags.map((flag) => (flag === serviceFlag ? serverFlag : flag));
+}
 
 /**
- * Replaces this process with the same command and the flag of a server. The process keeps its id, its environment and its standard streams.
- * Returns if the process does not have the flag of the service, so any other size is respected. Call it before the agent opens or prints
- * anything.
+ * Replaces this process with the same command and `flagsOfServer`, or returns if those are no different. The process keeps its id, its
+ * environment and its standard streams. Call it before the agent opens or prints anything.
  */
 export function restartWithServerHeap(): void {
   if (!process.execArgv.includes(serviceFlag)) return;
-  const flags = process.execArgv.map((flag) => (flag === serviceFlag ? serverFlag : flag));
-  execve?.(process.execPath, [process.argv0, ...flags, ...process.argv.slice(1)]);
+  const args = [process.argv0, ...flagsOfServer(process.execArgv), ...process.argv.slice(1)];
+  // Older versions of Node.js pass no environment by default.
+  execve?.(process.execPath, args, process.env);
 }

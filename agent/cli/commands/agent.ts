@@ -23,7 +23,8 @@ export function command(io: Io): Command {
       cached ?? loadConfigInChild(request),
       import('../../daemon/run-agent.ts'),
     ]);
-    if (result.config?.server) restartWithServerHeap();
+    // The new process reads the configuration again. A cached configuration has no pipe.
+    if (result.config?.server && (cached !== null || result.hasPipe === false)) restartWithServerHeap();
     const loaded = await loadOrExit(request, io, result);
     const { dataDir } = loaded.config;
     const store = (config: LoadedConfig) => {

@@ -46,7 +46,7 @@ export async function recordInputs(
   request: LoadRequest,
   host: HostFacts,
   load: (host: HostFacts) => Promise<LoadResult>,
-): Promise<LoadResult & { readonly inputs: Inputs | null }> {
+): Promise<LoadResult & { readonly inputs: Inputs | null; readonly hasPipe: boolean }> {
   const texts = new Map<string, string>();
   const used = new Set<string | symbol>();
   let isStorable = true;
@@ -75,8 +75,9 @@ export async function recordInputs(
   );
   const { config, sources } = result;
   const files = [...texts.keys()];
+  const hasPipe = !(await areRegularFiles([...sources.files.map(({ path }) => path), ...files]));
   if (config === null || !isStorable || !(await areInOwnFolders(files, config)))
-    return { ...result, inputs: null };
+    return { ...result, hasPipe, inputs: null };
   const { addressChoice } = config;
   const lookups = {
     files,
@@ -88,7 +89,12 @@ export async function recordInputs(
     },
   };
   const found = hashOfFound(lookups, [...texts.values()], host, addressChoice);
-  return { ...result, inputs: { given: hashOfGiven(request, sources, host), lookups, found } };
+  return { ...result, hasPipe, inputs: { given: hashOfGiven(request, sources, host), lookups, found } };
+}
+
+async function areRegularFiles(paths: readonly string[]): Promise<boolean> {
+  const found = await Promise.all(paths.map((path) => stat(path).catch(() => null)));
+  return found.every((facts) => facts?.isFile());
 }
 
 async function areInOwnFolders(files: readonly string[], { dataDir, configPaths }: AgentConfig) {
