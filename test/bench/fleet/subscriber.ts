@@ -16,6 +16,8 @@ export class Subscriber {
   };
   /** From each change to its event, in the order of arrival. */
   readonly delaysMs: number[] = [];
+  /** The node of each of `delaysMs`. */
+  readonly changedNodes: string[] = [];
   /** Nodes whose HTTP check has passed. */
   readonly joined = new Set<string>();
   /** When `node.failed` arrived, by node. */
@@ -57,6 +59,7 @@ export class Subscriber {
     if (expected?.[0]?.status === To) {
       this.counts.changesReceived++;
       this.delaysMs.push(performance.now() - expected.shift()!.atMs);
+      this.changedNodes.push(Node);
       if (expected.length === 0) this.#expected.delete(key);
     } else if (['warning', 'critical', 'stale'].includes(To) && this.counts.otherFailures++ < 5) {
       console.log(`  not caused by the driver: ${key} is ${To}: ${Output}`);

@@ -24,8 +24,8 @@ export interface AgentsOptions extends HostOptions {
 /** An agent may have several attempts to connect open, and a process can open only 20,000 files. */
 const agentsPerDriver = 5_000;
 /**
- * The first agents have a process of their own, and only their checks change while a server is down. The other processes are then so busy
- * with handshakes that each turn of their event loop takes half a second, and the delay of a change would measure them and not the servers.
+ * The first agents have a process of their own, and only their changes count for the delay after the leader was killed. The other
+ * processes are then so busy with handshakes that each turn of their event loop takes half a second, so their delays do not measure the servers.
  */
 export const promptAgents = 500;
 const enrollingMax = 40;

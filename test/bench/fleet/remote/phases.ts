@@ -90,7 +90,7 @@ export class Phases {
   async steady(): Promise<Figures> {
     const { servers, subscriber, seconds } = this.#scene;
     const [beforeMs, startMs, first] = [servers.cpuMs(), performance.now(), subscriber.delaysMs.length];
-    await this.#whileChanging(() => pause(seconds * 1_000), this.#scene.count);
+    await this.#whileChanging(() => pause(seconds * 1_000));
     const usedMs = servers.cpuMs() - beforeMs - this.#idleShare * (performance.now() - startMs);
     return { steadyMs: usedMs / (subscriber.delaysMs.length - first) };
   }
@@ -105,7 +105,11 @@ export class Phases {
       await this.#replaceLeader(() => servers.stop(host, 'SIGKILL'));
       await Promise.all([this.#untilConnected(), pause(15_000)]);
     });
-    const longestMs = subscriber.delaysMs.slice(first).reduce((one, other) => Math.max(one, other));
+    const longestMs = subscriber.delaysMs
+      .filter(
+        (_, at) => at >= first && Number(subscriber.changedNodes[at]!.slice('node-'.length)) < promptAgents,
+      )
+      .reduce((one, other) => Math.max(one, other));
     servers.start(host);
     await servers.leader();
     await this.#untilInSync();
@@ -180,9 +184,12 @@ export class Phases {
     return (servers.cpuMs() - beforeMs) / count;
   }
 
-  /** Fails the TTL checks of the first `hosts` in turn while `work` runs. Resolves when the subscriber knows that all pass again. */
-  async #whileChanging(work: () => Promise<unknown>, hosts = promptAgents): Promise<void> {
-    const count = Math.min(hosts, this.#scene.count);
+  /**
+   * Fails the TTL checks in turn while `work` runs, every second time on one of the `promptAgents`. Resolves when the subscriber knows that
+   * all pass again.
+   */
+  async #whileChanging(work: () => Promise<unknown>): Promise<void> {
+    const { count } = this.#scene;
     const failing = new Map<number, Promise<void>>();
     const fail = async (place: number, forMs: number) => {
       const [number, check] = [
@@ -196,7 +203,8 @@ export class Phases {
     };
     const stop = atRate(steadyPerSecond / 2, () => {
       const serial = this.#serial++;
-      const place = (serial * 7_919) % (count * ttlCheckIds.length);
+      const hosts = serial % 2 === 0 ? count : Math.min(count, promptAgents);
+      const place = (serial * 7_919) % (hosts * ttlCheckIds.length);
       const forMs = serial % failure.lastingEvery === 0 ? failure.lastingMs : failure.shortMs;
       if (!failing.has(place)) failing.set(place, fail(place, forMs));
     });
