@@ -161,9 +161,9 @@ export class Catalog {
     return this.#serviceNames.find(name);
   }
 
-  /** Returns all services with their tags, sorted by name. */
-  serviceNames(): ServiceName[] {
-    return this.#serviceNames.list();
+  /** Returns the services with their tags, sorted by name: all of them, or those among `names`. */
+  serviceNames(names?: readonly string[]): ServiceName[] {
+    return this.#serviceNames.list(names);
   }
 
   /** Names of the nodes that run an instance of this service, sorted. */

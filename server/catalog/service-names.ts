@@ -13,10 +13,11 @@ export class ServiceNames {
     this.#tagsOf = tagsOf;
   }
 
-  /** Returns all services with their tags, sorted by name. */
-  list(): ServiceName[] {
-    this.#sorted ??= [...this.#rows.keys()].sort();
-    return this.#sorted.map((name) => this.#rows.get(name) ?? this.#read(name));
+  /** Returns the services with their tags, sorted by name: all of them, or those among `names`. */
+  list(names?: readonly string[]): ServiceName[] {
+    const sorted =
+      names === undefined ? this.#all() : [...new Set(names)].filter((name) => this.#rows.has(name)).sort();
+    return sorted.map((name) => this.#rows.get(name) ?? this.#read(name));
   }
 
   /**
@@ -42,6 +43,11 @@ export class ServiceNames {
     const spellings = exists ? [...known, name].sort() : known.filter((other) => other !== name);
     if (spellings.length === 0) this.#spellings.delete(lower);
     else this.#spellings.set(lower, spellings);
+  }
+
+  #all(): readonly string[] {
+    this.#sorted ??= [...this.#rows.keys()].sort();
+    return this.#sorted;
   }
 
   #read(name: string): ServiceName {

@@ -38,10 +38,8 @@ export const catalogRead: Read<CatalogQuery, CatalogRows> = {
     'name' in query && catalog.findServiceName(query.name) === query.name ? query.name : undefined,
   rowsOfKeys: ({ catalog }, query, access, keys) => {
     if (query.of === 'serviceNames' && query.select === undefined) {
-      const changed = new Set(keys);
-      const serviceNames = catalog.serviceNames().filter(({ name }) => changed.has(name));
       return {
-        rows: { nodes: [], services: [], checks: [], serviceNames },
+        rows: { nodes: [], services: [], checks: [], serviceNames: catalog.serviceNames(keys) },
         keys: keys.filter((name) => access.readsWhole('service', name)),
       };
     }
