@@ -356,7 +356,9 @@ export class RaftNode {
   }
 
   #graceTicks(): number {
-    const graceMs = Math.min(grace.msMax, grace.msPerNode * this.#ports.fsm.state.catalog.nodeCount);
+    const { catalog, enrolledNodes } = this.#ports.fsm.state;
+    // Enrolled hosts count before they have joined, because their first joins are a heavy load too.
+    const graceMs = Math.min(grace.msMax, grace.msPerNode * Math.max(catalog.nodeCount, enrolledNodes.size));
     const ticks = Math.floor(graceMs / this.#limits.tickMs);
     // Followers whose connections have closed elect a new leader at once, so the old leader must not linger.
     return ticks > 0 && this.isLeader && !this.#isConnectedToMajority() ? 0 : ticks;

@@ -176,6 +176,19 @@ test('the servers of a large cluster wait longer for each other, but still repla
   expect(next.consensus.raftNode.isLeader).toBe(false);
 });
 
+test('enrolled hosts make a cluster large before they have joined', async () => {
+  const cluster = new TestCluster('enrolled');
+  const leader = await cluster.grow(3);
+  for (const { consensus } of cluster.servers)
+    vi.spyOn(consensus.fsm.state.enrolledNodes, 'size', 'get').mockReturnValue(20_000);
+  const { term } = leader.raft!;
+  leader.process.pause();
+  await cluster.settle(3_500);
+  leader.process.resume();
+  await cluster.settle(3_000);
+  expect(leader.raft).toMatchObject({ role: 'leader', term });
+});
+
 test('a server says that it is loading only while it opens its snapshot and logs', async () => {
   const cluster = new TestCluster('loading');
   const server = await cluster.grow(1);
