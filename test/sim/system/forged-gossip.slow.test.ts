@@ -287,7 +287,7 @@ test('claimed names cause one notification and no alert event, and a real copy c
   expect(told()).toEqual(['firing']);
   expect(await events('alert.opened')).toEqual([]);
   const claim = claimOfCopy(system, agent);
-  await wait(agent.api!.rpc.call('node.claim', { claim, isVerified: true }));
+  await wait(system.leader!.api!.rpc.call('node.claim', { claim, isVerified: true }));
   await settle(10_000);
   expect(await events('alert.opened')).toMatchObject([
     { Node: 'a1', Output: expect.stringContaining(claim.address) },
@@ -490,7 +490,7 @@ test('the old confirmation of a server that was cut off does not hide a later cr
 test('a real copy is notified although the original stops at once, and the warning outlasts the restart', async () => {
   const { system, agent, settle, wait, checkOf, told } = await startCluster({ hasReceiver: true });
   const claim = claimOfCopy(system, agent);
-  await wait(agent.api!.rpc.call('node.claim', { claim, isVerified: true }));
+  await wait(system.leader!.api!.rpc.call('node.claim', { claim, isVerified: true }));
   await settle(500);
   agent.stop();
   await settle(15_000);
