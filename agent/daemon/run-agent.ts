@@ -60,7 +60,7 @@ export async function runAgent(
   const manager = serviceManager(logger);
   const uncaught = handleUncaughtErrors(logger);
   const tls = new TlsReloader();
-  const signals = new Signals();
+  const signals = new Signals(logger);
   let folder: DataFolder | undefined;
   let exitCode = exitFailed;
   const failWith = (error: Error) => {
@@ -185,7 +185,10 @@ async function runOnce({
       },
     };
     if (config.server) tuneGarbageCollector();
-    const agent = await startWithPortLock(config, logger, () => startAgent(options));
+    const agent = await startWithPortLock(config, logger, () => {
+      signals.listen();
+      return startAgent(options);
+    });
     if (!config.server) tuneGarbageCollectorAfterStartup();
     logger.info(`agent ${config.nodeName} started`, { nodeId: folder.meta.nodeId, server: config.server });
     const removeSignalHandlers = handleSignals({ signals, logger, manager }, agent, () => {

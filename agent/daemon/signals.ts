@@ -1,11 +1,15 @@
 /**
  * Handles the signals of the agent's process. SIGTERM and SIGINT stop the agent, and a second such signal exits at
  * once. SIGHUP reloads the configuration.
- * The agent can restart within its process, for example with a new address. A signal that arrives during the restart is
- * kept for the new agent. Without a handler, that signal would kill the process, and the other members would report a
- * failure.
+ * A signal that arrives while the agent starts is kept until it has started. That includes a restart within the process, for
+ * example with a new address. Without a handler, the signal would kill an agent that has already announced itself, and the
+ * other members would report a failure.
  */
+import type { Logger } from '../../proto/logger.ts';
 import { exitFailed, exitProcess } from './exit.ts';
+
+/** How long a stop signal waits for the start of the agent, which may hang on a disk. */
+const startWaitMs = 10_000;
 
 export interface SignalHandlers {
   onStop(signal: NodeJS.Signals): void;
@@ -16,14 +20,22 @@ export class Signals {
   #handlers: SignalHandlers | null = null;
   #stopSignal: NodeJS.Signals | null = null;
   #isReloadWaiting = false;
+  #exitTimer: NodeJS.Timeout | undefined;
+  readonly #logger: Logger;
 
-  /**
-   * Passes Unix signals to `handlers`, and returns a function that stops doing so. Before the first call, the signals
-   * have their default effect.
-   */
-  handle(handlers: SignalHandlers): () => void {
+  constructor(logger: Logger) {
+    this.#logger = logger;
+  }
+
+  /** Keeps signals for the next call of `handle`. Before the first call, they have their default effect. */
+  listen(): void {
     if (!process.listeners('SIGHUP').includes(this.#onReload))
       process.on('SIGTERM', this.#onStop).on('SIGINT', this.#onStop).on('SIGHUP', this.#onReload);
+  }
+
+  /** Passes the kept signals and all later ones to `handlers`, and returns a function that stops doing so. */
+  handle(handlers: SignalHandlers): () => void {
+    clearTimeout(this.#exitTimer);
     this.#handlers = handlers;
     if (this.#stopSignal !== null) handlers.onStop(this.#stopSignal);
     else if (this.#isReloadWaiting) this.#onReload();
@@ -33,6 +45,7 @@ export class Signals {
   }
 
   close(): void {
+    clearTimeout(this.#exitTimer);
     process.off('SIGTERM', this.#onStop).off('SIGINT', this.#onStop).off('SIGHUP', this.#onReload);
   }
 
@@ -42,7 +55,9 @@ export class Signals {
       return;
     }
     this.#stopSignal = signal;
-    this.#handlers?.onStop(signal);
+    if (this.#handlers !== null) return this.#handlers.onStop(signal);
+    this.#logger.info(`received ${signal}: the agent stops within 10 s, or at once after a second signal`);
+    this.#exitTimer = setTimeout(exitProcess, startWaitMs, 0);
   };
 
   readonly #onReload = (): void => {
