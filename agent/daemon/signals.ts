@@ -55,7 +55,8 @@ export class Signals {
       return;
     }
     this.#stopSignal = signal;
-    if (this.#handlers !== null) return this.#handlers.onStop(signal);
+    this.#handlers?.onStop(signal);
+    if (this.#handlers !== null) return;
     this.#logger.info(`received ${signal}: the agent stops within 10 s, or at once after a second signal`);
     this.#exitTimer = setTimeout(exitProcess, startWaitMs, 0);
   };
