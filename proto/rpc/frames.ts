@@ -100,7 +100,11 @@ export class FrameReader {
    */
   freesChunks = false;
   #bytesMax: number;
-  #chunks: Uint8Array[] = [];
+  /**
+   * Emptied, but never replaced. Between two frames, V8 may move the array to the old generation. A discarded array there would keep its
+   * chunks alive until the next full collection, and the smallest chunk can be part of a buffer of 64 KiB.
+   */
+  readonly #chunks: Uint8Array[] = [];
   #bytes = 0;
   /**
    * Number of bytes to wait for: the size of the header until the frame's length is known, and then the size of the
@@ -162,7 +166,8 @@ export class FrameReader {
         : Buffer.concat(this.#chunks, this.#bytes);
     // Do not free the first chunk, because earlier frames may be views into it.
     if (this.freesChunks) for (const chunk of this.#chunks.slice(1)) freeBuffer(chunk);
-    this.#chunks = [whole];
+    this.#chunks.length = 1;
+    this.#chunks[0] = whole;
     return whole;
   }
 
@@ -179,7 +184,8 @@ export class FrameReader {
   }
 
   #keep(rest: Uint8Array): void {
-    this.#chunks = rest.length === 0 ? [] : [rest];
+    this.#chunks.length = 0;
+    if (rest.length > 0) this.#chunks.push(rest);
     this.#bytes = rest.length;
     this.#wanted = headerBytes;
   }

@@ -20,9 +20,10 @@ export class WriteBuffer {
   readonly #stream: ByteStream;
   readonly #defer: (run: () => void) => void;
   readonly #onOverflow: () => void;
-  #parts: Uint8Array[] = [];
+  /** The arrays are emptied and not replaced, for the same reason as in `FrameReader`. */
+  readonly #parts: Uint8Array[] = [];
+  readonly #waiters: Array<() => void> = [];
   #bytes = 0;
-  #waiters: Array<() => void> = [];
   #closed = false;
 
   /** `defer` runs a function after the current event was handled. */
@@ -51,9 +52,8 @@ export class WriteBuffer {
 
   flush(): void {
     if (this.#closed || this.#parts.length === 0) return;
-    const parts = this.#parts;
+    const parts = this.#parts.splice(0);
     const bytes = this.#bytes;
-    this.#parts = [];
     this.#bytes = 0;
     if (parts.length === 1 || bytes <= joinBytesMax) {
       this.#stream.write(parts.length === 1 ? parts[0]! : Buffer.concat(parts, bytes));
@@ -80,14 +80,12 @@ export class WriteBuffer {
   /** Discards the buffered frames. Nothing is sent after this call. */
   close(): void {
     this.#closed = true;
-    this.#parts = [];
+    this.#parts.length = 0;
     this.#bytes = 0;
     this.#wakeAll();
   }
 
   #wakeAll(): void {
-    const waiters = this.#waiters;
-    this.#waiters = [];
-    for (const wake of waiters) wake();
+    for (const wake of this.#waiters.splice(0)) wake();
   }
 }

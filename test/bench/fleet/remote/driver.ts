@@ -3,13 +3,10 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { endWithBenchmark } from '../../support/program.ts';
 import type { DriverMethods } from './driver-main.ts';
 
-/**
- * These flags trade memory for CPU time. The semi-space must stay small: with `--scheme http`, each ping leaves a buffer of 64 KiB until the next
- * collection of the young generation (see `findings/`), and with 32 MiB these were a gigabyte in each process.
- */
+/** These flags trade memory for CPU time. */
 const nodeFlags = [
   '--v8-pool-size=1',
-  '--max-semi-space-size=8',
+  '--max-semi-space-size=32',
   '--initial-old-space-size=1024',
   '--external-memory-accounted-in-global-limit',
 ];
