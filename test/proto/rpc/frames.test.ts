@@ -1,3 +1,5 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isExpected } from '../../../proto/errors.ts';
@@ -99,4 +101,24 @@ test('a large frame in thousands of chunks is read correctly', () => {
     frame ??= reader.next();
   }
   expect(frame?.body).toHaveLength(body.length);
+});
+
+test('the chunks of connections that were idle are freed without a full garbage collection', () => {
+  setFlagsFromString('--expose-gc');
+  const collect = runInNewContext('gc') as (options?: { type: 'minor' }) => void;
+  const readers = Array.from({ length: 200 }, () => new FrameReader(1_000));
+  const ping = encodeFrame('ping', 0);
+  const receive = (reader: FrameReader) => {
+    const buffer = new Uint8Array(64 * 1024);
+    buffer.set(ping);
+    reader.push(buffer.subarray(0, ping.length));
+    reader.next();
+  };
+  // Moves the readers to the old generation.
+  for (let round = 0; round < 2; round++) collect();
+  const before = process.memoryUsage().arrayBuffers;
+  readers.forEach(receive);
+  // V8 may still be freeing the buffers of one collection when it returns.
+  for (let round = 0; round < 3; round++) collect({ type: 'minor' });
+  expect(process.memoryUsage().arrayBuffers - before).toBeLessThan((readers.length * 64 * 1024) / 10);
 });

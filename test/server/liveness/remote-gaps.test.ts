@@ -72,6 +72,12 @@ test('a host that boots before its router has lost power, and is logged once', (
   expect(host.reportAt(155, 5, 35)).toBeNull();
 });
 
+test('a host that a server has heard while it claims to have been off gives no length', () => {
+  const host = remoteHost();
+  host.failAt(60);
+  expect(host.returnAt(90, -30, 80)).toEqual({ Absence: 'host_crashed' });
+});
+
 test('a boot long after the last contact does not explain the absence', () => {
   const host = remoteHost({ failedAfterMs: 3_600_000 });
   host.failAt(3_600);

@@ -55,6 +55,14 @@ test.each([
   expect(totals()).toEqual([20]);
 });
 
+test('20 groups that have waited for a group_wait of five minutes are one message', () => {
+  const route = { receiver: 'ops', group: ['node'], group_wait: '5m' };
+  const { run, nodes, fail, totals } = fleetOf(20, () => 'up', route);
+  nodes.forEach(fail);
+  run.seconds(320);
+  expect(totals()).toEqual([20]);
+});
+
 test('a check that fails on host after host waits 10 s at most, and a minute after ten updates', () => {
   const { run, nodes, fail, totals } = fleetOf(19);
   for (const node of nodes.slice(0, 14)) {
