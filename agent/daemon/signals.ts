@@ -9,7 +9,7 @@ import type { Logger } from '../../proto/logger.ts';
 import { exitFailed, exitProcess } from './exit.ts';
 
 /** How long a stop signal waits for the start of the agent, which may hang on a disk. */
-const startWaitMs = 10_000;
+const startWaitMs = 30_000;
 
 export interface SignalHandlers {
   onStop(signal: NodeJS.Signals): void;
@@ -57,7 +57,9 @@ export class Signals {
     this.#stopSignal = signal;
     this.#handlers?.onStop(signal);
     if (this.#handlers !== null) return;
-    this.#logger.info(`received ${signal}: the agent stops within 10 s, or at once after a second signal`);
+    this.#logger.info(
+      `received ${signal}: the agent stops as soon as it has started. Send the signal again to exit at once`,
+    );
     this.#exitTimer = setTimeout(exitProcess, startWaitMs, 0);
   };
 

@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { Signals } from '../../../agent/daemon/signals.ts';
 import { silent } from '../../server/fakes.ts';
 
@@ -22,3 +22,27 @@ test.each([
   run('second');
   expect(seen).toEqual([expected]);
 });
+
+test.each([
+  { start: 'hangs', exitCodes: [0] },
+  { start: 'ends', exitCodes: [] },
+])(
+  '30 s after a SIGTERM during a start that $start, the exit codes are $exitCodes',
+  ({ start, exitCodes }) => {
+    const before = process.listeners('SIGTERM');
+    const signals = new Signals(silent);
+    const exit = vi.spyOn(process, 'exit').mockImplementation(() => undefined as never);
+    vi.spyOn(process, 'getActiveResourcesInfo').mockReturnValue([]);
+    vi.useFakeTimers();
+    onTestFinished(() => {
+      signals.close();
+      vi.useRealTimers();
+      vi.restoreAllMocks();
+    });
+    signals.listen();
+    for (const listener of process.listeners('SIGTERM')) if (!before.includes(listener)) listener('SIGTERM');
+    if (start === 'ends') signals.handle({ onStop() {}, onReload() {} });
+    vi.advanceTimersByTime(30_000);
+    expect(exit.mock.calls.flat()).toEqual(exitCodes);
+  },
+);

@@ -142,7 +142,7 @@ async function runPhase(name: Phase): Promise<void> {
   const progress = setInterval(() => {
     const usedS = cpuMs().map((usedMs, at) => Math.round((usedMs - beforeMs[at]!) / 1_000));
     console.log(
-      `  ${subscriber.joined.size} joined, CPU ${usedS.join('/')} s, RSS ${servers.rssMiB().join('/')} MiB`,
+      `  ${subscriber.joined.size} joined, ${subscriber.missing} changes on their way, CPU ${usedS.join('/')} s, RSS ${servers.rssMiB().join('/')} MiB`,
     );
   }, 30_000);
   const found: Figures = await phases[name]().catch((error: unknown) => {
