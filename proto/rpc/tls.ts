@@ -238,7 +238,7 @@ const closedWithoutData: Failure = [
 const closedDuringTls: Failure = [
   'tls',
   'PROTOCOL',
-  'TLS: the connection was closed during the handshake; the caller may have the certificates of another cluster',
+  'TLS: the connection was closed during the handshake; the caller may have timed out, or have the certificates of another cluster',
 ];
 const timedOut: Failure = ['timeout', 'TIMEOUT', `no handshake within ${handshakeTimeoutMs / 1000} s`];
 
