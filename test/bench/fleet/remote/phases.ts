@@ -36,6 +36,11 @@ const failure = { shortMs: 1_000, lastingMs: 10_000, lastingEvery: 100 };
 /** How long after `remote.failed_after` a false failure is still awaited. */
 const verdictMarginMs = 15_000;
 const waitMsMax = 600_000;
+/**
+ * A prime, so that its multiples visit all hosts in a mixed order. In the order of their numbers, all real agents would have work at the
+ * same moment. 50 such processes leave the leader less than a tenth of a core for several seconds, which causes an election.
+ */
+const stride = 104_729;
 
 const secondsSince = (startMs: number) => `${((performance.now() - startMs) / 1_000).toFixed(1)} s`;
 const waitFor = (what: string, isDone: () => boolean) =>
@@ -168,7 +173,7 @@ export class Phases {
     let next = 0;
     const stop = atRate(
       count / burstSeconds,
-      () => next < count && void this.#change(next++, 'ttl-0', status),
+      () => next < count && void this.#change((next++ * stride) % count, 'ttl-0', status),
     );
     await waitFor('all hosts have changed', () => next === count).finally(stop);
     await this.#untilReceived();
@@ -204,7 +209,7 @@ export class Phases {
     const stop = atRate(steadyPerSecond / 2, () => {
       const serial = this.#serial++;
       const hosts = serial % 2 === 0 ? count : Math.min(count, promptAgents);
-      const place = (serial * 7_919) % (hosts * ttlCheckIds.length);
+      const place = (serial * stride) % (hosts * ttlCheckIds.length);
       const forMs = serial % failure.lastingEvery === 0 ? failure.lastingMs : failure.shortMs;
       if (!failing.has(place)) failing.set(place, fail(place, forMs));
     });
