@@ -4,8 +4,9 @@
  * hundred readers delay a heartbeat no more than one reader does. In the simulator's virtual time, a computation takes
  * no time and therefore never has to wait.
  *
- * Each computation has an `owner`: the host that asked for it, or '' (the default) for the process's own work. Owners get
- * the budget in round-robin order, so the wait of one owner does not grow with the number of another's computations.
+ * Each computation has an `owner`: the host that asked for it, '' (the default) for the process's own work, or the name of a
+ * kind of work that needs its own queue. Owners get the budget in round-robin order, so the wait of one owner does not grow
+ * with the number of another's computations.
  */
 import { ExpectedError } from '../errors.ts';
 import type { Clock } from '../host.ts';

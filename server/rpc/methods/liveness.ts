@@ -1,8 +1,10 @@
 /** The methods with which agents report absences to the leader, and with which the leader has the servers verify a report. */
 
 import { isExpected } from '../../../proto/errors.ts';
+import { pingMsMax } from '../../../proto/remote/ping.ts';
 import { CallTimeout } from '../../../proto/rpc/pending-calls.ts';
 import { livenessRpc, type Observation, type RemoteContact } from '../../../proto/schema/rpc/liveness.ts';
+import { runStep } from '../../../proto/slices/scheduler.ts';
 import type { AgentConnection } from '../../host.ts';
 import { needsOwnAgent } from '../../liveness/facts.ts';
 import { aged, observationOf } from '../../liveness/observation.ts';
@@ -16,6 +18,11 @@ import { proposeForNode } from './limited-write.ts';
 const agentTimeoutMs = 1_000;
 /** The shortest time between two pings to a remote agent, which may pay for its traffic. */
 const remotePingMs = 3_000;
+/**
+ * How long a ping to a remote agent waits for its answer. A second ping would only wait behind the first one on the same connection, and
+ * repeating the pings of thousands of late agents would keep an overloaded server from reading their answers.
+ */
+const remotePingTimeoutMs = 60_000;
 
 export const livenessMethods = defineMethods(livenessRpc, {
   'node.testPorts': {
@@ -100,7 +107,8 @@ export const livenessMethods = defineMethods(livenessRpc, {
         if (forgetLeaveAgoMs !== undefined && (confirmedLeaves?.agoMs(node) ?? Infinity) >= forgetLeaveAgoMs)
           confirmedLeaves?.forget(nodeId);
         const contact = contactOf(context, node, nodeId);
-        if (ping && (contact.contactAgoMs ?? 0) >= remotePingMs) pingRemoteAgent(context, node, nodeId);
+        const { contactAgoMs = 0 } = contact;
+        if (ping && contactAgoMs >= remotePingMs) pingRemoteAgent(context, node, nodeId, contactAgoMs);
         return contact;
       });
       const leaving = confirmedLeaves?.ofRemoteHosts() ?? [];
@@ -127,13 +135,18 @@ function contactOf(context: MethodContext, node: string, nodeId: string): Remote
 /** The connections on which a ping to a remote agent waits for its answer. */
 const pinged = new WeakSet<AgentConnection>();
 
-/** Makes a remote agent send data. Its certificate proves its name, and any data counts as contact, so the answer is not examined. */
-function pingRemoteAgent(context: MethodContext, node: string, nodeId: string): void {
+/**
+ * Makes a remote agent send data. Its certificate proves its name, and any data counts as contact, so the answer is not examined. The
+ * scheduler lets a few hundred pings pass in each turn, because writing to thousands of connections at once would stop Raft for a second.
+ */
+function pingRemoteAgent(context: MethodContext, node: string, nodeId: string, contactAgoMs: number): void {
+  // The answers of punctual agents show that the link of a site works, so their pings must not wait behind thousands of others.
+  const owner = contactAgoMs > pingMsMax ? 'pings to late agents' : 'pings to punctual agents';
   for (const agent of context.agents(nodeId)) {
     if (agent.node !== node || pinged.has(agent)) continue;
     pinged.add(agent);
-    void agent
-      .call('agent.ping', { node }, { timeoutMs: remotePingMs })
+    const ping = () => agent.call('agent.ping', { node }, { timeoutMs: remotePingTimeoutMs });
+    void runStep(context.clock, ping, owner)
       .catch((error: unknown) => {
         if (!isExpected(error)) throw error;
       })
