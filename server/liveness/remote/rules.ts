@@ -11,8 +11,8 @@ export function siteWindowMs({ remote }: RemoteRow): number {
   return Math.min(remote.failedAfterMs / 3, 10_000);
 }
 
-/** The longest time that busy servers get to accept one agent. */
-const acceptMs = 25;
+/** The longest time that busy servers get to accept one agent. On two shared cores, 10,000 agents took 23 to 35 ms each. */
+const acceptMs = 50;
 
 /**
  * How long a host may be silent. `busyWith` is the number of all remote hosts while the servers are busy accepting agents (see

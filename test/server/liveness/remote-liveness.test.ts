@@ -161,7 +161,7 @@ test.each([
 test('busy servers get more time with 20,000 hosts, but only while they are busy', () => {
   connect('r1');
   const row = harness.fsm.state.catalog.node('r1') as RemoteRow;
-  expect([0, 1_000, 20_000].map((hosts) => allowedMs(row, hosts))).toEqual([60_000, 180_000, 500_000]);
+  expect([0, 1_000, 20_000].map((hosts) => allowedMs(row, hosts))).toEqual([60_000, 180_000, 1_000_000]);
 });
 
 test('a server that keeps restarting does not hide a dead host', async () => {
