@@ -113,6 +113,8 @@ const figures: Figures = { enrollMs };
 let { term } = await servers.leader();
 let needlessElections = 0;
 
+const failedHosts = () => [...subscriber.failedAtMs.keys()].filter((node) => node.startsWith('node-')).length;
+
 function fail(line: string): void {
   console.log(`WRONG: ${line}`);
   process.exitCode = 1;
@@ -156,7 +158,7 @@ async function runPhase(name: Phase): Promise<void> {
   needlessElections += leader.term - term;
   term = leader.term;
   console.log(
-    `  ${(tookMs / 1_000).toFixed(1)} s, CPU ${percents.slice(0, -1).join('/')} % (agents ${percents.at(-1)} %), RSS ${servers.rssMiB().join('/')} MiB (empty ${emptyRssMiB}), ${leader.host.name} leads in term ${term}, ${delaysText(subscriber.delaysMs.slice(first))}`,
+    `  ${(tookMs / 1_000).toFixed(1)} s, CPU ${percents.slice(0, -1).join('/')} % (agents ${percents.at(-1)} %), RSS ${servers.rssMiB().join('/')} MiB (empty ${emptyRssMiB}), ${leader.host.name} leads in term ${term}, ${failedHosts()} hosts have failed so far, ${delaysText(subscriber.delaysMs.slice(first))}`,
   );
   Object.assign(figures, found);
   for (const [kind, value] of Object.entries(found))
@@ -178,7 +180,7 @@ for (const [kind, value] of Object.entries(figures))
 const { events, gaps, outOfOrder, otherFailures, otherRecoveries } = subscriber.counts;
 const faults = {
   'needless elections': needlessElections - phases.neededTerms,
-  'failed hosts': [...subscriber.failedAtMs.keys()].filter((node) => node.startsWith('node-')).length,
+  'failed hosts': failedHosts(),
   'false or doubled failures of checks': otherFailures,
   'doubled recoveries': otherRecoveries,
   'lost changes': subscriber.missing,
