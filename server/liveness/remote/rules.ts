@@ -11,7 +11,7 @@ export function siteWindowMs({ remote }: RemoteRow): number {
   return Math.min(remote.failedAfterMs / 3, 10_000);
 }
 
-/** The longest time that busy servers get to accept one agent. On two shared cores, 10,000 agents took 23 to 35 ms each. */
+/** The longest time that busy servers get to accept one agent. On two shared cores, a restart with 10,000 agents took 23 ms for each. */
 const acceptMs = 50;
 
 /**
