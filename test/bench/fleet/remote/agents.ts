@@ -114,14 +114,10 @@ export class Agents {
     if (!response.ok) throw new Error(`${real.name}: ${await response.text()}`);
   }
 
-  /** The numbers of light agents that have no connection, and that have not finished their sync with the catalog. */
-  async waiting(): Promise<{ unconnected: number; unsynced: number }> {
-    const counts = await Promise.all(this.#drivers.map((driver) => driver.call('count', null)));
-    const light = this.#options.count - this.#real.length;
-    return {
-      unconnected: counts.reduce((left, { connected }) => left - connected, light),
-      unsynced: counts.reduce((left, { inSync }) => left - inSync, light),
-    };
+  /** Whether the test is true for all light agents. */
+  async all(test: 'isConnected' | 'isInSync'): Promise<boolean> {
+    const counts = await Promise.all(this.#drivers.map((driver) => driver.call('count', test)));
+    return counts.reduce((sum, count) => sum + count) === this.#options.count - this.#real.length;
   }
 
   /** Of all agents, since the start of the benchmark. */

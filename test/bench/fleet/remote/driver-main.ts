@@ -1,5 +1,6 @@
 /** A process with thousands of light agents. Its argument is the first two bytes of their source addresses, such as `127.25`. */
 import { Socket, type TcpSocketConnectOpts } from 'node:net';
+import tls from 'node:tls';
 import type { Logger } from '../../../../proto/logger.ts';
 import type { CheckChange } from '../messages.ts';
 import { type EnrolledHost, enrollHost, enrollInBulk } from './enroll.ts';
@@ -14,6 +15,15 @@ Socket.prototype.connect = function (this: Socket, options: TcpSocketConnectOpts
     localAddress: `${process.argv[2]}.${100 + (byte() % 100)}.${byte()}`,
   });
 } as Socket['connect'];
+
+// Node.js would create a context for each connection, which is a fifth of the work of a handshake.
+const contexts = new Map<unknown, tls.SecureContext>();
+const connectTls = tls.connect;
+tls.connect = ((options: tls.ConnectionOptions) => {
+  const secureContext = contexts.get(options.cert) ?? tls.createSecureContext(options);
+  contexts.set(options.cert, secureContext);
+  return connectTls({ ...options, secureContext });
+}) as typeof tls.connect;
 
 const agents = new Map<string, LightAgent>();
 const log = (line: string) => void process.send!({ line });
@@ -32,13 +42,8 @@ const methods = {
     services: readonly string[];
   }) => void agents.set(host.node, await startLightAgent(host, settings, services, logger)),
   change: async ({ node, check, status }: CheckChange) => agents.get(node)!.setStatus(check, status),
-  count: async (_: null) => {
-    const all = [...agents.values()];
-    return {
-      connected: all.filter((agent) => agent.isConnected()).length,
-      inSync: all.filter((agent) => agent.isInSync()).length,
-    };
-  },
+  count: async (test: 'isConnected' | 'isInSync') =>
+    [...agents.values()].filter((agent) => agent[test]()).length,
 };
 export type DriverMethods = typeof methods;
 

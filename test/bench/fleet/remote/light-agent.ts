@@ -13,8 +13,6 @@ import { ServerUrls } from '../../../../agent/remote/server-urls.ts';
 import { NodeIdCheck } from '../../../../agent/server-client/node-id-check.ts';
 import { AntiEntropy } from '../../../../agent/sync/anti-entropy.ts';
 import { Journal } from '../../../../agent/sync/journal.ts';
-import { ExpectedError } from '../../../../proto/errors.ts';
-import { hostClock } from '../../../../proto/host-clock.ts';
 import { hostRandom } from '../../../../proto/host-random.ts';
 import type { Logger } from '../../../../proto/logger.ts';
 import { sleep } from '../../../../proto/notifier.ts';
@@ -26,9 +24,11 @@ import { remoteCompareIntervalMs } from '../../../../proto/sync-interval.ts';
 import { retryUntilDone } from '../../../../proto/tasks.ts';
 import { commandLevels, programVersion } from '../../../../proto/version.ts';
 import { checkIds, outputOf, serviceOf } from './checks.ts';
+import { QueueClock } from './connect-queue.ts';
 import type { EnrolledHost } from './enroll.ts';
 
-const [clock, random] = [hostClock(), hostRandom()];
+/** `hostRandom().unit` calls OpenSSL for each number. */
+const random = { ...hostRandom(), unit: Math.random };
 /** As in `agent/start/remote-cluster.ts`. */
 const claimWaitMs = 1_500;
 
@@ -43,27 +43,6 @@ export interface LightAgent {
   /** Whether the servers have acknowledged all changes, and the catalog was compared since the last connection began. */
   isInSync(): boolean;
   setStatus(check: string, status: 'passing' | 'critical'): void;
-}
-
-/**
- * The attempts to connect that one process makes at a time. A real agent has a CPU of its own. Without this limit, thousands of
- * handshakes share one thread, all of them time out, and their repetitions keep the thread busy for good.
- */
-const attemptsMax = 200;
-let attempts = 0;
-const waiting: Array<() => void> = [];
-
-async function inTurn<Result>(signal: AbortSignal, attempt: () => Promise<Result>): Promise<Result> {
-  if (attempts < attemptsMax) attempts += 1;
-  else await new Promise<void>((resolve) => waiting.push(resolve));
-  try {
-    if (signal.aborted) throw new ExpectedError('STOPPING');
-    return await attempt();
-  } finally {
-    const next = waiting.shift();
-    if (next === undefined) attempts -= 1;
-    else next();
-  }
 }
 
 function valueInMemory<T>(): StoredValue<T> {
@@ -84,6 +63,7 @@ export async function startLightAgent(
   serviceNames: readonly string[],
   logger: Logger,
 ): Promise<LightAgent> {
+  const clock = new QueueClock();
   const startMs = clock.nowMs();
   const identity: AgentIdentity = {
     node,
@@ -140,7 +120,7 @@ export async function startLightAgent(
     failedAfterMs,
     history: new LinkHistory(clock, logger),
     urls: new ServerUrls(urls, valueInMemory(), random),
-    connect: (url, signal) => inTurn(signal, () => connectRemote(network, url, rpcHost, signal)),
+    connect: (url, signal) => clock.connectInTurn(signal, () => connectRemote(network, url, rpcHost, signal)),
     prepare: async (connection) => {
       const asked = idCheck.ask(connection).then((hasAnswer) => hasAnswer || idCheck.askSoon());
       await (clusterId === '' ? asked : Promise.race([asked, sleep(clock, claimWaitMs)]));
@@ -197,11 +177,12 @@ export async function startLightAgent(
     state.changeStatus('http', 'passing', 'HTTP GET http://127.0.0.1:8080/: 200 OK Output: ', 'check'),
   );
 
-  const isConnected = () => link.status().used !== null;
   return {
-    isConnected,
+    isConnected: () => clock.hasConnection,
     isInSync: () =>
-      journal.length === 0 && (sync.status().comparedAtWallMs ?? -1) >= connectedWallMs && isConnected(),
+      clock.hasConnection &&
+      journal.length === 0 &&
+      (sync.status().comparedAtWallMs ?? -1) >= connectedWallMs,
     setStatus: (check, status) => state.changeStatus(check, status, outputOf(status), 'ttl'),
   };
 }

@@ -230,19 +230,19 @@ export class Phases {
 
   async #untilConnected(): Promise<void> {
     const startMs = performance.now();
-    await this.#untilNone('unconnected');
+    await this.#untilAll('isConnected', 'all agents are connected');
     console.log(`  all light agents were connected after ${secondsSince(startMs)}`);
   }
 
   #untilInSync(): Promise<void> {
-    return this.#untilNone('unsynced');
+    return this.#untilAll('isInSync', 'all agents are in sync');
   }
 
-  async #untilNone(kind: 'unconnected' | 'unsynced'): Promise<void> {
+  async #untilAll(test: 'isConnected' | 'isInSync', what: string): Promise<void> {
     const isDone = async () => {
       await pause(900);
-      return (await this.#scene.agents.waiting())[kind] === 0 || undefined;
+      return (await this.#scene.agents.all(test)) || undefined;
     };
-    await until(`no agent is ${kind}`, isDone, waitMsMax);
+    await until(what, isDone, waitMsMax);
   }
 }
