@@ -151,7 +151,9 @@ export class Server {
   readonly #stopping = new AbortController();
   readonly #onCluster = new Set<(consensus: Consensus) => void>();
   #address: Endpoint | null = null;
-  #isLoading = false;
+  #isOpening = false;
+  /** The commit index that this server had stored before its start. */
+  #storedCommit = 0;
   #consensus: Consensus | null = null;
   #leaderTasks: LeaderTasks | null = null;
   #stopTasks = async (): Promise<void> => {};
@@ -329,9 +331,12 @@ export class Server {
     this.#bootstrap.start();
   }
 
-  /** Whether this server is reading its snapshot and its logs, which takes seconds in a large cluster. */
+  /**
+   * Whether this server is reading its snapshot and its logs, or is applying the committed entries of its own log again. That can take a
+   * minute in a large cluster, and needs no leader.
+   */
   get isLoading(): boolean {
-    return this.#isLoading;
+    return this.#isOpening || (this.#consensus?.fsm.state.index ?? Infinity) < this.#storedCommit;
   }
 
   /** Calls `listener` once, as soon as this server belongs to a cluster. */
@@ -458,7 +463,7 @@ export class Server {
     const { peerConnections } = this.#transport;
     const rpc = (id: ServerId) => peerConnections.rpc(id);
     const { name, datacenter } = config;
-    this.#isLoading = true;
+    this.#isOpening = true;
     const consensus: Consensus = await Consensus.open(
       identity,
       {
@@ -490,7 +495,8 @@ export class Server {
       },
       config.consensus,
     );
-    this.#isLoading = false;
+    this.#isOpening = false;
+    this.#storedCommit = consensus.raftNode.status().commit;
     await this.notifyRules.open(identity.clusterId, () => consensus.fsm.state);
     const guard = this.#makeGuard(consensus, rpc, isNew ? 0 : (config.singleVoterWaitMs ?? 0));
     this.#guard = guard;

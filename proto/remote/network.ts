@@ -9,7 +9,7 @@ import type { ByteStream, OnRejected, StreamServer } from '../rpc/byte-stream.ts
 export interface ServerStatus {
   /** Whether this server knows a leader. The health check for reverse proxies fails while it does not. */
   hasLeader(): boolean;
-  /** Whether this server is still reading its snapshot and its logs. The port closes all new connections in that time. */
+  /** Whether this server is still reading its snapshot and replaying its log. The port closes all new connections in that time. */
   isLoading(): boolean;
 }
 

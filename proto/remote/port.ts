@@ -60,7 +60,7 @@ export async function listenRemote(
   );
   // A full port closes a connection before any handshake, so that the agent or its reverse proxy tries another server.
   const admit: OnSocket = (socket, budgeted) => {
-    // A server that is still loading would refuse every agent, and their handshakes would take the time that it needs to load.
+    // A server that is still loading can answer no agent, and their handshakes would take the time that it needs to load.
     if (events.isLoading()) socket.destroy();
     else if (limit.admit('remote', socket)) accept(socket, budgeted);
     else budgeted.evict(`the port has reached its limit of ${limit.max('remote')} connections`);
