@@ -32,6 +32,11 @@ const tickMs = 1_000;
 const pauseMsMin = 3_000;
 /** How often the servers are asked about a host that has failed or left. Usually the agent calls the leader before that. */
 const absentMs = 5_000;
+/**
+ * The time between two rounds while the servers are busy accepting agents. Asking about thousands of silent hosts every second would take
+ * a quarter of the leader's time, and these hosts get more time anyway; see `allowedMs`.
+ */
+const busyRoundMs = 4_000;
 const compareMs = 60_000;
 /** Maximum number of commands that wait for Raft, and of hosts in one command. */
 const writesMax = 500;
@@ -50,6 +55,8 @@ export class RemoteLiveness implements Presence {
   #pausedMs: number;
   /** When this leader was elected or last resumed after a pause, on the running clock. */
   #resumedMs = 0;
+  /** When the last round had its replies, on the running clock. */
+  #repliedMs = 0;
 
   /** Runs until `signal` aborts at the end of the term. */
   constructor(context: LivenessContext, signal: AbortSignal) {
@@ -126,6 +133,7 @@ export class RemoteLiveness implements Presence {
     if (this.#watches.size === 0) return;
     const { clock } = this.#context;
     const askedMs = this.#nowMs();
+    if (this.#lateReturns.areMany(askedMs) && askedMs - this.#repliedMs < busyRoundMs) return;
     const asked = this.#questions(askedMs);
     const replies = new Map<string, RemoteContact[]>();
     const witnesses = new Set<string>();
@@ -144,6 +152,7 @@ export class RemoteLiveness implements Presence {
     });
     if (!isEnough || this.#signal.aborted) return;
     const nowMs = this.#nowMs();
+    this.#repliedMs = nowMs;
     const busyWith = this.#busyWith(nowMs);
     const exits: CommandBody[] = [];
     const overdue: RemoteRow[] = [];

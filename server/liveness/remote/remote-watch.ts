@@ -69,8 +69,8 @@ export class RemoteWatch {
 
   /**
    * Call this method when the servers have been asked. If none has heard the agent lately, the doubt begins. The agent may have been
-   * connected to a server that has stopped since, so the time up to `blind` does not count. During the doubt the servers are asked every
-   * second, and only a contact resets the count. So servers that keep restarting cannot hide a dead host.
+   * connected to a server that has stopped since, so the time up to `blind` does not count. During the doubt the servers are asked in every
+   * round, and only a contact resets the count. So servers that keep restarting cannot hide a dead host.
    */
   noteAsked(nowMs: number, blind: BlindTimes): void {
     if (this.isInDoubt || this.heardAgoMs(nowMs) < doubtAfterMs(this.row)) return;

@@ -143,8 +143,8 @@ test('a slow server keeps its hosts alive, and one server of three fails nobody'
 });
 
 test.each([
-  { count: 960, perSecond: 12, seconds: 96, failed: 1 },
-  { count: 2_400, perSecond: 12, seconds: 180, failed: 1 + 2_400 - 179 * 12 },
+  { count: 960, perSecond: 12, seconds: 97, failed: 1 },
+  { count: 2_400, perSecond: 12, seconds: 182, failed: 1 + 2_400 - 181 * 12 },
   { count: 50, perSecond: 1, seconds: 60, failed: 1 },
 ])('while $count agents return, $perSecond a second, a dead host fails after $seconds s', async (row) => {
   const nodes = Array.from({ length: row.count }, (_, n) => `r${n}`);
@@ -156,6 +156,20 @@ test.each([
   });
   expect(seconds).toBe(row.seconds);
   expect(harness.newEvents().filter((line) => line.startsWith('node.failed'))).toHaveLength(row.failed);
+});
+
+test('busy servers are asked about the missing hosts every four seconds', async () => {
+  const nodes = Array.from({ length: 1_500 }, (_, n) => `r${n}`);
+  for (const node of nodes) connect(node);
+  servers.s2 = newServer();
+  lead();
+  await clock.settleFor(40_000);
+  for (const node of nodes.splice(0, 500)) servers.s2.heardUntilMs.set(node, Infinity);
+  await clock.settleFor(1_500);
+  questions = 0;
+  await clock.settleFor(12_000);
+  // Each round asks three servers, also about a few hosts that have returned.
+  expect(Math.round(questions / (3 * nodes.length))).toBe(3);
 });
 
 test('busy servers get more time with 20,000 hosts, but only while they are busy', () => {
