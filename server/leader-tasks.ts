@@ -119,6 +119,8 @@ export class LeaderTasks {
   readonly storeBytesMax: number;
   /** When this server began to take part in its cluster, on the monotonic clock. */
   readonly startedMs: number;
+  /** Whether a leader has asked this process when it heard remote agents. From then on, their silence counts. */
+  wasAskedForContacts = false;
   /**
    * `targets` decides the status of nodes without an agent from the results of the agents that check them. `sessions`
    * ends sessions whose TTL has expired. Both are null until this server is the leader and has applied all entries of

@@ -333,10 +333,12 @@ export class Server {
 
   /**
    * Whether this server is reading its snapshot and its logs, or is applying the committed entries of its own log again. That can take a
-   * minute in a large cluster, and needs no leader.
+   * minute in a large cluster, and needs no leader. It ends early when a leader counts the silence of remote hosts, because a host may
+   * have no way to another server.
    */
   get isLoading(): boolean {
-    return this.#isOpening || (this.#consensus?.fsm.state.index ?? Infinity) < this.#storedCommit;
+    const isReplaying = this.#consensus !== null && this.#consensus.fsm.state.index < this.#storedCommit;
+    return this.#isOpening || (isReplaying && !this.#leaderTasks?.wasAskedForContacts);
   }
 
   /** Calls `listener` once, as soon as this server belongs to a cluster. */

@@ -142,7 +142,8 @@ export class RemoteLiveness implements Presence {
         const watch = this.#watches.get(node);
         if (watch?.row.id !== nodeId) return;
         const nowMs = this.#nowMs();
-        const isLate = watch.isInDoubt && watch.silentMs(nowMs) >= watch.row.remote.failedAfterMs / 2;
+        const contactMs = nowMs - (contact.contactAgoMs ?? 0);
+        const isLate = watch.isInDoubt && watch.silentMs(contactMs) >= watch.row.remote.failedAfterMs / 2;
         watch.noteReply(server, contact, nowMs, clock.nowMs());
         if (isLate && !watch.isInDoubt) this.#lateReturns.note(node, nowMs);
         replies.set(node, [...(replies.get(node) ?? []), contact]);

@@ -102,7 +102,9 @@ export const livenessMethods = defineMethods(livenessRpc, {
     runsOn: 'any',
     idempotency: 'idempotent',
     handle: ({ hosts }, { context }) => {
-      const { confirmedLeaves, startedMs } = leaderTasksOf(context);
+      const tasks = leaderTasksOf(context);
+      const { confirmedLeaves, startedMs } = tasks;
+      tasks.wasAskedForContacts = true;
       const contacts = hosts.map(({ node, nodeId, ping, forgetLeaveAgoMs }) => {
         if (forgetLeaveAgoMs !== undefined && (confirmedLeaves?.agoMs(node) ?? Infinity) >= forgetLeaveAgoMs)
           confirmedLeaves?.forget(nodeId);

@@ -206,32 +206,37 @@ test('a server says that it is loading only while it opens its snapshot and logs
   expect([...seen, isLoading()]).toEqual([true, false]);
 });
 
-test('a restarted server is loading until it has applied its own log again, even without a leader', async () => {
-  const cluster = new TestCluster('replaying');
-  const leader = await cluster.grow(3, { consensus: { appliedPerTurnMax: 1 } });
-  for (let n = 0; n < 20; n++) {
-    void leader.consensus.raftNode.propose(register(`n${n}`));
+test.each([false, true])(
+  'a restarted server loads until it has applied its log, or is asked about remote hosts: %s',
+  async (isAsked) => {
+    const cluster = new TestCluster('replaying');
+    const leader = await cluster.grow(3, { consensus: { appliedPerTurnMax: 1 } });
+    for (let n = 0; n < 20; n++) {
+      void leader.consensus.raftNode.propose(register(`n${n}`));
+      await cluster.settle(100);
+    }
+    for (const server of cluster.servers) await server.stop();
+    const start = vi.spyOn(Server.prototype, 'start');
+    const restarted = () => start.mock.contexts.at(-1) as Server;
+    const seen: boolean[] = [];
+    const apply = Fsm.prototype.apply;
+    onTestFinished(() => void vi.restoreAllMocks());
+    vi.spyOn(Fsm.prototype, 'apply').mockImplementation(function (this: Fsm, entry) {
+      const has = (node: string) =>
+        this === restarted()?.consensus?.fsm && this.state.catalog.node(node) !== undefined;
+      if (isAsked && has('n0') && !has('n1'))
+        void restarted().localRpc().call('liveness.contacts', { hosts: [] });
+      if (has('n17') && !has('n18')) seen.push(restarted().isLoading);
+      return apply.call(this, entry);
+    });
+    const other = othersOf(cluster, leader)[0].start();
     await cluster.settle(100);
-  }
-  for (const server of cluster.servers) await server.stop();
-  const start = vi.spyOn(Server.prototype, 'start');
-  const restarted = () => start.mock.contexts.at(-1) as Server;
-  const seen: boolean[] = [];
-  const apply = Fsm.prototype.apply;
-  onTestFinished(() => void vi.restoreAllMocks());
-  vi.spyOn(Fsm.prototype, 'apply').mockImplementation(function (this: Fsm, entry) {
-    const isHalfway =
-      this.state.catalog.node('n9') !== undefined && this.state.catalog.node('n10') === undefined;
-    if (isHalfway && this === restarted().consensus?.fsm) seen.push(restarted().isLoading);
-    return apply.call(this, entry);
-  });
-  const other = othersOf(cluster, leader)[0].start();
-  await cluster.settle(100);
-  await Promise.all([other, leader.start()]);
-  await cluster.settle(500);
-  expect(leader.raft.leader).toBeNull();
-  expect([seen[0], restarted().isLoading]).toEqual([true, false]);
-});
+    await Promise.all([other, leader.start()]);
+    await cluster.settle(500);
+    expect(leader.raft.leader).toBeNull();
+    expect([seen[0], restarted().isLoading]).toEqual([!isAsked, false]);
+  },
+);
 
 test('a large batch is appended without waiting for the previous write', async () => {
   const cluster = new TestCluster('early');

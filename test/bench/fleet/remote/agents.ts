@@ -116,8 +116,7 @@ export class Agents {
 
   /** Whether the test is true for all light agents. */
   async all(test: 'isConnected' | 'isInSync'): Promise<boolean> {
-    const counts = await Promise.all(this.#drivers.map((driver) => driver.call('count', test)));
-    return counts.reduce((sum, count) => sum + count) === this.#options.count - this.#real.length;
+    return (await Promise.all(this.#drivers.map((driver) => driver.call('all', test)))).every(Boolean);
   }
 
   /** Of all agents, since the start of the benchmark. */

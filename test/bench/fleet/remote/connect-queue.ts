@@ -41,13 +41,9 @@ export class QueueClock implements Clock {
   #queued = 0;
   #connections: RpcConnection[] = [];
 
-  get hasConnection(): boolean {
-    return this.#connections.some(({ usable }) => usable);
-  }
-
   after(delayMs: number, run: () => void): Timer {
     const fire = () => {
-      if (this.#queued > 0 && !this.hasConnection) this.#overdue.add(restart);
+      if (this.#queued > 0 && !this.#connections.some(({ usable }) => usable)) this.#overdue.add(restart);
       else run();
     };
     const restart = () => {

@@ -42,8 +42,7 @@ const methods = {
     services: readonly string[];
   }) => void agents.set(host.node, await startLightAgent(host, settings, services, logger)),
   change: async ({ node, check, status }: CheckChange) => agents.get(node)!.setStatus(check, status),
-  count: async (test: 'isConnected' | 'isInSync') =>
-    [...agents.values()].filter((agent) => agent[test]()).length,
+  all: async (test: 'isConnected' | 'isInSync') => [...agents.values()].every((agent) => agent[test]()),
 };
 export type DriverMethods = typeof methods;
 

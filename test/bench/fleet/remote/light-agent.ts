@@ -177,12 +177,11 @@ export async function startLightAgent(
     state.changeStatus('http', 'passing', 'HTTP GET http://127.0.0.1:8080/: 200 OK Output: ', 'check'),
   );
 
+  const isConnected = () => link.status().used !== null;
   return {
-    isConnected: () => clock.hasConnection,
+    isConnected,
     isInSync: () =>
-      clock.hasConnection &&
-      journal.length === 0 &&
-      (sync.status().comparedAtWallMs ?? -1) >= connectedWallMs,
+      isConnected() && journal.length === 0 && (sync.status().comparedAtWallMs ?? -1) >= connectedWallMs,
     setStatus: (check, status) => state.changeStatus(check, status, outputOf(status), 'ttl'),
   };
 }
