@@ -70,7 +70,11 @@ export class Phases {
     }
     await waitFor('all agents have joined', () => subscriber.joined.size === count);
     await this.#untilInSync();
-    return { joinMs: (servers.cpuMs() - beforeMs) / count };
+    const joinMs = (servers.cpuMs() - beforeMs) / count;
+    // A real agent loads its validation for the first request with a body. In the burst, that would take the cores from the servers for 20 s.
+    for (let number = 0; number < real; number++)
+      await agents.change(number, { node: `node-${number}`, check: 'ttl-0', status: 'passing' });
+    return { joinMs };
   }
 
   async idle(): Promise<Figures> {
