@@ -119,7 +119,7 @@ export class LeaderTasks {
   readonly storeBytesMax: number;
   /** When this server began to take part in its cluster, on the monotonic clock. */
   readonly startedMs: number;
-  /** Whether a leader has asked this process when it heard remote agents. From then on, their silence counts. */
+  /** Whether this process was asked when it heard remote agents. A leader asks every second once it counts their silence. */
   wasAskedForContacts = false;
   /**
    * `targets` decides the status of nodes without an agent from the results of the agents that check them. `sessions`

@@ -172,6 +172,18 @@ test('busy servers are asked about the missing hosts every four seconds', async 
   expect(Math.round(questions / (3 * nodes.length))).toBe(3);
 });
 
+test('hosts that have returned in time do not make the servers busy, even if the leader learns of them late', async () => {
+  const nodes = Array.from({ length: 200 }, (_, n) => `r${n}`);
+  for (const node of ['dead', ...nodes]) connect(node);
+  servers.s2 = newServer();
+  lead();
+  const seconds = await secondsUntilGone('dead', (now) => {
+    if (now === 46) for (const node of nodes) servers.s2.heardUntilMs.set(node, clock.nowMs() - 18_000);
+    if (now === 48) for (const node of nodes) servers.s2.heardUntilMs.set(node, Infinity);
+  });
+  expect(seconds).toBe(60);
+});
+
 test('busy servers get more time with 20,000 hosts, but only while they are busy', () => {
   connect('r1');
   const row = harness.fsm.state.catalog.node('r1') as RemoteRow;
