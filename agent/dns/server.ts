@@ -27,6 +27,8 @@ const queryOverheadBytes = 128;
 /** Maximum size of the UDP send queue. While it is this full, further answers are dropped. */
 const unsentBytesMax = 1024 * 1024;
 const idleTimeoutMs = 10_000;
+/** With port 0, the system chooses a port that is free for UDP, but may be in use for TCP. This many ports are tried. */
+const portAttemptsMax = 10;
 /** Maximum size of a query over TCP. A longer query closes the connection. */
 const queryBytesMax = 4_096;
 
@@ -46,20 +48,23 @@ export async function startDns(
   onRefused: OnRefused = () => {},
 ): Promise<RunningDns> {
   const answer = lazyAnswer(context);
-  const udp = await listenUdp({ host, port }, answer);
-  const address = { host, port: udp.address().port };
-  try {
-    const tcp = await listenTcp(address, answer, onRefused);
-    return {
-      address,
-      stop: async () => {
-        udp.close();
-        await tcp.stop();
-      },
-    };
-  } catch (error) {
-    udp.close();
-    throw error;
+  for (let attempt = 1; ; attempt++) {
+    const udp = await listenUdp({ host, port }, answer);
+    const address = { host, port: udp.address().port };
+    try {
+      const tcp = await listenTcp(address, answer, onRefused);
+      return {
+        address,
+        stop: async () => {
+          udp.close();
+          await tcp.stop();
+        },
+      };
+    } catch (error) {
+      udp.close();
+      const isTaken = (error as NodeJS.ErrnoException).code === 'EADDRINUSE';
+      if (port !== 0 || !isTaken || attempt === portAttemptsMax) throw error;
+    }
   }
 }
 

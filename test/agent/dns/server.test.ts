@@ -1,7 +1,8 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { connect, type Socket } from 'node:net';
-import { expect, onTestFinished, test } from 'vitest';
+import { connect, type Socket, Server as TcpServer } from 'node:net';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import type { DnsContext } from '../../../agent/dns/responder.ts';
 import { startDns } from '../../../agent/dns/server.ts';
 import { withLength } from '../../../agent/dns/tcp-messages.ts';
 import { freePort } from '../../ports.ts';
@@ -73,4 +74,24 @@ test('the oldest of too many TCP connections is closed', async () => {
 test('a port in use is an error', async () => {
   const { dns, port, host } = await listen();
   await expect(startDns(dns.context, { host, port })).rejects.toMatchObject({ code: 'EADDRINUSE' });
+});
+
+test('with port 0, another port is chosen if the first is in use for TCP', async () => {
+  const { listen } = TcpServer.prototype;
+  const other = new TcpServer();
+  const spy = vi.spyOn(TcpServer.prototype, 'listen').mockImplementationOnce(function (this: TcpServer, at) {
+    other.on('listening', () => listen.call(this, at));
+    listen.call(
+      other.on('error', () => listen.call(this, at)),
+      at,
+    );
+    return this;
+  });
+  onTestFinished(() => {
+    spy.mockRestore();
+    other.close();
+  });
+  const running = await startDns({} as DnsContext, { host: '127.0.0.1', port: 0 });
+  await running.stop();
+  expect(spy.mock.calls.length).toBeGreaterThan(1);
 });

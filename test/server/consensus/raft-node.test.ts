@@ -233,7 +233,7 @@ test.each([false, true])(
     await cluster.settle(100);
     await Promise.all([other, leader.start()]);
     await cluster.settle(500);
-    expect(leader.raft.leader).toBeNull();
+    expect(leader.raft).toMatchObject({ leader: null });
     expect([seen[0], restarted().isLoading]).toEqual([!isAsked, false]);
   },
 );
