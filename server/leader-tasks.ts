@@ -119,7 +119,7 @@ export class LeaderTasks {
   readonly storeBytesMax: number;
   /** When this server began to take part in its cluster, on the monotonic clock. */
   readonly startedMs: number;
-  /** Whether this process was asked when it heard remote agents. A leader asks every second once it counts their silence. */
+  /** Whether this process has answered `liveness.contacts`. A leader calls that method while it counts the silence of remote hosts. */
   wasAskedForContacts = false;
   /**
    * `targets` decides the status of nodes without an agent from the results of the agents that check them. `sessions`

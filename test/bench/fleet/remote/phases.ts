@@ -71,7 +71,7 @@ export class Phases {
     await waitFor('all agents have joined', () => subscriber.joined.size === count);
     await this.#untilInSync();
     const joinMs = (servers.cpuMs() - beforeMs) / count;
-    // A real agent loads its validation for the first request with a body. In the burst, that would take the cores from the servers for 20 s.
+    // A real agent loads more code for its first request with a body. That must not take the cores from the servers during the burst.
     for (let number = 0; number < real; number++)
       await agents.change(number, { node: `node-${number}`, check: 'ttl-0', status: 'passing' });
     return { joinMs };
