@@ -11,26 +11,7 @@ import { ownRelease, pathIn, releasesWith } from './releases.ts';
  * Changes since the previous release that break a rule and are still safe, each as the failing test prints it, without the
  * advice in parentheses. Give the reason in a comment. Empty this list after a release.
  */
-const acceptedChanges: readonly string[] = [
-  // These commands share their TypeScript types with commands of level 2. Their schemas, with which the leader checks each command
-  // before it proposes it, refuse the role `remote` and remove `site`.
-  'Raft command enrollment.enroll: + .host.role: "remote"',
-  'Raft command enrollment.init: + .host.role: "remote"',
-  'Raft command enrollment.init: + .joinTokens[].role: "remote"',
-  'Raft command enrollment.init: + .joinTokens[].site?: string',
-  'Raft command enrollment.readmit: + .host.role: "remote"',
-  'Raft command enrollment.readmit: + .site?: string',
-  'Raft command joinToken.create: + .token.role: "remote"',
-  'Raft command joinToken.create: + .token.site?: string',
-  // At level 1, the leader refuses a `journal` or `sync` with `settings.remote`. It writes that key into `node.alive` only for a remote host.
-  ...['journal', 'node.alive', 'sync'].flatMap((kind) =>
-    ['.failedAfterMs: number', '.sleeps: false', '.sleeps: true', '.version?: string', ': object'].map(
-      (line) => `Raft command ${kind}: + .identity.settings?.remote?${line}`,
-    ),
-  ),
-  // The leader begins this warning only after `link.failed`, a command of level 2.
-  'Raft command warning.begin: + .warning.kind: "remote"',
-];
+const acceptedChanges: readonly string[] = [];
 
 const releases = releasesWith('formats.txt');
 const descriptionOf = (release: string) =>
