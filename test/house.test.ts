@@ -174,13 +174,10 @@ test('docs/internals/architecture.md states the subject of every folder', () => 
   expect([...folders].filter((folder) => !text.includes(`| \`${folder}/\` |`))).toEqual([]);
 });
 
-test('paths from import.meta.url are also right in the bundle, which is one folder below agent/', () => {
-  const wrong = [...texts].filter(
-    ([path, text]) =>
-      /, import\.meta\.url\)|import\.meta\.(dir|file)name/.test(text) &&
-      (!/^agent\/[^/]+\/[^/]+$/.test(path) || /new URL\(['`]\.\//.test(text)),
-  );
-  expect(wrong.map(([path]) => path)).toEqual([]);
+// Bundled code runs in another folder than its source file.
+test('only program-files.ts derives paths from the location of a module', () => {
+  const found = sources.filter((path) => /(?<!createRequire\()import\.meta\./.test(texts.get(path)!));
+  expect(found).toEqual([expect.stringMatching(/\/program-files\.ts$/)]);
 });
 
 test.each([

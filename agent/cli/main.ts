@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** The program `rollcall`. It has no top-level `await`, because small commands are bundled as CommonJS. */
+/** The program `rollcall`. */
 import { run } from './program.ts';
 import { exitFailed, processIo } from './terminal.ts';
 

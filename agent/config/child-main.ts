@@ -4,15 +4,9 @@
 import { buffer } from 'node:stream/consumers';
 import { deserialize, serialize } from 'node:v8';
 import { programVersion } from '../../proto/version.ts';
-import { recordInputs } from './cache/inputs.ts';
 import { type LoadRequest, loadConfig } from './load.ts';
 import type { ChildResult } from './load-in-child.ts';
-import { thisHost } from './sources/host-addresses.ts';
 
 const request = deserialize(await buffer(process.stdin)) as LoadRequest;
-const { config, problems, inputs, hasPipe } = await recordInputs(request, thisHost(), (host) =>
-  loadConfig(request, host),
-);
-process.stdout.write(
-  serialize({ version: programVersion, config, problems, inputs, hasPipe } satisfies ChildResult),
-);
+const { config, problems } = await loadConfig(request);
+process.stdout.write(serialize({ version: programVersion, config, problems } satisfies ChildResult));

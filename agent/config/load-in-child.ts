@@ -4,23 +4,16 @@
  * 4 MiB more.
  */
 import { execFile } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import { deserialize, serialize } from 'node:v8';
 import { ExpectedError } from '../../proto/errors.ts';
 import { loadSafely } from '../../proto/open-files.ts';
 import { programVersion } from '../../proto/version.ts';
-import { envWithCompileCache } from '../host/compile-cache.ts';
-import type { Inputs } from './cache/inputs.ts';
+import { programFiles, runsFromSources } from '../program-files.ts';
 import { deepFreeze } from './deep-freeze.ts';
 import type { LoadRequest, LoadResult } from './load.ts';
 
 /** The part of the configuration loader's result that the agent uses. */
-export interface LoadedConfig extends Pick<LoadResult, 'config' | 'problems'> {
-  /** What the result depends on. Only a result with inputs can be cached. */
-  readonly inputs?: Inputs | null;
-  /** Whether the loader has read a pipe or a device, which may not give the same text again. Default: unknown. */
-  readonly hasPipe?: boolean;
-}
+export type LoadedConfig = Pick<LoadResult, 'config' | 'problems'>;
 
 /** Output of the child process. */
 export interface ChildResult extends LoadedConfig {
@@ -39,22 +32,15 @@ const childFlags = ['--min-semi-space-size=16'];
 const answerBytesMax = 1024 * 1024 * 1024;
 
 /**
- * Path of the child's program, which exists only in a compiled build. When rollcall runs from its sources, as in tests,
- * the configuration is loaded in this process.
- */
-export const loaderProgram = fileURLToPath(new URL('../config/child-main.js', import.meta.url));
-const canRunChild = import.meta.url.endsWith('.js');
-
-/**
  * Runs `loadConfig` in a child process. If no child can be started (process limit, no memory, Node.js replaced on
  * disk), it loads the configuration in this process, which only costs memory. Rejects if the program on disk has a
  * different version than this process, because that version's configuration may differ.
  */
 export async function loadConfigInChild(
   request: LoadRequest,
-  program = loaderProgram,
+  program = runsFromSources ? null : programFiles.configLoader,
 ): Promise<LoadedConfig> {
-  const answer = canRunChild || program !== loaderProgram ? await ask(program, request) : undefined;
+  const answer = program === null ? undefined : await ask(program, request);
   if (answer !== undefined) return checked(answer);
   const { loadConfig } = await loadSafely(() => import('./load.ts'));
   const { config, problems } = await loadConfig(request);
@@ -73,7 +59,7 @@ function checked({ version, ...loaded }: ChildResult): LoadedConfig {
  */
 function ask(program: string, request: LoadRequest): Promise<ChildResult | undefined> {
   return new Promise((resolve) => {
-    const options = { encoding: 'buffer', maxBuffer: answerBytesMax, env: envWithCompileCache() } as const;
+    const options = { encoding: 'buffer', maxBuffer: answerBytesMax } as const;
     const started = execFile(process.execPath, [...childFlags, program], options, (error, stdout) => {
       resolve(error === null ? (deserialize(stdout) as ChildResult) : undefined);
     });

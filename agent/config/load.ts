@@ -22,14 +22,14 @@ import { resolveAddressTemplates } from './sources/address-templates.ts';
 import { normalized } from './sources/consul-spelling.ts';
 import { withoutEmptySettings } from './sources/empty-settings.ts';
 import { resolveRefs } from './sources/env-and-file-refs.ts';
-import type { ConfigFile } from './sources/files.ts';
+import { type ConfigFile, readConfigFiles } from './sources/files.ts';
 import { type AgentFlags, flagLayer } from './sources/flags.ts';
 import { describeForeignFile, isForeignText } from './sources/foreign-file.ts';
 import { reportForeignVariables } from './sources/foreign-variables.ts';
 import { type HostFacts, thisHost } from './sources/host-addresses.ts';
 import { mergeLayers } from './sources/merge.ts';
 import { parseConfigText } from './sources/parse.ts';
-import { readSources, type Sources } from './sources/read-sources.ts';
+import { reportSkippedFiles } from './sources/skipped-files.ts';
 import { map, type SourceObject } from './sources/source-tree.ts';
 import { validateSettings } from './validate.ts';
 
@@ -62,10 +62,8 @@ export interface LoadResult {
   readonly tree: SourceObject;
   /** Files that were read. */
   readonly files: readonly string[];
-  readonly sources: Sources;
 }
 
-/** The result is cached, so `cache/inputs.ts` must know everything that this function reads. */
 export async function loadConfig(
   request: LoadRequest,
   host: HostFacts = thisHost(),
@@ -74,8 +72,8 @@ export async function loadConfig(
   const problems = new Problems();
   const dev = request.flags.dev === true;
 
-  const sources = await readSources(request.paths, problems);
-  const { files } = sources;
+  const files = await readConfigFiles(request.paths, problems);
+  await reportSkippedFiles(request.paths, files, problems);
   const readable = !problems.failed;
   const parsed = files.flatMap((file) => readTree(file, problems) ?? []).map(withoutEmptySettings);
   for (const file of parsed) reportForeignVariables(file, problems);
@@ -122,7 +120,6 @@ export async function loadConfig(
     problems: sorted,
     tree,
     files: files.map((file) => file.path),
-    sources,
   };
 }
 

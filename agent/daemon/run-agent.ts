@@ -1,5 +1,6 @@
 /** Runs an agent until it ends, including the embedded server if the agent is a server. */
 
+import { rm } from 'node:fs/promises';
 import { findOpenFileError } from '../../checks/open-file-limits.ts';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Logger } from '../../proto/logger.ts';
@@ -20,7 +21,6 @@ import { type AgentLogger, makeLogger } from '../logger.ts';
 import type { AgentHost, AgentOptions } from '../start/context.ts';
 import { isUserError, oneLine } from '../startup-errors.ts';
 import { exitCodeAfterLeave, exitCodeOf, exitFailed, exitProcess } from './exit.ts';
-import { tuneGarbageCollector, tuneGarbageCollectorAfterStartup } from './garbage-collector.ts';
 import { followAddress, withAddress } from './own-address.ts';
 import { openOwnCertificate } from './own-certificate.ts';
 import { openCheckHost, openHost } from './real-host.ts';
@@ -42,19 +42,13 @@ const restartTimeoutMs = 30_000;
 /** How long the process may stay alive after the agent has stopped. */
 const lingerMsMax = 3_000;
 
-interface ConfigSource {
-  readonly reload: () => Promise<LoadedConfig>;
-  /** Called when the data directory is locked and private. */
-  readonly onFolderOpened: () => void;
-}
-
 /**
  * Resolves with the exit code, and with a one-line reason if the agent cannot start or has to stop. After a normal stop
  * the reason is ''. Rejects only because of a bug.
  */
 export async function runAgent(
   config: AgentConfig,
-  { reload, onFolderOpened }: ConfigSource,
+  reload: () => Promise<LoadedConfig>,
 ): Promise<{ reason: string; exitCode: number }> {
   const logger = makeLogger(config);
   const manager = serviceManager(logger);
@@ -72,7 +66,8 @@ export async function runAgent(
     await tls.use(config);
     const opened = await openHost(config, logger, tls);
     folder = opened.folder;
-    onFolderOpened();
+    // Version 1.1.0 kept a copy of the configuration in this file.
+    if (config.dataDir !== null) await rm(`${config.dataDir}/.config-cache`, { force: true }).catch(() => {});
     let run: Run = { ...opened, config, reload, logger, tls, certificate, manager, signals, uncaught };
     let end = await runOnce(run);
     while (typeof end !== 'number') {
@@ -184,12 +179,10 @@ async function runOnce({
         end(failure);
       },
     };
-    if (config.server) tuneGarbageCollector();
     const agent = await startWithPortLock(config, logger, () => {
       signals.listen();
       return startAgent(options);
     });
-    if (!config.server) tuneGarbageCollectorAfterStartup();
     logger.info(`agent ${config.nodeName} started`, { nodeId: folder.meta.nodeId, server: config.server });
     const removeSignalHandlers = handleSignals({ signals, logger, manager }, agent, () => {
       newAddress = null;

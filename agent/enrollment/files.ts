@@ -1,7 +1,7 @@
 /** The files of an enrolled host in its data directory and in its configuration directory. */
 import { join } from 'node:path';
+import { enrollmentFolder } from '../../proto/enrollment/folder.ts';
 import type { Role } from '../../proto/enrollment/join-token.ts';
-import { enrollmentFolder } from '../../proto/store/data-dir.ts';
 
 /**
  * Names of the files in the configuration directory: the enrollment settings, the admin token and the recovery token.

@@ -20,7 +20,7 @@ import type {
   QueryResult,
   UserEvent,
 } from '../gossip/membership.ts';
-import { envWithCompileCache } from '../host/compile-cache.ts';
+import { programFiles, runsFromSources } from '../program-files.ts';
 import { acknowledgingListener } from './flow-control.ts';
 import type { GossipHostPorts } from './gossip-host.ts';
 import { startHeartbeat } from './main-thread-watchdog.ts';
@@ -80,11 +80,6 @@ export interface GossipMembership extends Membership {
   keys(operation: KeyringOperation, key: string): Promise<KeyReport>;
 }
 
-/**
- * Whether gossip can run in a worker thread. Workers can only load the compiled program, not the TypeScript sources.
- */
-const canRunWorker = import.meta.url.endsWith('.js');
-
 /** Imported lazily, because the main thread does not need the gossip core when gossip runs in its own thread. */
 export const loadGossipHost = lazyImport(() => import('./gossip-host.ts'));
 
@@ -97,7 +92,7 @@ export interface InProcess {
 
 /** Starts gossip, normally in its own thread. Rejects with a `ListenError` or an `ExpectedError`. */
 export async function startGossip(options: GossipStart, inProcess?: InProcess): Promise<GossipMembership> {
-  const isInProcess = options.inProcess || inProcess !== undefined || !canRunWorker;
+  const isInProcess = options.inProcess || inProcess !== undefined || runsFromSources;
   const settings: GossipSettings = {
     name: options.name,
     bind: options.bind,
@@ -125,9 +120,8 @@ interface Thread {
 
 function startWorker(settings: GossipSettings): Thread {
   const heartbeats = new Int32Array(new SharedArrayBuffer(4));
-  const worker = new Worker(new URL('../gossip-runtime/gossip-worker.cjs', import.meta.url), {
+  const worker = new Worker(programFiles.gossipWorker, {
     workerData: { settings, heartbeats },
-    env: envWithCompileCache(),
     // Limit V8's young generation to save memory. By default it grows to 48 MiB, but gossip creates little garbage.
     resourceLimits: { maxYoungGenerationSizeMb: 3 },
   });

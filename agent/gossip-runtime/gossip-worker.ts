@@ -1,7 +1,6 @@
 /** The gossip thread. Only gossip runs in it, so the rest of the agent cannot delay the response to a probe. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { assert } from '../../proto/assert.ts';
-import { saveCompileCache, startupMs } from '../host/compile-cache.ts';
 import { type Acknowledgement, Outbox } from './flow-control.ts';
 import { GossipHost } from './gossip-host.ts';
 import { watchMainThread } from './main-thread-watchdog.ts';
@@ -10,9 +9,6 @@ import type { FromThread, GossipSettings, ThreadChannel, ToThread } from './thre
 const { settings, heartbeats } = workerData as { settings: GossipSettings; heartbeats: Int32Array };
 assert(parentPort !== null, 'this file runs in a worker thread');
 const port = parentPort;
-
-// See `tuneGarbageCollectorAfterStartup`.
-setTimeout(saveCompileCache, startupMs).unref();
 
 const outbox = new Outbox((message) => port.postMessage(message));
 const channel: ThreadChannel<FromThread, ToThread> = {

@@ -6,8 +6,9 @@
 import { constants, type Stats } from 'node:fs';
 import { lstat, open, readdir, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
+import { enrollmentFolder } from '../../proto/enrollment/folder.ts';
 import { messageOf } from '../../proto/errors.ts';
-import { enrollmentFolder, subfolders } from '../../proto/store/data-dir.ts';
+import { subfolders } from '../../proto/store/data-dir.ts';
 
 const ownFolders: readonly string[] = [...subfolders, enrollmentFolder];
 

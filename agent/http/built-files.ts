@@ -1,12 +1,8 @@
 /** The constant responses that `npm run build` writes to files: the web page and the OpenAPI document. */
 import { readFile } from 'node:fs/promises';
-import { fileURLToPath } from 'node:url';
+import { programFiles } from '../program-files.ts';
 import { compress } from './json/json-body.ts';
 import type { ApiResponse } from './response.ts';
-
-/** When the agent runs from its TypeScript sources, as in tests, it serves the last build in `dist/`. */
-const builtFolder = import.meta.url.endsWith('.ts') ? '../../dist/agent/' : '../';
-const folder = fileURLToPath(new URL(builtFolder, import.meta.url));
 
 type Constant = NonNullable<ApiResponse['constant']>;
 
@@ -15,7 +11,7 @@ const cached = new Map<string, Promise<Constant | null>>();
 
 /** Reads a file below `dist/agent/`, or returns null if it does not exist. */
 export function readBuilt(path: string): Promise<Buffer | null> {
-  return readFile(folder + path).catch((error: NodeJS.ErrnoException) => {
+  return readFile(`${programFiles.servedFolder}/${path}`).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return null;
     throw error;
   });

@@ -55,7 +55,6 @@ if [ "$1" = 0 ] && command -v systemctl >/dev/null; then
   systemctl --no-reload --quiet disable rollcall.service || :
   if [ -d /run/systemd/system ]; then systemctl stop rollcall.service || :; fi
 fi
-if [ "$1" = 0 ]; then rm -rf /usr/lib/rollcall/dist/agent/compile-cache; fi
 
 %postun
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then systemctl daemon-reload || :; fi

@@ -3,7 +3,6 @@
  *
  *   meta.json    format, node id, cluster id, creation time
  *   address.json the address that the agent has chosen to advertise
- *   .config-cache  the loaded configuration, for a faster start
  *   journal/  local/                    on every agent
  *   raft/  events/  snapshots/          on servers
  *   enrollment/                         after `rollcall init` or `rollcall enroll`
@@ -11,6 +10,7 @@
  * The node id is created with the directory, so an agent with an emptied directory is a new node. When a directory was copied
  * and both agents run, the copy gets a new id (`takeNewId`).
  */
+import { enrollmentFolder } from '../enrollment/folder.ts';
 import { ExpectedError, messageOf } from '../errors.ts';
 import type { Clock, Disk, Random } from '../host.ts';
 import { isUuid, makeUuid } from '../text/uuid.ts';
@@ -79,12 +79,8 @@ const boundToNodeId: readonly Subfolder[] = ['raft', 'snapshots'];
  * directory is also the home of the service's user.
  */
 const ignoredNames = /^(meta\.json\.tmp|address\.json(\.tmp)?|lost\+found|\..+)$/;
-/** Subfolder with the results of enrollment. It is written before the agent first starts. */
-export const enrollmentFolder = 'enrollment';
 /** File with the address that the agent advertises. `rollcall init` writes it before the agent first starts. */
 export const savedAddressFile = 'address.json';
-/** File with the cache of the loaded configuration. The dot makes all versions of rollcall ignore it in an empty directory. */
-export const configCacheFile = '.config-cache';
 
 export class DataFolder {
   /**

@@ -8,6 +8,7 @@
  *     CHECKOUT       another built checkout to compare with. Its agents run at the same time, with their own servers and flags.
  *     --restarts 3   restarts with unchanged files after the first start; their median is printed
  *     --seconds 60   time from the last start until the memory is read
+ *     --npm          without the flags and the setting for malloc, as the command of the npm package starts an agent
  *     --kinds client,enrolled,remote   a client agent without TLS, one that was enrolled with TLS and ACLs, and a remote agent
  *
  * The floor is a bare Node.js program with an HTTP server. Use the Node.js of the packages (agent/package/node.json).
@@ -26,7 +27,12 @@ import { Program, temporaryFolder, until } from './support/program.ts';
 
 const text = (value: string) => ({ type: 'string', default: value }) as const;
 const { values, positionals } = parseArgs({
-  options: { restarts: text('3'), seconds: text('60'), kinds: text('client,enrolled,remote') },
+  options: {
+    restarts: text('3'),
+    seconds: text('60'),
+    kinds: text('client,enrolled,remote'),
+    npm: { type: 'boolean' },
+  },
   allowPositionals: true,
 });
 
@@ -92,10 +98,10 @@ class Host {
   async start(): Promise<void> {
     await this.program?.stop('SIGTERM');
     this.startedAtMs = performance.now();
-    const args = [...nodeFlagsOfService(this.checkout), ...this.command];
+    const args = [...(values.npm ? [] : nodeFlagsOfService(this.checkout)), ...this.command];
     this.program = new Program(process.execPath, args, {
       ...this.#env,
-      ...mallocEnvOfService(this.checkout),
+      ...(values.npm ? {} : mallocEnvOfService(this.checkout)),
     });
     await until(`${this.name} answers`, () => this.get('/v1/status/leader'), 60_000);
   }
@@ -151,11 +157,9 @@ async function addAgents(checkout: string, kinds: readonly string[]) {
 }
 
 const kinds = values.kinds.split(',');
-/** A remote agent is compared with a client agent, because the other checkout may have no remote agents. */
-const baseKindOf = (kind: string) => (kind === 'remote' ? 'client' : kind);
 const [own, other] = await Promise.all([
   addAgents(ownCheckout, kinds),
-  positionals[0] === undefined ? [] : addAgents(resolve(positionals[0]), [...new Set(kinds.map(baseKindOf))]),
+  positionals[0] === undefined ? [] : addAgents(resolve(positionals[0]), kinds),
 ]);
 const floor = new Host(ownCheckout);
 floor.command = ['-e', `require('http').createServer((_, r) => r.end()).listen(8500, '${floor.address}')`];
@@ -190,7 +194,7 @@ function lineOf(title: string, host: Host, base?: Host): string {
 console.log(machineLine());
 for (const { kind, host } of other) console.log(lineOf(`${kind} of ${positionals[0]}`, host));
 for (const { kind, host } of own) {
-  const base = other.find((agent) => agent.kind === baseKindOf(kind));
+  const base = other.find((agent) => agent.kind === kind);
   console.log(lineOf(kind, host, base?.host));
 }
 console.log(lineOf('bare Node.js', floor, other[0]?.host));

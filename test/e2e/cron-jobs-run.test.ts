@@ -17,7 +17,7 @@ async function start(script: string, answer: (request: Request) => Reply = () =>
   const env = {
     PATH: `${dirname(process.execPath)}:/usr/bin:/bin`,
     ROLLCALL_JOB_URL: `http://${address}/v1/ping/${secret}`,
-    run: `sh ${program} cron-jobs run backup`,
+    run: `${program} cron-jobs run backup`,
   };
   const shell = spawn('bash', ['--norc', '-c', script], { cwd, env, detached: true });
   onTestFinished(() => {
@@ -42,11 +42,11 @@ async function start(script: string, answer: (request: Request) => Reply = () =>
 const finished = async (...args: Parameters<typeof start>) => (await start(...args)).ended;
 
 test('the job keeps its input, both outputs, arguments, environment and exit code', async () => {
-  const job = `bash -c 'cat; echo "$@" >/dev/stderr; printenv NODE_OPTIONS a.b ROLLCALL_CALLER >&2; exit 3' job --help -- --url`;
+  const job = `bash -c 'cat; echo "$@" >/dev/stderr; printenv COLOR >&2; exit 3' job --help -- --url`;
   const result = await finished(`
     head -c 5000000 /dev/urandom >data
-    env NODE_OPTIONS=--wrong a.b=c $run -- ${job} <data | cmp - data; exit $PIPESTATUS`);
-  const stderr = '--help -- --url\n--wrong\nc\n';
+    env COLOR=red $run -- ${job} <data | cmp - data; exit $PIPESTATUS`);
+  const stderr = '--help -- --url\nred\n';
   expect(result).toMatchObject({ status: 3, stdout: '', stderr, reports: ['start', '3'] });
   expect(result.reported!.length).toBeLessThanOrEqual(16 * 1024);
 });
@@ -98,8 +98,10 @@ test('a signal for the command or for its group reaches the job once, and the co
 });
 
 test('SIGKILL for the command also ends the job', async () => {
-  // The job holds the output of the shell as descriptor 3, so `ended` waits for the job.
-  const { pid, seen, ended } = await start(`exec $run -- sh -c 'echo ready; exec sleep 600' 3>&1`);
+  // `cat` holds the output of the shell until the job has closed the pipe, so `ended` waits for the job.
+  const { pid, seen, ended } = await start(
+    `mkfifo held; cat held & exec $run -- sh -c 'exec 3>held; echo ready; exec sleep 600'`,
+  );
   await expect.poll(() => seen.stdout).toBe('ready\n');
   process.kill(pid, 'SIGKILL');
   expect((await ended).status).toBe('SIGKILL');

@@ -1,6 +1,6 @@
 /** What the commands load decides their time. See "Time of a command" in CONTRIBUTING.md. */
 import { readFileSync } from 'node:fs';
-import { cp, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -44,7 +44,7 @@ afterAll(async () => {
 });
 
 test.each(['members', 'problems', 'checks'])(
-  '%s loads one file, and only the modules of Node.js that it needs',
+  '%s loads little code, and only the modules of Node.js that it needs',
   async (name) => {
     const { port } = agent.address() as AddressInfo;
     const env = { NODE_OPTIONS: `--require ${folder}/recorder.cjs` };
@@ -56,21 +56,14 @@ test.each(['members', 'problems', 'checks'])(
 
     const { modules, urls, tag } = JSON.parse(readFileSync(join(folder, 'loaded.json'), 'utf8'));
     const files = urls.flatMap((url: string) => /\/(dist|node_modules)\/.*/.exec(url)?.[0] ?? []);
-    expect(files.sort()).toEqual(['/dist/agent/cli/main.cjs', `/dist/agent/programs/${name}.cjs`]);
+    expect(files).toContain('/dist/agent/cli/main.js');
+    const bytes = files.reduce((sum: number, file: string) => sum + readFileSync(join(root, file)).length, 0);
+    expect(bytes).toBeLessThan(250_000);
     expect(modules).toContain('NativeModule http');
     expect(
-      modules.filter((text: string) => /^NativeModule (zlib|tls|.*undici.*|.*webcrypto)$/.test(text)),
+      modules.filter((text: string) => /^NativeModule (zlib|tls|.*undici.*|worker_threads)$/.test(text)),
     ).toEqual([]);
     // With another tag than that of Node.js without flags, Node.js would compile its own modules anew.
     expect(tag).toBe(Number((await execa`${process.execPath} --print v8.cachedDataVersionTag()`).stdout));
   },
 );
-
-test('each program with one command runs that command', async () => {
-  const names = (await readdir(join(root, 'dist/agent/programs'))).flatMap(
-    (file) => /^(?!others)(.*)\.c?js$/.exec(file)?.[1] ?? [],
-  );
-  expect(names).toContain('agent');
-  for (const name of names)
-    expect((await execa`${folder}/rollcall ${name} --help`).stdout).toContain(`Usage: rollcall ${name} `);
-});

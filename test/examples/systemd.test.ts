@@ -1,10 +1,16 @@
 import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { promisify } from 'node:util';
 import { Command } from 'commander';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { requestOf, withAgentFlags } from '../../agent/cli/commands/agent.ts';
-import { mallocEnvOfService, nodeFlagsOfService, serviceCommand } from '../bench/service-flags.ts';
+import {
+  mallocEnvOfService,
+  nodeFlagsOf,
+  nodeFlagsOfService,
+  serviceCommand,
+} from '../bench/service-flags.ts';
 
 test('Node.js accepts the flags of the systemd service', async () => {
   const flags = nodeFlagsOfService();
@@ -23,9 +29,20 @@ test('the agent accepts the options of the systemd service', () => {
   });
 });
 
-test('an agent of the packages and of the container has the flags of the systemd service', () => {
-  const script = readFileSync(new URL('../../agent/package/rollcall', import.meta.url), 'utf8');
-  expect(/^exec .*$/m.exec(script)?.[0].match(/--\S+/g)).toEqual(nodeFlagsOfService());
-  const defaults = [...script.matchAll(/\{(MALLOC_\w+):-(\w+)\}/g)].map(([, name, value]) => [name, value]);
-  expect(Object.fromEntries(defaults)).toEqual(mallocEnvOfService());
+test.each([
+  ['--config etc', '# server: true\nserver: false', false],
+  ['--config missing', 'server: true', false],
+  ['--data-dir data --config etc', 'node_name: a\nserver: true', true],
+  ['-c etc/agent.yaml', '{"node_name":"a","server":true}', true],
+  ['--server', '', true],
+])('the launcher script chooses the flags for `agent %s` with %j', async (options, config, isServer) => {
+  const cwd = mkdtempSync(`${tmpdir()}/launcher-`);
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  cpSync(new URL('../../agent/package/rollcall', import.meta.url), `${cwd}/rollcall`);
+  writeFileSync(`${cwd}/node`, '#!/bin/sh\necho "$MALLOC_MMAP_THRESHOLD_" "$@"', { mode: 0o755 });
+  mkdirSync(`${cwd}/etc`);
+  writeFileSync(`${cwd}/etc/agent.yaml`, config);
+  const { stdout } = await promisify(execFile)('./rollcall', ['agent', ...options.split(' ')], { cwd });
+  expect(stdout).toContain([mallocEnvOfService().MALLOC_MMAP_THRESHOLD_, ...nodeFlagsOf(isServer)].join(' '));
+  expect(stdout).toContain(`main.js agent ${options}\n`);
 });

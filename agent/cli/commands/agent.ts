@@ -1,11 +1,10 @@
 /** `rollcall agent` */
 import { Command, InvalidArgumentError } from 'commander';
-import { ConfigCache } from '../../config/cache/config-cache.ts';
+import type { AgentConfig } from '../../config/agent-config.ts';
 import type { LoadRequest } from '../../config/load.ts';
-import { type LoadedConfig, loadConfigInChild, loaderProgram } from '../../config/load-in-child.ts';
+import { loadConfigInChild } from '../../config/load-in-child.ts';
 import { formatProblem } from '../../config/problems.ts';
 import type { AgentFlags } from '../../config/sources/flags.ts';
-import { restartWithServerHeap } from '../../daemon/server-heap.ts';
 import { collect, wholeNumber } from '../common-options.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
@@ -16,30 +15,12 @@ interface Options extends AgentFlags {
 export function command(io: Io): Command {
   return withAgentFlags(new Command()).action(async (options: Options) => {
     const request = requestOf(options);
-    const cache = new ConfigCache(loaderProgram);
-    const cached = await cache.read(request);
     // The agent's code is loaded while a child process reads the configuration.
-    const [result, { runAgent }] = await Promise.all([
-      cached ?? loadConfigInChild(request),
+    const [config, { runAgent }] = await Promise.all([
+      loadOrExit(request, io),
       import('../../daemon/run-agent.ts'),
     ]);
-    // The new process reads the configuration again. A cached configuration has no pipe.
-    if (result.config?.server && (cached !== null || result.hasPipe === false)) restartWithServerHeap();
-    const loaded = await loadOrExit(request, io, result);
-    const { dataDir } = loaded.config;
-    const store = (config: LoadedConfig) => {
-      if (dataDir !== null) void cache.write(dataDir, config);
-    };
-    const { exitCode, reason } = await runAgent(loaded.config, {
-      onFolderOpened: () => {
-        if (cached === null) store(loaded);
-      },
-      reload: async () => {
-        const reloaded = await loadConfigInChild(request);
-        store(reloaded);
-        return reloaded;
-      },
-    });
+    const { exitCode, reason } = await runAgent(config, () => loadConfigInChild(request));
     if (exitCode !== 0) throw new Exit(exitCode, reason);
   });
 }
@@ -82,17 +63,12 @@ export function requestOf(options: Options): LoadRequest {
   return { paths: config, flags };
 }
 
-/** Loads the configuration unless it is `known`, and prints its errors and warnings. Throws `Exit` if there is an error. */
-export async function loadOrExit(
-  request: LoadRequest,
-  io: Io,
-  known: LoadedConfig | null = null,
-): Promise<LoadedConfig & { config: NonNullable<LoadedConfig['config']> }> {
-  const result = known ?? (await loadConfigInChild(request));
+/** Loads the configuration, and prints its errors and warnings. Throws `Exit` if there is an error. */
+export async function loadOrExit(request: LoadRequest, io: Io): Promise<AgentConfig> {
+  const result = await loadConfigInChild(request);
   for (const problem of result.problems)
     await io.printError(`${stripControlChars(formatProblem(problem))}\n`);
-  const { config } = result;
-  if (config !== null) return { ...result, config };
+  if (result.config !== null) return result.config;
   const errors = result.problems.filter((problem) => problem.level === 'error').length;
   const count = errors === 1 ? 'an error' : `${errors} errors`;
   throw new Exit(exitFailed, `the configuration has ${count}; nothing was started`);

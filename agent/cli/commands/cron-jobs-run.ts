@@ -1,4 +1,5 @@
 /** `rollcall cron-jobs run NAME -- COMMAND`: runs a job and reports the run. The job never waits for rollcall. */
+import { constants } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import { hideOwnSecrets, hideUrlPasswords } from '../../../proto/text/redact.ts';
@@ -6,7 +7,6 @@ import { durationMs, withConnection } from '../common-options.ts';
 import { JobOutput } from '../cron-jobs/job-output.ts';
 import { endLike, runJob } from '../cron-jobs/job-process.ts';
 import { JobReports, type ReportOptions } from '../cron-jobs/job-reports.ts';
-import { invocationOf, readInheritance } from '../lock/inheritance.ts';
 import { adviceFor } from '../output/advice.ts';
 import { Exit, exitUsage, type Io } from '../terminal.ts';
 import { notStartedText } from '../usage/argument-rules.ts';
@@ -67,13 +67,19 @@ function usageProblem(command: Command, name: string, argv: string[], options: O
   return null;
 }
 
+/** Explains an exit status from 129 to 192. A shell gives the same status for `exit 137` as for SIGKILL. */
+function signalNote(status: number): string | null {
+  const number = status - 128;
+  if (number < 1 || number > 64) return null;
+  const name = Object.entries(constants.signals).find(([, each]) => each === number)?.[0];
+  return `status ${status} usually means that the job was killed by ${name ?? `signal ${number}`}`;
+}
+
 async function run(name: string, argv: string[], options: Options, io: Io): Promise<never> {
-  const invocation = invocationOf(argv, readInheritance(io.env));
   const output = new JobOutput();
-  invocation.stdio.splice(1, 2, ...output.descriptors);
   const reports = new JobReports(name, options, io);
   let stopSignal = new Promise<NodeJS.Signals>(() => {});
-  const end = await runJob(invocation, () => {
+  const end = await runJob(argv, io.env, output.descriptors, () => {
     stopSignal = new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));
     reports.start();
   });
@@ -83,8 +89,7 @@ async function run(name: string, argv: string[], options: Options, io: Io): Prom
 
   const errorText = () =>
     end.error ?? (output.writeError && `the output of the job could not be written (${output.writeError})`);
-  const signal = typeof end.signal === 'number' ? `signal ${end.signal}` : end.signal;
-  const note = signal ? `the job was killed by ${signal}` : errorText();
+  const note = signalNote(end.status) ?? errorText();
   const failure = await reports.end(
     end.status,
     Buffer.concat([output.last, Buffer.from(note ? `\nrollcall: ${note}` : '')]),

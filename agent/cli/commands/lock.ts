@@ -1,5 +1,4 @@
 /** `rollcall lock KEY -- COMMAND`: runs a command while it holds a lock. */
-import { constants } from 'node:os';
 import { basename } from 'node:path';
 import { Command, Option } from 'commander';
 import { allowOption, tokenOptionsFor } from '../../../proto/acl/refusal-advice.ts';
@@ -11,12 +10,11 @@ import { joinNames } from '../../../proto/text/join-names.ts';
 import { type AgentOptions, apiOf, durationMs, withConnection } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
 import { CommandProcesses } from '../lock/command-processes.ts';
-import { invocationOf, readInheritance } from '../lock/inheritance.ts';
-import { statusOfSignal } from '../lock/job-starter.ts';
 import { Lock } from '../lock/lock.ts';
 import { terminalState } from '../lock/process-table.ts';
 import { lockDelayExtraMsMin, supervise } from '../lock/supervise.ts';
 import { adviceFor } from '../output/advice.ts';
+import { statusOfSignal } from '../parent-shell.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 
 /** Options of `rollcall lock`. Durations are in milliseconds. */
@@ -95,13 +93,6 @@ async function explainRefusal(error: unknown, key: string, api: Api, io: Io): Pr
 
 async function runWithLock(key: string, argv: string[], options: LockOptions, io: Io): Promise<number> {
   const { timeout = Infinity, ttl: ttlMs, lockDelay: lockDelayMs, stopTimeout: stopTimeoutMs } = options;
-  const inheritance = readInheritance(io.env);
-  // Keep ignoring the signals that the caller ignores, such as SIGHUP under `nohup`. Node.js has reset them
-  // at its start.
-  const ignored = Object.entries(constants.signals).flatMap(([signal, number]) =>
-    inheritance.ignoredSignals.includes(number) ? [signal] : [],
-  );
-  for (const signal of ignored) process.on(signal, () => {});
   const clock = hostClock({ keepAlive: true });
   const api = apiOf(options, io);
   let lastMessage = '';
@@ -134,7 +125,7 @@ async function runWithLock(key: string, argv: string[], options: LockOptions, io
   // keep running while this process is suspended and cannot confirm the lock. In a terminal, Ctrl-Z safely
   // suspends both.
   const refused = terminalState() === 'none' ? (['SIGTSTP'] as const) : [];
-  const handled = [...passedSignals, ...refused].filter((signal) => !ignored.includes(signal));
+  const handled = [...passedSignals, ...refused];
   for (const signal of handled) process.on(signal, onSignal);
   try {
     const token = await lock
@@ -143,12 +134,10 @@ async function runWithLock(key: string, argv: string[], options: LockOptions, io
     interrupted.signal.throwIfAborted();
     if (token === null)
       throw new Exit(exitTimeout, `${key} was not acquired within ${formatDuration(timeout)}`);
-    const env = { ...inheritance.env, ROLLCALL_LOCK_TOKEN: `${token}`, CONSUL_LOCK_HELD: 'true' };
-    const invocation = invocationOf(argv, { ...inheritance, env });
-    const startCommand = await CommandProcesses.prepare(invocation, stopTimeoutMs);
+    const env = { ...io.env, ROLLCALL_LOCK_TOKEN: `${token}`, CONSUL_LOCK_HELD: 'true' };
     const start = () => {
       interrupted.signal.throwIfAborted();
-      running = startCommand();
+      running = new CommandProcesses(argv, env, stopTimeoutMs);
       return running;
     };
     const onLost = (reason: string) =>

@@ -6,10 +6,8 @@
  * forwards a signal only if the relay has not received that signal too.
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { startFailure } from '../lock/command-processes.ts';
-import type { Invocation } from '../lock/inheritance.ts';
-import { type JobEnd, prepareJob } from '../lock/job-starter.ts';
 import { hasOtherGroup } from '../lock/process-table.ts';
+import { exitStatusOf, parentShellArgs, statusOfSignal } from '../parent-shell.ts';
 
 /** The environment for small programs of the system. The PATH of a crontab may lack their folders. */
 export const helperEnv = { PATH: `/usr/bin:/bin:${process.env.PATH ?? '/usr/local/bin'}` };
@@ -31,37 +29,66 @@ done
 kill -s KILL "$job"
 `;
 
-/** Runs the job, and calls `onStart` as soon as its process exists. Never rejects. The forwarded signals no longer end this process. */
-export async function runJob(invocation: Invocation, onStart: () => void): Promise<JobEnd> {
+/** Writes its pid to descriptor 3, and replaces itself with the job. Node.js knows only the pid of the job's parent shell. */
+const tellPid = ['/bin/sh', '-c', 'echo $$ >&3; exec "$@" 3>&-', 'rollcall'];
+
+export interface JobEnd {
+  /** As in a shell: the exit code, 128 plus the number of a signal, or 126 or 127 for a program that cannot be started. */
+  readonly status: number;
+  /** The signal that `status` stands for, if this process has received that signal too. */
+  readonly signal?: NodeJS.Signals;
+  /** Why the job's parent shell could not be started. */
+  readonly error?: string;
+}
+
+/**
+ * Runs the job with the descriptors `outputs` as its standard output and standard error, and calls `onStart` as soon as its process
+ * exists. Never rejects. The forwarded signals no longer end this process.
+ */
+export async function runJob(
+  argv: readonly string[],
+  env: NodeJS.ProcessEnv,
+  outputs: readonly [number, number],
+  onStart: () => void,
+): Promise<JobEnd> {
   const relay = await startRelay();
   let pid: number | undefined;
   try {
-    const start = await prepareJob(invocation);
-    forwardSignals(relay, () => pid);
-    const job = start();
-    pid = job.pid;
-    if (pid !== undefined) {
-      relay.stdin?.write(`${pid}\n`);
-      onStart();
-    }
-    return await job.ended;
+    const received = forwardSignals(relay, () => pid);
+    const shell = spawn('/bin/sh', parentShellArgs([...tellPid, ...argv]), {
+      env,
+      stdio: [0, ...outputs, 'pipe'],
+    });
+    shell.stdio?.[3]?.once('data', (line) => {
+      pid = Number(String(line));
+      relay.stdin?.write(line);
+    });
+    if (shell.pid !== undefined) onStart();
+    const status = await exitStatusOf(shell);
+    shell.stdio[3]?.destroy();
+    const signal = [...received].find((name) => statusOfSignal(name) === status);
+    return signal ? { status, signal } : { status };
   } catch (error) {
-    const { code, message } = startFailure(invocation.argv[0]!, error as NodeJS.ErrnoException);
-    return { status: code, error: message };
+    return { status: 126, error: `${argv[0]}: cannot be started (${(error as NodeJS.ErrnoException).code})` };
   } finally {
     pid = undefined;
     relay.kill('SIGKILL');
   }
 }
 
-/** `runningPid` returns undefined while there is no job. */
-function forwardSignals(relay: ChildProcess, runningPid: () => number | undefined): void {
+/** `runningPid` returns undefined while there is no job. Returns a set to which each received signal is added. */
+function forwardSignals(
+  relay: ChildProcess,
+  runningPid: () => number | undefined,
+): ReadonlySet<NodeJS.Signals> {
+  const received = new Set<NodeJS.Signals>();
   for (const name of forwardedNames) {
     let isWaiting = false;
     const forward = () => {
-      isWaiting = false;
       const pid = runningPid();
-      if (pid === undefined) return;
+      // On a busy host, the job may not have told its pid yet.
+      if (pid === undefined) return void setTimeout(forward, forwardAfterMs);
+      isWaiting = false;
       try {
         if (relay.stdin?.writable && !hasOtherGroup(pid)) relay.stdin.write(`${name}\n`);
         else process.kill(pid, `SIG${name}`);
@@ -72,8 +99,10 @@ function forwardSignals(relay: ChildProcess, runningPid: () => number | undefine
     process.on(`SIG${name}`, () => {
       if (!isWaiting) setTimeout(forward, forwardAfterMs);
       isWaiting = true;
+      received.add(`SIG${name}`);
     });
   }
+  return received;
 }
 
 /** Resolves when the relay is ready or has failed. Without a relay, this process forwards every signal itself. */
@@ -95,9 +124,8 @@ export function endLike({ status, signal }: JobEnd): never {
   if (signal !== undefined) {
     // A core dump of this process would replace that of the job.
     spawnSync('prlimit', [`--pid=${process.pid}`, '--core=0'], { env: helperEnv, stdio: 'ignore' });
-    // Removing the last listener restores the default action, also for SIGPIPE, which Node.js ignores.
-    if (typeof signal === 'string' && signal !== 'SIGKILL')
-      process.on(signal, () => {}).removeAllListeners(signal);
+    // Removing the last listener restores the default action.
+    process.removeAllListeners(signal);
     process.kill(process.pid, signal);
   }
   process.exit(status);

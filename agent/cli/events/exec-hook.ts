@@ -6,17 +6,12 @@ import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
 import { escapeControlChars } from '../../../proto/text/control-chars.ts';
+import { parentShellArgs } from '../parent-shell.ts';
 
 /**
  * Loaded on demand, because only `--exec` needs execa. Loading can fail if the process has no free file descriptors.
  */
 const loadExeca = lazyImport(() => import('execa'));
-
-/**
- * Node.js reports death by a real-time signal as exit code 0. So the command is the child of another shell, which exits
- * with 128 plus the signal's number. Without `exit`, that shell could replace itself with the command.
- */
-const parentScript = '/bin/sh -c "$1"; exit $?';
 
 export type ExecResult =
   | { readonly kind: 'ok' }
@@ -39,7 +34,7 @@ export async function runEventCommand(
   const loaded = await Promise.resolve(loadExeca()).catch((error: Error) => error);
   if (loaded instanceof Error) return notStarted(loaded);
   const { child, error } = await startProcess(() =>
-    loaded.execa('/bin/sh', ['-c', parentScript, 'sh', command], {
+    loaded.execa('/bin/sh', parentShellArgs(['/bin/sh', '-c', command]), {
       // Escape control characters, because the command may print its input to a terminal.
       input: `${escapeControlChars(JSON.stringify(event))}\n`,
       stdout: 'inherit',

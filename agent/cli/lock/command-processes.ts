@@ -8,9 +8,8 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { exitStatusOf, parentShellArgs } from '../parent-shell.ts';
 import { Exit, exitFailed } from '../terminal.ts';
-import type { Invocation } from './inheritance.ts';
-import { prepareJob, type StartJob } from './job-starter.ts';
 import { type FoundProcess, findProcesses, terminalState } from './process-table.ts';
 import type { RunningCommand } from './supervise.ts';
 
@@ -62,17 +61,12 @@ kill -KILL 0
 /** Signals that a terminal sends to all processes of its foreground group: Ctrl-C, Ctrl-\ and a change of its size. */
 const terminalSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SIGWINCH'];
 
-/** Returns the message for a program that cannot be started, with the exit status 127 or 126, as in shells. */
-export function startFailure(program: string, { code }: NodeJS.ErrnoException): Exit {
-  const [status, reason] = code === 'ENOENT' ? [127, 'not found'] : [126, `cannot be started (${code})`];
-  return new Exit(status, `${program}: ${reason}`);
-}
-
 export class CommandProcesses implements RunningCommand {
-  /** Resolves with the command's exit status. Rejects with `Exit` if the program cannot be started. */
+  /** Resolves with the command's exit status. Rejects with `Exit` if its parent shell cannot be started. */
   readonly exited: Promise<number>;
-  readonly #marker: string;
+  readonly #marker = `ROLLCALL_LOCK_RUN_${randomBytes(8).toString('hex')}`;
   readonly #watchdog: ChildProcess;
+  /** The pid of the command's parent shell, which counts as its main process. */
   readonly #pid: number | undefined;
   /** Whether the command's main process is still running. After its end, its pid may belong to another process. */
   #isRunning = true;
@@ -89,19 +83,8 @@ export class CommandProcesses implements RunningCommand {
   #groupId: number | undefined;
   #isKilled = false;
 
-  /**
-   * Resolves with a function that starts the watchdog and then the command. That function throws `Exit` if the watchdog
-   * cannot be started.
-   */
-  static async prepare(invocation: Invocation, stopTimeoutMs: number): Promise<() => CommandProcesses> {
-    const marker = `ROLLCALL_LOCK_RUN_${randomBytes(8).toString('hex')}`;
-    const env = { ...invocation.env, [marker]: '1' };
-    const start = await prepareJob({ ...invocation, env, detached: terminalState() === 'none' });
-    return () => new CommandProcesses(invocation.argv[0]!, marker, start, stopTimeoutMs);
-  }
-
-  private constructor(program: string, marker: string, start: StartJob, stopTimeoutMs: number) {
-    this.#marker = marker;
+  /** Starts the watchdog and then the command. Throws `Exit` if the watchdog cannot be started. */
+  constructor(argv: readonly string[], env: NodeJS.ProcessEnv, stopTimeoutMs: number) {
     const words = ['-c', watchdogScript, 'lock-watchdog', this.#marker, seconds(stopTimeoutMs)];
     this.#watchdog = spawn('/bin/sh', words, {
       detached: true,
@@ -110,18 +93,20 @@ export class CommandProcesses implements RunningCommand {
     }).on('error', () => {});
     if (this.#watchdog.pid === undefined) throw new Exit(exitFailed, 'cannot start /bin/sh as a watchdog');
     this.#watchdog.stdin!.on('error', () => {});
-    const { pid, ended } = start();
+    const shell = spawn('/bin/sh', parentShellArgs(argv), {
+      env: { ...env, [this.#marker]: '1' },
+      stdio: 'inherit',
+      detached: terminalState() === 'none',
+    });
+    const { pid } = shell;
     this.#pid = pid;
     this.#groupId = pid;
     if (pid !== undefined) this.#watchdog.stdin!.write(`${pid}\n`);
-    this.exited = ended
+    this.exited = exitStatusOf(shell)
       .finally(() => {
         this.#isRunning = false;
       })
-      .then(
-        ({ status }) => status,
-        (error) => Promise.reject(startFailure(program, error)),
-      );
+      .catch(({ code }) => Promise.reject(new Exit(126, `${argv[0]}: cannot be started (${code})`)));
   }
 
   async processes(): Promise<string[]> {

@@ -2,7 +2,7 @@
  * Searches `/proc` for the processes that belong to the command of `rollcall lock`. On systems without
  * `/proc`, the search finds nothing.
  */
-import { readFileSync, readlinkSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 
 export interface FoundProcess {
@@ -67,17 +67,6 @@ export function hasOtherGroup(pid: number): boolean {
   return !Object.is(readStat(`${pid}`).groupId, readStat('self').groupId);
 }
 
-/**
- * Returns the number of the signal that has ended a child whose status is not collected yet, or null if the child still runs. Returns 0
- * after a normal exit, without `/proc`, and for a child that has become another user, unless this process is root.
- */
-export function fatalSignalOf(pid: number): number | null {
-  const { state, parentPid, waitStatus } = readStat(`${pid}`);
-  // If /proc belongs to another PID namespace, the file is missing or describes an unrelated process.
-  if (parentPid !== process.pid || readlinkSync('/proc/self') !== String(process.pid)) return 0;
-  return state === 'Z' ? waitStatus & 0x7f : null;
-}
-
 /** Reads /proc/PID/stat, see proc_pid_stat(5). If there is no such file, `state` is '' and the numbers are NaN. */
 function readStat(pid: string) {
   let text = '';
@@ -97,6 +86,5 @@ function readStat(pid: string) {
     terminal: Number(fields[4]),
     foregroundGroupId: Number(fields[5]),
     startTicks: Number(fields[19]),
-    waitStatus: Number(fields[49]),
   };
 }

@@ -20,7 +20,7 @@ import {
 /** Matches each reference. The groups are its kind, and the name of its variable or file. */
 export const referenceMarks = /\$\{(env|file):([^}]*)\}/g;
 /** Maximum size of a file in `${file:…}`. A larger file is unlikely to be a secret. */
-export const referencedBytesMax = 65_536;
+const referencedBytesMax = 65_536;
 
 export interface ReferenceOptions {
   readonly env: Readonly<Record<string, string | undefined>>;

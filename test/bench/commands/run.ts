@@ -54,7 +54,7 @@ function commandOf(path: string): string {
 const commands = [values.own, ...positionals].map(commandOf);
 const env = { PATH, XDG_CONFIG_HOME: folder, HOME: '/nonexistent' };
 const rollcall = (...args: string[]) =>
-  execFileSync('/bin/sh', [commands[0]!, ...args], { cwd: folder, env, encoding: 'utf8', stdio: 'pipe' });
+  execFileSync(commands[0]!, args, { cwd: folder, env, encoding: 'utf8', stdio: 'pipe' });
 
 const place = ['--config', 'etc', '--data-dir', 'data', '--bind', address, '--client', address];
 rollcall('init', '--node', 'server-1', ...place);
@@ -106,7 +106,7 @@ for (const [connection, options] of Object.entries(connections)) {
   for (const name of ['members', 'problems', 'checks']) {
     const row = `${name}, ${connection}`;
     if (!row.includes(values.rows)) continue;
-    const programs = [...commands.map((command) => ['/bin/sh', command, name, ...options]), bare];
+    const programs = [...commands.map((command) => [command, name, ...options]), bare];
     programs.forEach(run);
     const rounds = Array.from({ length: Number(values.runs) }, () => programs.map(run));
     const [own, ...others] = programs.map((_, at) => ({

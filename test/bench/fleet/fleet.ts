@@ -4,10 +4,9 @@ import { writeFileSync } from 'node:fs';
 import { getPriority, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { flagsOfServer } from '../../../agent/daemon/server-heap.ts';
 import { suspicionMinMs } from '../../../agent/gossip/formulas.ts';
 import type { Member } from '../../../agent/gossip/membership.ts';
-import { nodeFlagsOfService } from '../service-flags.ts';
+import { nodeFlagsOfServer } from '../service-flags.ts';
 import { temporaryFolder, until } from '../support/program.ts';
 import { AgentsProcess } from './agents-process.ts';
 import { LogCounts } from './log-counts.ts';
@@ -41,7 +40,7 @@ export class Fleet {
     const ports = [0, 2, 4].map((offset) => options.port + offset);
     this.urls = ports.map((port) => `http://127.0.0.1:${port}`);
     this.servers = ports.map((http, at) =>
-      this.#process(`server-${at}`, flagsOfServer(nodeFlagsOfService()), {
+      this.#process(`server-${at}`, nodeFlagsOfServer(), {
         ...options.serverConfig,
         server: true,
         bootstrap_expect: ports.length,

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { nodeFlagsOfService } from '../service-flags.ts';
+import { nodeFlagsOf } from '../service-flags.ts';
 import { Program, until } from './program.ts';
 
 const rollcall = fileURLToPath(new URL('../../../agent/cli/main.js', import.meta.url));
@@ -23,7 +23,7 @@ export class FleetAgent {
     this.dataDir = join(folder, name);
     const where = ['--bind', address, '--client', address, '--data-dir', this.dataDir];
     this.#args = [
-      ...nodeFlagsOfService(),
+      ...nodeFlagsOf(flags.includes('--server'), join(main, '../../../..')),
       main,
       'agent',
       '--node',

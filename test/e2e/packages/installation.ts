@@ -1,5 +1,5 @@
 /** What the tests of the packages share: running commands, and trying an installed rollcall. */
-import { existsSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -9,7 +9,7 @@ import { freePorts, until } from '../agents.ts';
 
 export const repository = fileURLToPath(new URL('../../..', import.meta.url));
 
-export const manifest: { version: string; man: string[]; dependencies: Record<string, string> } = JSON.parse(
+export const manifest: { version: string; dependencies: Record<string, string> } = JSON.parse(
   readFileSync(join(repository, 'package.json'), 'utf8'),
 );
 
@@ -63,9 +63,12 @@ export function npmInstallation(prefix: string): Installation {
   };
 }
 
-/** Fails unless every man page that `package.json` lists is in `root`. */
+/** Fails unless the installed `package.json` in `root` lists exactly the man pages there. npm installs only those that are listed. */
 export function expectManPages(root: string): void {
-  expect(manifest.man.filter((path) => !existsSync(join(root, path)))).toEqual([]);
+  const pages = readdirSync(join(root, 'dist/share/man/man1')).sort();
+  expect(pages).toContain('rollcall-members.1');
+  const { man } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  expect(man).toEqual(pages.map((name) => `dist/share/man/man1/${name}`));
 }
 
 /** Imports the parts of the program that are loaded on first use, so that a library missing from the package shows. */

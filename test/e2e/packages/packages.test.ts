@@ -55,7 +55,7 @@ test('the npm package has an SBOM with versions only for the libraries that it c
   // esbuild names each bundled CommonJS file in the code.
   const code = await shell(
     folder,
-    "tar -xzOf rollcall-*.tgz --wildcards '*/programs/*js' '*/chunks/*' '*/child-main.js' | grep -aoE '[{]\"node_modules/(@[^/]+/)?[^/\"]+/' | sort -u",
+    "tar -xzOf rollcall-*.tgz --wildcards '*/programs/*js' '*/chunks/*' | grep -aoE '[{]\"node_modules/(@[^/]+/)?[^/\"]+/' | sort -u",
   );
   const inCode = code.split('\n').map((line) => line.slice('{"node_modules/'.length, -1));
   expect(inCode).toContain('commander');
@@ -78,14 +78,6 @@ describe('the tarball', () => {
     // A new file of `rollcall init` must also be deleted when the Debian package is purged.
     const purgeScript = readFileSync(join(repository, 'agent/package/debian/postrm'), 'utf8');
     expect(configurationFiles.filter((name) => !purgeScript.includes(name))).toEqual([]);
-  });
-
-  test('fills a compile cache that all users can read and only the owner can write', async () => {
-    await shell(unpacked, 'umask 0; bin/node fill-cache.js');
-    const cache = 'dist/agent/compile-cache';
-    expect(await shell(unpacked, `find ${cache} -printf '%y %m\\n' | sort -u`)).toBe('d 755\nf 644');
-    // The agent loads execa for its first script.
-    await shell(unpacked, `grep -rq ExecaError ${cache}`);
   });
 
   test('has an SBOM that names exactly its Node.js, its node_modules and the libraries of the web page', async () => {
@@ -129,8 +121,10 @@ describeWithPeers('the Debian package', ['dpkg-deb'], () => {
   test('has the man pages, the SBOM, the files that its service starts, and right checksums', async () => {
     const unit = readFileSync(join(system, 'usr/lib/systemd/system/rollcall.service'), 'utf8');
     const started = unit.match(/\/usr\/\S+/g) ?? [];
-    expect(started).toContain('/usr/lib/rollcall/bin/node');
-    const manPages = manifest.man.map((path) => `${path.replace('dist/', '/usr/')}.gz`);
+    expect(started).toContain('/usr/lib/rollcall/bin/rollcall');
+    const manPages = (await shell(unpacked, 'ls dist/share/man/man1'))
+      .split('\n')
+      .map((name) => `/usr/share/man/man1/${name}.gz`);
     const expected = [
       ...started,
       ...manPages,

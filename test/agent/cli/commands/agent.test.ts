@@ -9,7 +9,7 @@ function request(...argv: string[]) {
 }
 
 test('every option of the command line is in the configuration', async () => {
-  const { config } = await loadOrExit(
+  const config = await loadOrExit(
     request(
       ...'--node n1 --datacenter dc2 --bind 127.0.0.2 --advertise 10.0.0.9 --client 127.0.0.3 --data-dir /tmp/x'.split(
         ' ',

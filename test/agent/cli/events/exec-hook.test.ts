@@ -37,9 +37,9 @@ test('a non-zero exit code or a signal is a failure; not reading the input is no
     kind: 'failed',
     message: 'exited with code 3',
   });
-  expect(await runEventCommand('kill -TERM 0', event, 10_000)).toEqual({
+  expect(await runEventCommand('kill -KILL 0', event, 10_000)).toEqual({
     kind: 'failed',
-    message: 'was killed by SIGTERM',
+    message: 'was killed by SIGKILL',
   });
   expect(await runEventCommand('exec true', event, 10_000)).toEqual({ kind: 'ok' });
 });

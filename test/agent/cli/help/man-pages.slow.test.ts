@@ -3,7 +3,6 @@ import type { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { manPages } from '../../../../agent/cli/help/man-pages.ts';
 import { buildProgram } from '../../../../agent/cli/program.ts';
-import manifest from '../../../../package.json' with { type: 'json' };
 import { describeWithPeers } from '../../../peers.ts';
 import { Terminal } from '../harness.ts';
 
@@ -11,12 +10,6 @@ const flagsOf = ({ options, commands }: Command): string[] => [
   ...options.map(({ flags }) => flags),
   ...commands.flatMap(flagsOf),
 ];
-
-// npm ignores `directories.man` when it installs a tarball.
-test('package.json lists all man pages, so that npm installs them', async () => {
-  const names = [...manPages(await buildProgram(new Terminal(), () => true), new Date(0)).keys()];
-  expect(manifest.man).toEqual(names.sort().map((name) => `dist/share/man/man1/${name}`));
-});
 
 describeWithPeers('man pages', ['mandoc'], () => {
   test('each page renders without warnings, and has all options and the examples', async () => {

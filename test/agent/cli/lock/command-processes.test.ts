@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { CommandProcesses } from '../../../../agent/cli/lock/command-processes.ts';
 
-async function start(...argv: string[]): Promise<CommandProcesses> {
-  const command = (await CommandProcesses.prepare({ argv, env: process.env, stdio: [0, 1, 2] }, 1_000))();
+function start(...argv: string[]): CommandProcesses {
+  const command = new CommandProcesses(argv, process.env, 1_000);
   onTestFinished(() => {
     command.signal('SIGKILL');
     command.close();
@@ -17,7 +17,7 @@ async function start(...argv: string[]): Promise<CommandProcesses> {
 const escaping = 'setsid -f sh -c "echo; exec sleep 600 >&- 2>&-" | read -r line';
 
 test('the watchdog kills the command at the time that was set last', async () => {
-  const command = await start('sleep', '600');
+  const command = start('sleep', '600');
   command.killAfter(600_000);
   command.killAfter(10);
   expect(await command.exited).toBe(137);
@@ -31,7 +31,7 @@ test('the watchdog kills the command also if its search of /proc hangs', async (
   });
   writeFileSync(join(folder, 'grep'), '#!/bin/sh\nexec sleep 600\n', { mode: 0o755 });
   vi.stubEnv('PATH', `${folder}:${process.env.PATH}`);
-  const command = await start('sleep', '600');
+  const command = start('sleep', '600');
   command.killAfter(0);
   expect(await command.exited).toBe(137);
 });
@@ -41,7 +41,7 @@ test.each([
   ['SIGTERM', (command: CommandProcesses) => command.signal('SIGTERM')],
   ['the watchdog', (command: CommandProcesses) => command.killAfter(0)],
 ])('%s also ends a process that has left the group', async (_, kill) => {
-  const command = await start('sh', '-c', escaping);
+  const command = start('sh', '-c', escaping);
   expect(await command.exited).toBe(0);
   await expect.poll(() => command.processes()).toEqual([expect.stringMatching(/^sleep \(pid \d+\)$/)]);
   kill(command);
@@ -49,10 +49,10 @@ test.each([
 });
 
 test('a program that does not exist has the exit status 127', async () => {
-  await expect((await start('/no-such-program')).exited).rejects.toMatchObject({ code: 127 });
+  expect(await start('/no-such-program').exited).toBe(127);
 });
 
 test('a real-time signal gives the exit status 128 plus its number', async () => {
-  const command = await start('sh', '-c', 'kill -34 $$');
+  const command = start('sh', '-c', 'kill -34 $$');
   expect(await command.exited).toBe(162);
 });

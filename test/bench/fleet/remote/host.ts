@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
-import { mallocEnvOfService, nodeFlagsOfService } from '../../service-flags.ts';
+import { mallocEnvOfService, nodeFlagsOf } from '../../service-flags.ts';
 import { cpuMs } from '../../support/figures.ts';
 import { endWithBenchmark } from '../../support/program.ts';
 
@@ -65,7 +65,7 @@ export class Host {
   start(nodeFlags: readonly string[] = []): void {
     const { checkout, onLog } = this.#options;
     const args = [
-      ...nodeFlagsOfService(checkout),
+      ...nodeFlagsOf(this.name.startsWith('server-'), checkout),
       ...nodeFlags,
       this.#program,
       'agent',
