@@ -1,10 +1,10 @@
 /** `--watch`: shows the output of a command again and again. */
 
 import { setTimeout as pause } from 'node:timers/promises';
+import { stripVTControlCharacters } from 'node:util';
 import type { Command } from 'commander';
 import { messageOf } from '../../proto/errors.ts';
 import { durationMs, type SharedOptions } from './common-options.ts';
-import { nodeUtil } from './node-util.ts';
 import { staleSince } from './output/age.ts';
 import { withoutProgress } from './output/progress.ts';
 import { openScreen } from './output/screen.ts';
@@ -44,7 +44,7 @@ export async function watch(
   const drawStale = async (problem: string) => {
     const banner = last.atWallMs === 0 ? problem : `${staleSince(last.atWallMs)}: ${problem}`;
     await screen?.draw(
-      `${wrap(banner, io.display.columns).join('\n')}\n\n${nodeUtil.stripVTControlCharacters(last.text)}`,
+      `${wrap(banner, io.display.columns).join('\n')}\n\n${stripVTControlCharacters(last.text)}`,
     );
   };
   try {

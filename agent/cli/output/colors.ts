@@ -1,8 +1,8 @@
 /** Colors of status words on a terminal. */
-import { nodeUtil } from '../node-util.ts';
+import { styleText } from 'node:util';
 import { ownSequences } from './own-sequences.ts';
 
-const styles: Readonly<Record<string, Parameters<typeof nodeUtil.styleText>[0]>> = {
+const styles: Readonly<Record<string, Parameters<typeof styleText>[0]>> = {
   passing: 'green',
   alive: 'green',
   leader: 'green',
@@ -25,9 +25,9 @@ export function paintStatus(status: string, text = status): string {
 }
 
 /** Applies a style to `text` unconditionally. The caller must check whether the output supports colors. */
-export function paint(style: Parameters<typeof nodeUtil.styleText>[0], text: string): string {
+export function paint(style: Parameters<typeof styleText>[0], text: string): string {
   // Output is later escaped, except for control sequences that `ownSequences` has marked. Mark only the color sequences
   // and not `text`, which may contain control sequences from other hosts.
-  const [before, after] = ownSequences(nodeUtil.styleText(style, ' ', { validateStream: false })).split(' ');
+  const [before, after] = ownSequences(styleText(style, ' ', { validateStream: false })).split(' ');
   return `${before}${text}${after}`;
 }

@@ -2,9 +2,8 @@
  * Rules that make each argument either take effect or be refused. `program.ts` applies them to all commands, so a new
  * command or option needs no code for them. commander itself refuses unknown options and surplus arguments.
  */
-
+import { isDeepStrictEqual } from 'node:util';
 import type { Command, Option } from 'commander';
-import { nodeUtil } from '../node-util.ts';
 import { Exit, exitUsage } from '../terminal.ts';
 
 /** Makes the parsing of `command` throw `Exit` if a rule is broken. Subcommands need their own call. */
@@ -50,11 +49,9 @@ export function givenOptions(command: Command): Option[] {
 
 /** Whether the value of a repeated option still has everything that the earlier occurrences gave. */
 function contains(value: unknown, before: unknown): boolean {
-  if (nodeUtil.isDeepStrictEqual(value, before)) return true;
+  if (isDeepStrictEqual(value, before)) return true;
   const [items, earlier] = [itemsOf(value), itemsOf(before)];
-  return (
-    earlier.length > 0 && earlier.every((one) => items.some((item) => nodeUtil.isDeepStrictEqual(item, one)))
-  );
+  return earlier.length > 0 && earlier.every((one) => items.some((item) => isDeepStrictEqual(item, one)));
 }
 
 function itemsOf(value: unknown): unknown[] {
@@ -97,7 +94,7 @@ function requireNeededOptions(command: Command): void {
 export function requireWholeProgram(command: Command, argv: readonly string[]) {
   if (!runsProgram(command)) return;
   const words: string[] = command.processedArgs.at(-1);
-  if (!nodeUtil.isDeepStrictEqual(words, argv.slice(argv.length - words.length)))
+  if (!isDeepStrictEqual(words, argv.slice(argv.length - words.length)))
     throw new Exit(exitUsage, `put the options of rollcall first, and write -- before ${words[0]}`);
 }
 
