@@ -72,11 +72,6 @@ export interface ByteStream {
   readonly hasOwnChunks?: boolean;
   /** Starts the delivery of events. A later call replaces the receiver. */
   receive(events: ByteStreamEvents): void;
-  /**
-   * Pauses or resumes the delivery of data, which applies backpressure to the other side. Missing if the stream cannot
-   * pause.
-   */
-  setPaused?(isPaused: boolean): void;
   /** Queues bytes for sending, without blocking. Does nothing after the stream was closed. */
   write(bytes: Uint8Array): void;
   /** Closes the stream after the written bytes were sent. */

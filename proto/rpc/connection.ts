@@ -74,10 +74,6 @@ export interface ConnectionHost extends Pick<HandshakeHost, 'checkCertificate' |
   readonly ownToken?: () => string | undefined;
   /** The nonces received in handshakes that are still in progress; see `HandshakeHost`. */
   readonly seenNonces: Set<string>;
-  /** Called after received bytes were handled. */
-  readonly onData?: () => void;
-  /** Called for each incoming call that has failed; see `DispatcherHost`. */
-  readonly onRefused?: (method: string, bytes: number) => void;
   readonly client?: DispatcherHost['client'];
 }
 
@@ -172,11 +168,6 @@ export class RpcConnection implements Rpc {
    */
   get waitingBytes(): number {
     return this.#writeBuffer.waitingBytes;
-  }
-
-  /** Received bytes of a frame that is not complete yet. */
-  get incompleteBytes(): number {
-    return this.#reader.pendingBytes;
   }
 
   /** The number of streams that the other side has open. */
@@ -306,7 +297,6 @@ export class RpcConnection implements Rpc {
     this.#calls.noteData();
     this.#reader.push(chunk);
     this.#drain();
-    this.#host.onData?.();
   }
 
   #drain(): void {

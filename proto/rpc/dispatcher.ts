@@ -13,12 +13,12 @@ import { answerWindowBytes, SendWindow } from './flow-control.ts';
 import { encodeFrame, type Frame, headerBytes, ownBufferBytesMin } from './frames.ts';
 import { HandshakeError } from './handshake/handshake-error.ts';
 import { inputLimits, readRequestHead } from './input-limits.ts';
-import type { RequestMemory } from './request-memory.ts';
+import { callsWaitingMax } from './pending-calls.ts';
 import { ResultSender } from './result-sender.ts';
 import type { WriteBuffer } from './write-buffer.ts';
 
-/** Maximum number of running calls per connection. */
-export const callsServedMax = 4096;
+/** Maximum number of running calls on the connection of an agent. */
+const callsServedMax = 4096;
 /** Maximum number of streams per connection; one agent can have ten thousand subscribers. */
 export const streamsServedMax = 16_384;
 
@@ -38,14 +38,18 @@ interface RunningStream {
   readonly abort: AbortController;
 }
 
+interface ClientHost {
+  readonly hostKey: string;
+  /** Counts a request toward the budget of the host, and returns the function that releases it. Throws BUSY beyond the budget. */
+  reserve(kind: 'calls' | 'streams', params: unknown, encodedBytes: number): () => void;
+}
+
 export interface DispatcherHost {
   readonly clock: Clock;
   readonly handlers: Handlers;
   readonly onBug: (error: unknown, method: string) => void;
-  /** Called for each call or stream that has failed and each request beyond its limit, with the size of its request. */
-  readonly onRefused?: (method: string, bytes: number) => void;
   /** Present if the other side is a client host. All connections with the same `hostKey` share their limits. */
-  readonly client?: { readonly hostKey: string; readonly memory: RequestMemory } | undefined;
+  readonly client?: ClientHost | undefined;
 }
 
 export class Dispatcher {
@@ -64,7 +68,7 @@ export class Dispatcher {
     this.#host = host;
     this.#writeBuffer = writeBuffer;
     this.#peer = peer;
-    this.#results = new ResultSender(host.clock, writeBuffer, host.client?.hostKey);
+    this.#results = new ResultSender(host.clock, writeBuffer);
   }
 
   /** Whether no call or stream of the other side is running. */
@@ -145,7 +149,6 @@ export class Dispatcher {
       this.#report(error, method);
       if (hasOwnBuffer(frame)) freeBuffer(new Uint8Array(frame.body.buffer));
       if (frame.kind !== 'message') this.#fail(frame.id, error);
-      this.#host.onRefused?.(method, bytes);
       onIdle();
     }
   }
@@ -160,20 +163,22 @@ export class Dispatcher {
   }
 
   async #answer(id: number, { method, params, token, bytes, relayHost }: Request): Promise<void> {
-    if (this.#calls.size >= callsServedMax) return this.#fail(id, new ExpectedError('BUSY'));
+    // A follower forwards the calls of many hosts, and one busy host must leave room for the health changes of the others.
+    const isServer = this.#peer().kind === 'server';
+    if (this.#calls.size >= (isServer ? callsWaitingMax : callsServedMax))
+      return this.#fail(id, new ExpectedError('BUSY'));
     const window = new SendWindow(answerWindowBytes);
     this.#calls.set(id, window);
     let release: (() => void) | undefined;
     try {
-      release = this.#reserve('calls', params, bytes);
+      release = this.#host.client?.reserve('calls', params, bytes);
       const answer = await this.#handler<Call>('calls', method)(params, this.#peerWith(token));
-      const host = relayHost !== undefined && this.#peer().kind === 'server' ? relayHost : undefined;
+      const host = isServer ? relayHost : this.#host.client?.hostKey;
       const sending = this.#results.send('answer', id, answer, window, host);
       if (sending !== undefined) await sending;
     } catch (error) {
       this.#report(error, method);
       if (this.#calls.has(id)) this.#fail(id, error);
-      this.#host.onRefused?.(method, bytes);
     } finally {
       release?.();
       this.#calls.delete(id);
@@ -196,7 +201,7 @@ export class Dispatcher {
     this.#streams.set(id, stream);
     let release: (() => void) | undefined;
     try {
-      release = this.#reserve('streams', params, bytes);
+      release = this.#host.client?.reserve('streams', params, bytes);
       const items = this.#handler<Stream>('streams', method)(
         params,
         this.#peerWith(token),
@@ -213,16 +218,10 @@ export class Dispatcher {
     } catch (error) {
       this.#report(error, method);
       if (this.#streams.get(id) === stream) this.#fail(id, error);
-      this.#host.onRefused?.(method, bytes);
     } finally {
       release?.();
       if (this.#streams.get(id) === stream) this.#streams.delete(id);
     }
-  }
-
-  #reserve(kind: 'calls' | 'streams', params: unknown, bytes: number): (() => void) | undefined {
-    const { client } = this.#host;
-    return client?.memory.reserve(client.hostKey, kind, params, bytes);
   }
 
   #peerWith(token: string | undefined): RpcPeer {

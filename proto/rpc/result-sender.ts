@@ -23,12 +23,9 @@ export const stalledMsMax = 10_000;
 export class ResultSender {
   readonly #clock: Clock;
   readonly #writeBuffer: WriteBuffer;
-  readonly #owner: string;
   #limits: AnswerLimits | undefined;
 
-  /** `owner` is charged for the time slices; see `scheduler.ts`. */
-  constructor(clock: Clock, writeBuffer: WriteBuffer, owner = '') {
-    this.#owner = owner;
+  constructor(clock: Clock, writeBuffer: WriteBuffer) {
     this.#clock = clock;
     this.#writeBuffer = writeBuffer;
   }
@@ -36,14 +33,14 @@ export class ResultSender {
   /**
    * Sends an answer or a stream item. Returns undefined if the value was sent immediately, and otherwise a promise.
    * Sending stops when `window` is closed. For an answer, the promise can reject with TOO_MANY_READS or TIMEOUT.
-   * `host` is the client host that reads the answer in the end. Default: the owner of the connection.
+   * `host` is the client host that reads the answer in the end, if there is one.
    */
   send(
     kind: 'answer' | 'item',
     id: number,
     value: unknown,
     window: SendWindow,
-    host = this.#owner,
+    host = '',
   ): Promise<void> | undefined {
     if (value instanceof LargeAnswer) return this.#relay(id, value, window);
     if (window.isClosed) return undefined;
@@ -60,11 +57,11 @@ export class ResultSender {
     window: SendWindow,
     host: string,
   ): Promise<void> {
-    const bytes = await runStep(this.#clock, () => estimateBytes(value, wholeBytesMax), this.#owner);
+    const bytes = await runStep(this.#clock, () => estimateBytes(value, wholeBytesMax), 'answers');
     if (bytes <= wholeBytesMax || !isContainer(value))
       return this.#writeInSlice(kind, id, () => encode(value), window);
     if (kind === 'answer') return this.#sendLargeAnswer(id, value, window, host);
-    for (const piece of (await runSliced(this.#clock, splitValue(value), this.#owner)).pieces) {
+    for (const piece of (await runSliced(this.#clock, splitValue(value), 'answers')).pieces) {
       if (!(await window.open())) return;
       await this.#writeInSlice('piece', id, () => encode(piece), window);
     }
@@ -77,7 +74,7 @@ export class ResultSender {
       // wait. Without this frame, the call could time out, and a follower that forwarded the call would conclude that
       // it has lost the leader.
       this.#write('large', id, undefined, window);
-      const { pieces, bytes } = await runSliced(this.#clock, splitValue(value), host);
+      const { pieces, bytes } = await runSliced(this.#clock, splitValue(value), 'answers');
       await transfer(bytes, async () => {
         for (const piece of pieces) {
           if (!(await this.#hasCredit(window))) return;
@@ -132,7 +129,7 @@ export class ResultSender {
       this.#writeBuffer.flush();
       return true;
     };
-    while (!(await runStep(this.#clock, tryWrite, this.#owner))) await this.#writeBuffer.drained();
+    while (!(await runStep(this.#clock, tryWrite, 'answers'))) await this.#writeBuffer.drained();
   }
 
   #write(kind: FrameKind, id: number, body: Uint8Array | undefined, window: SendWindow): void {

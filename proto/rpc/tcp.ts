@@ -132,11 +132,6 @@ export class SocketStream implements ByteStream {
     if (closed !== undefined) queueMicrotask(() => events.onClose(closed.error));
   }
 
-  setPaused(isPaused: boolean): void {
-    if (isPaused) this.#socket.pause();
-    else this.#socket.resume();
-  }
-
   write(bytes: Uint8Array): void {
     if (this.#socket.writable) this.#socket.write(bytes);
   }

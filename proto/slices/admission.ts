@@ -57,12 +57,12 @@ export class Admission {
 
   /**
    * Runs `task` once there is capacity for its weight. Rejects with the `overload` error if the queue is full or the
-   * wait is longer than `waitMs` (default: that of the queue), and otherwise passes on the task's error.
+   * wait is longer than `waitMs`, and otherwise passes on the task's error.
    */
-  async run<Result>(weight: number, task: () => Promise<Result>, waitMs = this.#waitMs): Promise<Result> {
+  async run<Result>(weight: number, task: () => Promise<Result>): Promise<Result> {
     const isNext = !this.#options.isOrdered || this.#waiting.size === 0;
     if (isNext && this.#fits(weight)) this.#running += weight;
-    else await this.#wait(weight, waitMs);
+    else await this.#wait(weight);
     try {
       return await task();
     } finally {
@@ -82,7 +82,7 @@ export class Admission {
     }
   }
 
-  #wait(weight: number, waitMs: number): Promise<void> {
+  #wait(weight: number): Promise<void> {
     const { waitingWeightMax, overload } = this.#options;
     if (this.#waiting.size >= this.#waitingMax || this.#waitingWeight + weight > waitingWeightMax)
       throw overload();
@@ -91,7 +91,7 @@ export class Admission {
         this.#waiting.delete(waiter);
         this.#waitingWeight -= weight;
       };
-      const timer = this.#clock.after(waitMs, () => {
+      const timer = this.#clock.after(this.#waitMs, () => {
         remove();
         reject(overload());
         if (this.#options.isOrdered) this.#startWaiting();

@@ -4,9 +4,8 @@
  * hundred readers delay a heartbeat no more than one reader does. In the simulator's virtual time, a computation takes
  * no time and therefore never has to wait.
  *
- * Each computation has an `owner`: the host that asked for it, '' (the default) for the process's own work, or the name of a
- * kind of work that needs its own queue. Owners get the budget in round-robin order, so the wait of one owner does not grow
- * with the number of another's computations.
+ * Each kind of work has its own queue, and the queues get the budget in round-robin order. For example, the search for late cron jobs
+ * does not wait behind a thousand reads.
  */
 import { ExpectedError } from '../errors.ts';
 import type { Clock } from '../host.ts';
@@ -14,6 +13,8 @@ import type { Clock } from '../host.ts';
 /** A computation that may be paused at each `yield`. The steps between them should take about a millisecond at most. */
 export type Work<Result> = Generator<void, Result, void>;
 export type SliceClock = Pick<Clock, 'nowMs'>;
+/** The kinds of work. `own` is the default, for the work of the process itself. */
+type Queue = 'own' | 'reads' | 'streams' | 'answers' | 'sync' | `pings to ${'late' | 'punctual'} agents`;
 
 /**
  * Time budget per turn of the event loop. New computations get this much time together, and so do paused computations.
@@ -25,10 +26,12 @@ export const sliceMs = 3;
  * shorter than the time for which a follower that forwarded the read waits for the leader's answer.
  */
 export const readWaitMsMax = 3_000;
-/** Maximum number of reads of one owner that wait for their start. */
+/** Maximum number of reads that wait for their start. */
 export const readsWaitingMax = 16_384;
-/** Time per turn in which `runPromptly` runs steps without queueing them: for one owner, and for all owners together. */
-const promptMsMax = { owner: 10, all: 30 };
+/** Time per turn in which `runPromptly` runs steps without queueing them. */
+const promptMsMax = 30;
+/** A step that takes longer than this suspends its queue; see `charge`. */
+const longStepMs = 10;
 
 /**
  * A function that continues one computation until the time budget is used up. It returns true when the computation has
@@ -40,15 +43,13 @@ type Job = () => boolean;
  * Computations that have not started yet. They have their own queue, so that a small read does not wait for large reads
  * to finish.
  */
-const newJobs = new Map<string, Job[]>();
+const newJobs = new Map<Queue, Job[]>();
 /** Jobs that have started but ran out of time, oldest first. */
-const pausedJobs = new Map<string, Job[]>();
-/** The number of time slices that each owner's list of paused jobs has had. */
+const pausedJobs = new Map<Queue, Job[]>();
+/** The number of time slices that each queue's list of paused jobs has had. */
 const slicesOfPaused = new WeakMap<Job[], number>();
-/** The owners that are skipped after a long step, each with a function that is called once per turn and tells whether that is over. */
-const suspended = new Map<string, () => boolean>();
-/** The time that each owner has used in `runPromptly` in this turn. */
-const promptMs = new Map<string, number>();
+/** The queues that are skipped after a long step, each with a function that is called once per turn and tells whether that is over. */
+const suspended = new Map<Queue, () => boolean>();
 let usedMs = 0;
 let isTurnScheduled = false;
 
@@ -57,7 +58,11 @@ let isTurnScheduled = false;
  * immediately if this turn of the event loop has time left, and otherwise in a later turn. Other code can run at each
  * `yield`, so `work` must read mutable state without a `yield` in between.
  */
-export function runSliced<Result>(clock: SliceClock, work: Work<Result>, owner = ''): Promise<Result> {
+export function runSliced<Result>(
+  clock: SliceClock,
+  work: Work<Result>,
+  queue: Queue = 'own',
+): Promise<Result> {
   return new Promise((resolve, reject) => {
     const job = () => {
       const beganMs = clock.nowMs();
@@ -71,42 +76,42 @@ export function runSliced<Result>(clock: SliceClock, work: Work<Result>, owner =
         reject(error);
         return true;
       } finally {
-        charge(clock, owner, clock.nowMs() - beganMs);
+        charge(clock, queue, clock.nowMs() - beganMs);
       }
     };
-    if (isBudgetUsed() || suspended.has(owner)) enqueue(newJobs, owner, job);
-    else if (!job()) enqueue(pausedJobs, owner, job);
+    if (isBudgetUsed() || suspended.has(queue)) enqueue(newJobs, queue, job);
+    else if (!job()) enqueue(pausedJobs, queue, job);
   });
 }
 
 /** Runs a single synchronous function under the same time budget as `runSliced`. */
-export function runStep<Result>(clock: SliceClock, step: () => Result, owner = ''): Promise<Awaited<Result>> {
+export function runStep<Result>(
+  clock: SliceClock,
+  step: () => Result,
+  queue: Queue = 'own',
+): Promise<Awaited<Result>> {
   // biome-ignore lint/correctness/useYield: one step has no pause
   function* work(): Work<Result> {
     return step();
   }
-  return runSliced(clock, work(), owner) as Promise<Awaited<Result>>;
+  return runSliced(clock, work(), queue) as Promise<Awaited<Result>>;
 }
 
 /**
  * Runs a step that is usually tiny and should not wait for reads, such as the filter of a subscriber. Returns the result
- * at once while the owner has time left in this turn. Otherwise it queues the step like `runStep`, and returns a promise.
+ * at once while this turn has time left. Otherwise it queues the step like `runStep`, and returns a promise.
  */
 export function runPromptly<Result>(
   clock: SliceClock,
   step: () => Result,
-  owner = '',
+  queue: Queue = 'streams',
 ): Result | Promise<Awaited<Result>> {
-  const ownMs = promptMs.get(owner) ?? 0;
-  if (ownMs >= promptMsMax.owner || usedMs >= promptMsMax.all || suspended.has(owner))
-    return runStep(clock, step, owner);
+  if (usedMs >= promptMsMax || suspended.has(queue)) return runStep(clock, step, queue);
   const beganMs = clock.nowMs();
   try {
     return step();
   } finally {
-    const ms = clock.nowMs() - beganMs;
-    if (ms > 0) promptMs.set(owner, ownMs + ms);
-    charge(clock, owner, ms);
+    charge(clock, queue, clock.nowMs() - beganMs);
   }
 }
 
@@ -114,12 +119,8 @@ export function runPromptly<Result>(
  * Runs the first step of a read under the time budget, like `runStep`. Rejects with TOO_MANY_READS, without running it,
  * if too many reads are queued or this read has waited too long.
  */
-export function startRead<Result>(
-  clock: SliceClock,
-  read: () => Result,
-  owner = '',
-): Promise<Awaited<Result>> {
-  if ((newJobs.get(owner)?.length ?? 0) >= readsWaitingMax)
+export function startRead<Result>(clock: SliceClock, read: () => Result): Promise<Awaited<Result>> {
+  if ((newJobs.get('reads')?.length ?? 0) >= readsWaitingMax)
     return Promise.reject(new ExpectedError('TOO_MANY_READS'));
   const deadlineMs = clock.nowMs() + readWaitMsMax;
   return runStep(
@@ -128,7 +129,7 @@ export function startRead<Result>(
       if (clock.nowMs() > deadlineMs) throw new ExpectedError('TOO_MANY_READS');
       return read();
     },
-    owner,
+    'reads',
   );
 }
 
@@ -161,20 +162,20 @@ export function countTime(ms: number): void {
 }
 
 /**
- * Charges `ms` to the budget. A step cannot be interrupted, so a host whose step took many slices is skipped for as many
+ * Charges `ms` to the budget. A step cannot be interrupted, so a queue whose step took many slices is skipped for as many
  * turns, but for no longer than the step took. Otherwise every turn of the event loop could contain such a step.
  */
-function charge(clock: SliceClock, owner: string, ms: number): void {
+function charge(clock: SliceClock, queue: Queue, ms: number): void {
   countTime(ms);
-  if (owner === '' || ms <= promptMsMax.owner) return;
+  if (queue === 'own' || ms <= longStepMs) return;
   const untilMs = clock.nowMs() + ms;
   let turns = ms / sliceMs;
-  suspended.set(owner, () => --turns < 0 || clock.nowMs() >= untilMs);
+  suspended.set(queue, () => --turns < 0 || clock.nowMs() >= untilMs);
 }
 
-function enqueue(queues: Map<string, Job[]>, owner: string, job: Job): void {
-  const jobs = queues.get(owner);
-  if (jobs === undefined) queues.set(owner, [job]);
+function enqueue(queues: Map<Queue, Job[]>, queue: Queue, job: Job): void {
+  const jobs = queues.get(queue);
+  if (jobs === undefined) queues.set(queue, [job]);
   else jobs.push(job);
   scheduleTurn();
 }
@@ -184,9 +185,8 @@ function scheduleTurn(): void {
   isTurnScheduled = true;
   setImmediate(() => {
     isTurnScheduled = false;
-    promptMs.clear();
-    for (const [owner, isOver] of suspended) if (isOver()) suspended.delete(owner);
-    // Decide once per turn, so that a long step of a paused job does not keep its owner's new jobs from ever starting.
+    for (const [queue, isOver] of suspended) if (isOver()) suspended.delete(queue);
+    // Decide once per turn, so that a long step of a paused job does not keep its queue's new jobs from ever starting.
     const skipped = new Set(suspended.keys());
     runQueues(pausedJobs, skipped, continueJob);
     runQueues(newJobs, skipped, startJob);
@@ -194,18 +194,18 @@ function scheduleTurn(): void {
   });
 }
 
-/** Runs jobs until the time budget is used up. An owner that still has jobs then moves to the end of the order. */
+/** Runs jobs until the time budget is used up. A queue that still has jobs then moves to the end of the order. */
 function runQueues(
-  queues: Map<string, Job[]>,
-  skipped: ReadonlySet<string>,
-  runOne: (jobs: Job[], owner: string) => void,
+  queues: Map<Queue, Job[]>,
+  skipped: ReadonlySet<Queue>,
+  runOne: (jobs: Job[], queue: Queue) => void,
 ): void {
   usedMs = 0;
-  for (const [owner, jobs] of queues) {
-    if (skipped.has(owner)) continue;
-    while (jobs.length > 0 && !isBudgetUsed()) runOne(jobs, owner);
-    queues.delete(owner);
-    if (jobs.length > 0) queues.set(owner, jobs);
+  for (const [queue, jobs] of queues) {
+    if (skipped.has(queue)) continue;
+    while (jobs.length > 0 && !isBudgetUsed()) runOne(jobs, queue);
+    queues.delete(queue);
+    if (jobs.length > 0) queues.set(queue, jobs);
     if (isBudgetUsed()) return;
   }
 }
@@ -218,7 +218,7 @@ function continueJob(jobs: Job[]): void {
   if (jobs[at]!()) jobs.splice(at, 1);
 }
 
-function startJob(jobs: Job[], owner: string): void {
+function startJob(jobs: Job[], queue: Queue): void {
   const job = jobs.shift()!;
-  if (!job()) enqueue(pausedJobs, owner, job);
+  if (!job()) enqueue(pausedJobs, queue, job);
 }

@@ -3,49 +3,32 @@
  * a woken stream continues in promise callbacks, whose time `scheduler.ts` cannot measure.
  */
 
-/** Maximum number of streams of one owner that are woken together. */
+/** Maximum number of streams that are woken together. */
 export const wakesAtOnceMax = 512;
 
 export class WakeQueue {
-  /** The waiting streams of each owner, longest wait first. */
-  readonly #waiting = new Map<string, Set<() => void>>();
-  /** For each set that is partly woken, the number of streams that are left for later turns. */
-  #left: Map<Set<() => void>, number> | undefined;
+  /**
+   * The functions that wake the waiting streams, longest wait first. Each must delete itself from this set. It can be called without
+   * a change, so the stream must check its condition again.
+   */
+  readonly waiting = new Set<() => void>();
+  /** The number of streams that are left for later turns. */
+  #left = 0;
 
-  get isEmpty(): boolean {
-    return this.#waiting.size === 0;
-  }
-
-  /** `wake` must call `delete`. It can be called without a change, so the stream must check its condition again. */
-  add(owner: string, wake: () => void): void {
-    this.#waiting.set(owner, (this.#waiting.get(owner) ?? new Set<() => void>()).add(wake));
-  }
-
-  delete(owner: string, wake: () => void): void {
-    const waiting = this.#waiting.get(owner);
-    if (waiting?.delete(wake) && waiting.size === 0) this.#waiting.delete(owner);
-  }
-
-  /** Wakes all streams that wait now: the first of each owner at once, and the others in later turns. */
+  /** Wakes all streams that wait now: the first at once, and the others in later turns. */
   wakeAll(): void {
-    for (const waiting of this.#waiting.values()) {
-      if (this.#left?.has(waiting)) this.#left.set(waiting, waiting.size);
-      else this.#wake(waiting, waiting.size);
-    }
+    const isWaking = this.#left > 0;
+    this.#left = this.waiting.size;
+    if (!isWaking) this.#wakeSome();
   }
 
-  #wake(waiting: Set<() => void>, count: number): void {
-    let woken = 0;
-    for (const wake of waiting) {
+  #wakeSome(): void {
+    let count = Math.min(this.#left, wakesAtOnceMax);
+    this.#left -= count;
+    for (const wake of this.waiting) {
+      if (--count < 0) break;
       wake();
-      if (++woken >= Math.min(count, wakesAtOnceMax)) break;
     }
-    if (woken >= count || waiting.size === 0) {
-      this.#left?.delete(waiting);
-      return;
-    }
-    this.#left ??= new Map();
-    const left = this.#left.set(waiting, count - woken);
-    setImmediate(() => this.#wake(waiting, left.get(waiting)!));
+    if (this.#left > 0) setImmediate(() => this.#wakeSome());
   }
 }

@@ -5,23 +5,23 @@
 import { StoredEvent } from './event-cache.ts';
 
 export const pagesHeldMax = 256;
-/** Maximum number of simultaneous disk reads for the subscribers of one host. */
-export const readsPerOwnerMax = 8;
+/** Maximum number of simultaneous disk reads for subscribers. */
+export const diskReadsMax = 8;
 
 export class DiskPages {
   /** The pages in use, oldest first. */
   readonly #held = new Set<StoredEvent[]>();
-  readonly #reads = new Map<string, { running: number; readonly waiting: Array<() => void> }>();
+  /** The reads that wait for their start; each subscriber has at most one. */
+  readonly #waiting: Array<() => void> = [];
+  #running = 0;
 
   /**
-   * Calls `read` when `owner` may start another read, and returns the page. If too many pages are in use, the oldest is
+   * Calls `read` when another read may start, and returns the page. If too many pages are in use, the oldest is
    * emptied, and its subscriber must read the remaining events again.
    */
-  async read(owner: string, read: () => Promise<readonly StoredEvent[]>): Promise<readonly StoredEvent[]> {
-    const reads = this.#reads.get(owner) ?? { running: 0, waiting: [] };
-    this.#reads.set(owner, reads);
-    if (reads.running < readsPerOwnerMax) reads.running += 1;
-    else await new Promise<void>((resolve) => reads.waiting.push(resolve));
+  async read(read: () => Promise<readonly StoredEvent[]>): Promise<readonly StoredEvent[]> {
+    if (this.#running < diskReadsMax) this.#running += 1;
+    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
     try {
       // Copy the bytes, because a view would keep the whole page in memory for the one event that is being sent.
       const page = (await read()).map(({ offset, json }) => new StoredEvent(offset, Buffer.from(json)));
@@ -33,9 +33,9 @@ export class DiskPages {
       }
       return page;
     } finally {
-      const startNext = reads.waiting.shift();
+      const startNext = this.#waiting.shift();
       if (startNext !== undefined) startNext();
-      else if (--reads.running === 0) this.#reads.delete(owner);
+      else this.#running -= 1;
     }
   }
 

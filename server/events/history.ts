@@ -63,15 +63,15 @@ export class History {
 
   /**
    * Returns the history of a check or node. `access` is checked for each output separately, because the check's id may
-   * have belonged to another service earlier. `owner` is charged for the time slices.
+   * have belonged to another service earlier.
    */
-  async read(query: HistoryQuery, access: Access = fullAccess, owner = ''): Promise<HistoryAnswer> {
+  async read(query: HistoryQuery, access: Access = fullAccess): Promise<HistoryAnswer> {
     const { source, clock } = this.#ports;
     await this.index.catchUp();
     const { last: offset, logId } = source;
     const knownMs = await this.#knownFromMs();
     const ids = [query.check, ''];
-    const timelines = await runSliced(clock, timelinesOf(this.index.columns, query.node, ids), owner);
+    const timelines = await runSliced(clock, timelinesOf(this.index.columns, query.node, ids), 'reads');
     const untilWallMs = clock.wallMs();
     const [own, ofNode] = ids.map((check) =>
       this.#spans({ ...query, check }, timelines.get(check), knownMs, untilWallMs),

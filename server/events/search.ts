@@ -40,13 +40,11 @@ export interface SearchPorts {
 
 /**
  * Returns the newest events that match the search and that `access` may read. Throws BAD_REQUEST for an invalid filter.
- * `owner` is charged for the time slices.
  */
 export async function searchEvents(
   { index, clock, catalog }: SearchPorts,
   search: EventSearch,
   access: Access,
-  owner = '',
 ): Promise<Omit<FoundEvents, 'logId' | 'gaps'>> {
   const { filter, text, limit, sinceWallMs } = search;
   const hasExpression = compileEventFilter({ ...everyEvent, expression: filter.expression }, () => undefined);
@@ -58,7 +56,7 @@ export async function searchEvents(
   const offsets = await runSliced(
     clock,
     candidates(columns, bounded, catalog(), access, countMax + 1),
-    owner,
+    'reads',
   );
   const events: FoundEvents['events'][number][] = [];
   let usedMs = 0;
@@ -76,7 +74,7 @@ export async function searchEvents(
       usedMs += clock.nowMs() - beganMs;
       return isMatch;
     };
-    if (await runPromptly(clock, matches, owner))
+    if (await runPromptly(clock, matches, 'reads'))
       events.push({ event: withReadableServices(access, event), checkName });
     if (events.length === limit || usedMs >= computingMsMax) break;
   }

@@ -59,8 +59,6 @@ export interface SubscriptionRequest {
    * filter. Default: false.
    */
   readonly positions?: boolean;
-  /** Who is charged for the time of `matches` and for disk reads; see `scheduler.ts`. Default: this process. */
-  readonly owner?: string;
 }
 
 /**
@@ -114,7 +112,6 @@ class Cursor {
   readonly #ports: SubscriptionPorts;
   readonly #matches: (event: HealthEvent) => boolean;
   readonly #signal: AbortSignal;
-  readonly #owner: string;
   /** Last offset that was delivered or skipped. */
   #at: number;
   #skipped = 0;
@@ -125,7 +122,6 @@ class Cursor {
     this.#ports = ports;
     this.#matches = request.matches;
     this.#signal = signal;
-    this.#owner = request.owner ?? '';
     this.#at = request.after ?? ports.source.last;
     this.#toldMs = ports.clock.nowMs();
   }
@@ -212,7 +208,7 @@ class Cursor {
     const { source } = this.#ports;
     try {
       const read = async () => (this.#signal.aborted ? [] : source.read(this.#at, page));
-      return source.readRecent(this.#at, page) ?? (await source.diskPages.read(this.#owner, read));
+      return source.readRecent(this.#at, page) ?? (await source.diskPages.read(read));
     } catch (error) {
       // The events were trimmed in the meantime. The next iteration of `readOn` tells the subscriber that they are
       // gone.
@@ -241,7 +237,7 @@ class Cursor {
 
   /** Runs `#filter` under the time budget, because filters can be slow and one event wakes all subscribers. */
   #take(stored: StoredEvent): SubscriptionItem | undefined | Promise<SubscriptionItem | undefined> {
-    return runPromptly(this.#ports.clock, () => this.#filter(stored), this.#owner);
+    return runPromptly(this.#ports.clock, () => this.#filter(stored));
   }
 
   /** Moves to an event, and returns what the subscriber must be sent, if anything. */
@@ -278,8 +274,8 @@ class Cursor {
   #waitForAppend(timeoutMs: number): Promise<void> {
     const { source, clock } = this.#ports;
     return sleep(clock, timeoutMs, this.#signal, (wake) => {
-      source.subscribers.add(this.#owner, wake);
-      return () => source.subscribers.delete(this.#owner, wake);
+      source.subscribers.waiting.add(wake);
+      return () => source.subscribers.waiting.delete(wake);
     });
   }
 }

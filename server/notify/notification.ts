@@ -27,7 +27,7 @@ export interface Alert {
   readonly healthyMs?: number | undefined;
   /** True if the text must state no duration, because the servers' clock may be wrong after a boot, or history was lost. */
   readonly isDurationUncertain?: boolean | undefined;
-  /** For a whole service, the host to whose share of notifications it counts. See `host-shares.ts`. */
+  /** For a whole service, the host under which it is listed and queued. See `hostOfProblem`. */
   readonly host?: string | undefined;
   /** Labels of the check, plus the label `datacenter`. */
   readonly labels: Readonly<Record<string, string>>;

@@ -9,9 +9,10 @@
  */
 
 import { Backoff } from '../../proto/tasks.ts';
-import { hostOfAlert } from './host-shares.ts';
+import { hostOfAlert } from './alert-list.ts';
 import { LaneOrder } from './lane-order.ts';
 import type { DeliveryResult } from './notification.ts';
+import { combinedLane } from './reconcile/mass-failure.ts';
 import type { Notice } from './records.ts';
 
 export interface Attempt {
@@ -122,16 +123,6 @@ export class Outbox {
     return this.#count;
   }
 
-  /** Returns how many notifications are waiting about each host. This reads all lanes. */
-  countsByHost(): Map<string, number> {
-    const counts = new Map<string, number>();
-    for (const lane of this.#lanes.values()) {
-      const host = this.#order.hostOf(lane)!;
-      counts.set(host, (counts.get(host) ?? 0) + lane.length);
-    }
-    return counts;
-  }
-
   /** Why the last attempt failed; '' after a success. */
   get lastError(): string {
     return this.#lastError;
@@ -211,8 +202,10 @@ export class Outbox {
     lane.push({ notice, isRefresh, attempts: 0, notBeforeClusterMs: 0, isSending: false });
     const hosts = notice.alerts.map(hostOfAlert);
     const host = this.#order.hostOf(lane) ?? hosts[0] ?? '';
-    // A lane about several hosts is served like a host of its own.
-    const owner = hosts.every((each) => each === host) ? host : `lane ${notice.lane}`;
+    // A lane about several hosts is served like a host of its own. So is the combined lane, for which the new failures of all hosts wait
+    // while the queue is full.
+    const isShared = notice.lane === combinedLane || hosts.some((each) => each !== host);
+    const owner = isShared ? `lane ${notice.lane}` : host;
     this.#order.set(lane, owner, this.#order.isUrgent(lane) || (!isRefresh && isUrgent(notice)));
     this.#isCombined = false;
     this.#count += 1;

@@ -3,7 +3,6 @@
  * delay.
  */
 import type { RouteConfig, Severity } from '../../proto/schema/notify/settings.ts';
-import { instanceKeys } from './instance-patterns.ts';
 import { isActive } from './route-hours.ts';
 import { matches, type Subject } from './route-match.ts';
 
@@ -71,26 +70,14 @@ export function serviceRecipientsOf(
 /** The routes that each instance matches. When one of thousands of instances changes, only that one is compared again. */
 const matchedRoutes = new WeakMap<readonly RouteConfig[], WeakMap<Subject, string>>();
 
-/** Number of new instances up to which comparing each with the routes is cheaper than grouping them first. */
-const comparedDirectlyMax = 16;
-
 /** Leaves out each instance of one service that matches the same routes as an earlier one. */
 export function differentlyRouted(routes: readonly RouteConfig[], instances: Iterable<Subject>): Subject[] {
   const known = matchedRoutes.get(routes) ?? new WeakMap<Subject, string>();
   matchedRoutes.set(routes, known);
   const first = new Map<string, Subject>();
-  const all = [...instances];
-  const isMany = all.filter((instance) => !known.has(instance)).length > comparedDirectlyMax;
-  const keyOf = isMany ? instanceKeys(routes) : (instance: Subject) => instance;
-  const byKey = new Map<string | Subject, string>();
-  const compare = (instance: Subject) => {
-    const key = keyOf(instance);
-    if (!byKey.has(key))
-      byKey.set(key, routes.map(({ match }) => Number(matches(match, instance, 'critical'))).join(''));
-    return byKey.get(key)!;
-  };
-  for (const instance of all) {
-    const matched = known.get(instance) ?? compare(instance);
+  for (const instance of instances) {
+    const matched =
+      known.get(instance) ?? routes.map(({ match }) => Number(matches(match, instance, 'critical'))).join('');
     known.set(instance, matched);
     if (!first.has(matched)) first.set(matched, instance);
   }

@@ -2,7 +2,7 @@
 
 import { dataSize } from '../catalog/data-size.ts';
 import { inFairOrder } from '../fsm/fair-order.ts';
-import { alertBytesMax, hostOfAlert, orderedAlerts, sharedLabels } from './host-shares.ts';
+import { alertBytesMax, hostOfAlert, orderedAlerts, sharedLabels } from './alert-list.ts';
 import type { Alert } from './notification.ts';
 import { isUrgent } from './outbox.ts';
 import { shortOutput } from './reconcile/content.ts';

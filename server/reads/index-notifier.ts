@@ -62,7 +62,7 @@ export class IndexNotifier {
   }
 
   /**
-   * Yields the index of the query's result each time it rises, starting above `after`, until `signal` aborts. `owner` is charged for the time.
+   * Yields the index of the query's result each time it rises, starting above `after`, until `signal` aborts.
    * `delayMs` says how long to hold back an index, except for the first one if `after` is 0. Default: not at all.
    */
   async *indexes<Query>(
@@ -70,7 +70,6 @@ export class IndexNotifier {
     query: Query,
     after: number,
     signal: AbortSignal,
-    owner = '',
   ): AsyncGenerator<{ index: number }, void, undefined> {
     let last = after;
     // Reading the index and starting to wait are one step, so that no change is missed in between.
@@ -79,10 +78,10 @@ export class IndexNotifier {
       const index = indexOf(read, this.#state(), query);
       return index > last
         ? { index }
-        : { index, change: this.#change(read.topics(this.#state(), query), signal, owner) };
+        : { index, change: this.#change(read.topics(this.#state(), query), signal) };
     };
     while (!signal.aborted) {
-      const found = runPromptly(this.#clock, look, owner);
+      const found = runPromptly(this.#clock, look);
       const { index, change } = found instanceof Promise ? await found : found;
       if (index > last) {
         const delayMs = last === 0 ? 0 : (read.delayMs?.(index) ?? 0);
@@ -96,22 +95,22 @@ export class IndexNotifier {
     }
   }
 
-  #change(topics: readonly string[], signal: AbortSignal, owner: string): Promise<void> {
+  #change(topics: readonly string[], signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const wake = () => {
         signal.removeEventListener('abort', wake);
         for (const topic of topics) {
-          const waiting = this.#waiting.get(topic);
-          waiting?.delete(owner, wake);
-          if (waiting?.isEmpty && this.#waiting.delete(topic)) this.#countPrefix(topic, -1);
+          const waiting = this.#waiting.get(topic)?.waiting;
+          waiting?.delete(wake);
+          if (waiting?.size === 0 && this.#waiting.delete(topic)) this.#countPrefix(topic, -1);
         }
         resolve();
       };
       for (const topic of topics) {
-        const waiting = this.#waiting.get(topic) ?? new WakeQueue();
-        if (waiting.isEmpty) this.#countPrefix(topic, 1);
-        waiting.add(owner, wake);
-        this.#waiting.set(topic, waiting);
+        const queue = this.#waiting.get(topic) ?? new WakeQueue();
+        if (queue.waiting.size === 0) this.#countPrefix(topic, 1);
+        queue.waiting.add(wake);
+        this.#waiting.set(topic, queue);
       }
       signal.addEventListener('abort', wake, { once: true });
     });

@@ -27,11 +27,6 @@ export interface Caller {
   /** See `RpcPeer.connectionId`. */
   readonly connectionId?: number | undefined;
   /**
-   * Who is charged for the time slices of this request (`proto/slices/scheduler.ts`): the client host, or else the server
-   * and the token, because a forwarded request does not name its host. It can contain a secret, so never log it.
-   */
-  readonly owner: string;
-  /**
    * The credentials to pass along when a call is forwarded for this caller, so that the next server applies the same
    * permissions.
    */
@@ -68,13 +63,12 @@ export function secretOn(isRemotePort: boolean, secret: string): string {
 
 export function callerOf(context: MethodContext, peer: RpcPeer): Caller {
   const { nodeId, connectionId } = peer;
-  const owner = peer.hostKey ?? `${nodeId} ${peer.token ?? ''}`;
   const kind = peer.inProcess === true ? 'local' : peer.kind;
   const remoteHost = peer.isRemote ? peer.node : undefined;
   // Everything is allowed without ACLs, and for a server or the agent in a server's process. If such a caller does send
   // a token, it is acting for an API client, and that token's permissions apply.
   if (context.tokens === null || (kind !== 'agent' && peer.token === undefined)) {
-    return { kind, nodeId, connectionId, remoteHost, owner, credentials: {}, access: unrestricted };
+    return { kind, nodeId, connectionId, remoteHost, credentials: {}, access: unrestricted };
   }
   const token = secretOn(peer.isRemote === true, peer.token ?? '');
   const caller: Caller = {
@@ -82,7 +76,6 @@ export function callerOf(context: MethodContext, peer: RpcPeer): Caller {
     nodeId,
     connectionId,
     remoteHost,
-    owner,
     credentials: { token },
     access: context.tokens.follow(token),
   };

@@ -8,7 +8,6 @@ import type { CallMethod, RpcHandlers, RpcMethod, RpcPeer, StreamMethod } from '
 import { parseUntrusted } from '../../proto/schema/parse-untrusted.ts';
 import { startRead } from '../../proto/slices/scheduler.ts';
 import { type Caller, callerOf } from './caller.ts';
-import { ForwardingLimits } from './forwarding-limits.ts';
 import { type Method, MethodRequest, type PerRequest } from './method.ts';
 import { type MethodContext, untilStopped } from './methods/context.ts';
 import { methods } from './methods/index.ts';
@@ -26,20 +25,16 @@ const replicationMsMax = 2_000;
 const replicationPollMs = 20;
 
 export function makeHandlers(context: MethodContext): RpcHandlers {
-  const limits = new ForwardingLimits(context.clock);
-  // Whatever a method sends to other servers for a client host counts toward the limits of that host.
-  const contextOf = ({ hostKey }: RpcPeer): MethodContext =>
-    hostKey === undefined ? context : { ...context, rpc: (id) => limits.limit(hostKey, id, context.rpc(id)) };
   const runners = { calls: runCall, messages: runMessage, streams: runStream };
   const handlers: Record<Method['kind'], Record<string, unknown>> = { calls: {}, messages: {}, streams: {} };
   for (const [name, method] of Object.entries(methods)) {
     const named = { ...method, name } as never;
     handlers[method.kind][name] = (raw: unknown, peer: RpcPeer, signal: AbortSignal) =>
-      runners[method.kind](contextOf(peer), named, raw, peer, signal);
+      runners[method.kind](context, named, raw, peer, signal);
   }
   return {
     ...(handlers as RpcHandlers),
-    limitOf: (name, peer) => limitOf(contextOf(peer), name, peer),
+    limitOf: (name, peer) => limitOf(context, name, peer),
     answerAtOnce: (name, params, peer) =>
       name === 'remote.ping' ? answerValidPing(context, params, peer) : undefined,
   };
@@ -72,7 +67,7 @@ async function runCall(
   const handle = (given: unknown) => {
     request.authorize();
     return isList
-      ? startRead(clock, () => method.handle(parsed ?? given, request), caller.owner)
+      ? startRead(clock, () => method.handle(parsed ?? given, request))
       : method.handle(parsed ?? given, request);
   };
   if (evaluate(method.runsOn, params, request) === 'any') return handle(params);
@@ -92,6 +87,7 @@ async function runCall(
           timeoutMs,
           relay,
           ...caller.credentials,
+          ...(relay && peer.hostKey !== undefined && { relayHost: peer.hostKey }),
         }),
     });
   return await (method.admit?.(params, request, run) ?? run());

@@ -17,8 +17,7 @@ import {
   type HandshakeErrorReason,
   handshakeErrorReasons,
 } from '../../proto/rpc/handshake/handshake-error.ts';
-import { RequestMemory } from '../../proto/rpc/request-memory.ts';
-import { HostConnections } from './host-connections.ts';
+import { HostBudgets } from './host-budgets.ts';
 
 export interface RejectedConnection {
   readonly remote: Endpoint;
@@ -48,8 +47,7 @@ export class RpcListener {
   readonly #host: RpcHost;
   readonly #options: ListenerOptions;
   readonly #connections = new Set<RpcConnection>();
-  readonly #byHost = new Map<string, HostConnections>();
-  readonly #memory = new RequestMemory();
+  readonly #budgets = new HostBudgets();
   readonly #handshakes = new Set<ByteStream>();
   readonly #rejected = new Map<HandshakeErrorReason, number>(
     handshakeErrorReasons.map((reason) => [reason, 0]),
@@ -146,21 +144,13 @@ export class RpcListener {
     // their address plus the name and id that they claim.
     const key =
       stream.certificate?.()?.enrolledAs ?? `${stream.remote.host} ${result.peer.node} ${result.peer.nodeId}`;
-    const ofHost = this.#byHost.get(key) ?? new HostConnections(this.#host.clock);
-    this.#byHost.set(key, ofHost);
     this.#lastConnectionId += 1;
     const numbered = { ...result, peer: { ...result.peer, connectionId: this.#lastConnectionId } };
     const connection = new RpcConnection(stream, 'listener', numbered, {
       ...this.#host,
-      client: { hostKey: key, memory: this.#memory },
-      onData: () => ofHost.onData(),
-      onRefused: (method, bytes) => ofHost.onRefused(method, bytes),
+      client: { hostKey: key, reserve: (...request) => this.#budgets.reserve(key, ...request) },
     });
-    ofHost.add(connection, stream);
-    void connection.closed.then(() => {
-      ofHost.remove(connection);
-      if (ofHost.isEmpty && this.#byHost.get(key) === ofHost) this.#byHost.delete(key);
-    });
+    this.#budgets.add(key, connection);
     return connection;
   }
 

@@ -81,7 +81,7 @@ export function versionsMethod<Query, Rows>(
         return versions;
       }
       return {
-        versions: await runSliced(context.clock, work(), caller.owner),
+        versions: await runSliced(context.clock, work(), 'reads'),
         epoch: epochOf(fsm.state),
         knownLeader: raftNode.softState.leader !== null,
         lastContactMs: Math.round(raftNode.lastContactMs),
@@ -107,7 +107,7 @@ export function indexesMethod<Query, Rows>(
         const changes = untilStopped(context, signal, (ended) => {
           stopWatching = onLeaderLost(raftNode, context.clock, holdMs, () => ended.abort());
           const query = queryFor(read, given, caller.access());
-          return indexNotifier.indexes(read, query, after, ended.signal, caller.owner);
+          return indexNotifier.indexes(read, query, after, ended.signal);
         });
         let last = after;
         let isResultSmall = true;
@@ -124,7 +124,7 @@ export function indexesMethod<Query, Rows>(
         };
         // A separate function, because a variable of the generator would retain a large result until the next change.
         const nextItem = async (index: number) => {
-          const answer = await runStep(context.clock, nextAnswer, caller.owner);
+          const answer = await runStep(context.clock, nextAnswer, 'reads');
           const isSmall = answer !== null && read.count(answer.rows) <= streamedRowsMax;
           if (answer?.changes === undefined) isResultSmall = isSmall;
           last = answer?.index ?? index;
@@ -164,7 +164,7 @@ async function answerOf<Query, Rows>(
   };
   if (read.isCheap?.(query)) return answer;
   const filtering = read.filterInSlices?.(caller.access(), query, answer.rows);
-  if (filtering !== undefined) Object.assign(answer, await runSliced(clock, filtering, caller.owner));
-  answer.rows = await runSliced(clock, selectedRows(read, query, answer.rows, clock), caller.owner);
+  if (filtering !== undefined) Object.assign(answer, await runSliced(clock, filtering, 'reads'));
+  answer.rows = await runSliced(clock, selectedRows(read, query, answer.rows, clock), 'reads');
   return answer;
 }

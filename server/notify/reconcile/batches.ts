@@ -4,7 +4,7 @@
  */
 
 import type { Incident } from '../../fsm/tables/notify.ts';
-import { alertBytesMax, hostOfProblem } from '../host-shares.ts';
+import { alertBytesMax } from '../alert-list.ts';
 import { earliest, never } from '../now.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
 import { isWorse, type News } from './due.ts';
@@ -22,7 +22,6 @@ import { groupBy } from './multi-map.ts';
 import type { Batch, NewsQueue } from './news-queue.ts';
 import type { Pass } from './pass.ts';
 import { collectReturned, hasReturned } from './returned-nodes.ts';
-import { isSecondHost } from './second-host.ts';
 import { recordCost, type Steps } from './steps.ts';
 import type { ReceiverInput } from './types.ts';
 
@@ -41,72 +40,16 @@ export function* batchesOf(pass: Pass, receiver: ReceiverInput, queue: NewsQueue
   const ready = yield* readyBatches(pass, receiver, queue);
   yield* pass.budget.spend(ready.reduce((cost, { news }) => cost + news.length * recordCost, 0));
   if (ready.length === 0 && (hasNews || pass.input.state.outages.size === 0)) return [];
-  const { outbox } = receiver;
-  const flooding = floodingHost(receiver, ready);
-  if (flooding === undefined)
-    return dueBatches(pass, receiver, queue, ready, { hasNews, waiting: outbox.count });
-  // The new problems of that host share an incident of their own, and its notifications do not count against the other hosts.
-  const lane = `${combinedLane}host ${flooding.host}`;
-  const byHost = groupBy(ready, (batch) => hostOfBatch(batch) === flooding.host);
-  const open = recentIncidents(pass, receiver, lane);
-  const own = outbox.isWaiting(lane) ? [] : (byHost.get(true) ?? []);
-  return merged([
-    ...dueBatches(pass, receiver, queue, byHost.get(false) ?? [], {
-      hasNews,
-      waiting: outbox.count - flooding.waiting,
-    }),
-    ...own.map((batch) => (isFresh(batch) ? { ...combine(open, batch.news, ''), lane } : batch)),
-  ]);
-}
-
-/** If the receiver's queue would overflow mostly because of one host, returns that host and how many of its notifications are waiting. */
-function floodingHost(
-  { isForPeople, outbox, waitingMax }: ReceiverInput,
-  ready: readonly Batch[],
-): { host: string; waiting: number } | undefined {
-  const total = outbox.count + ready.length;
-  if (isForPeople || total <= waitingMax) return undefined;
-  const queued = outbox.countsByHost?.() ?? new Map<string, number>();
-  const added = groupBy(ready, hostOfBatch);
-  for (const host of [...queued.keys(), ...added.keys()]) {
-    if (host === null) continue;
-    const waiting = queued.get(host) ?? 0;
-    if (waiting + (added.get(host)?.length ?? 0) > total / 2) return { host, waiting };
-  }
-  return undefined;
-}
-
-/** Returns the host of a batch, or null if the batch is about several hosts. */
-function hostOfBatch({ news }: Batch): string | null {
-  const host = hostOfProblem(news[0]!.problem);
-  return news.every(({ problem }) => hostOfProblem(problem) === host) ? host : null;
-}
-
-function isFresh({ news }: Batch): boolean {
-  return news.every(({ known }) => known === undefined);
-}
-
-function recentIncidents(pass: Pass, receiver: ReceiverInput, lane: string): IndexedIncident[] {
-  return joinable(pass, receiver, lane).filter(
+  const combined = joinable(pass, receiver, combinedLane).filter(
     ({ summary }) => pass.now.clusterMs - summary.addedClusterMs < recentMs,
   );
-}
-
-/** Returns what to send now of the `ready` batches. `waiting` is the number of notifications that count toward the limit of the queue. */
-function dueBatches(
-  pass: Pass,
-  receiver: ReceiverInput,
-  queue: NewsQueue,
-  ready: Batch[],
-  { hasNews, waiting }: { hasNews: boolean; waiting: number },
-): Batch[] {
-  const combined = recentIncidents(pass, receiver, combinedLane);
+  const isFresh = ({ news }: Batch) => news.every(({ known }) => known === undefined);
   const updates = ready.filter((batch) => !isFresh(batch));
   const fresh = ready.filter(isFresh);
   // If the receiver's queue would overflow, combine the new problems into one incident. This is not needed for
   // receivers that people read, such as a chat, because their queue is replaced with one summary when it grows too
   // long.
-  if (!receiver.isForPeople && waiting + fresh.length > receiver.waitingMax) {
+  if (!receiver.isForPeople && receiver.outbox.count + fresh.length > receiver.waitingMax) {
     if (receiver.outbox.isWaiting(combinedLane)) return [];
     return merged([...updates, ...fresh.map((batch) => combine(combined, batch.news, ''))]);
   }
@@ -203,8 +146,7 @@ function groupReadyClusterMs(pass: Pass, { kind, incident, news }: Batch): numbe
     // Do not let a receiver believe for a whole `group_interval` that a critical problem, or its group, is only a warning,
     // or that there is no outage.
     const isUrgent = severity === 'critical' && (!summary!.hasCritical || hasStartedOutage(pass, each));
-    if (isWorse(each) || isUrgent || isSecondHost(incident, summary!, each))
-      return atClusterMs + Math.min(route.groupWaitMs, route.groupIntervalMs);
+    if (isWorse(each) || isUrgent) return atClusterMs + Math.min(route.groupWaitMs, route.groupIntervalMs);
     // Add the problem to the open incident of its group once `group_interval` has passed. Count from the
     // incident's last notification, or from the time when the problem became due if that is earlier.
     // Otherwise each reminder or acknowledgement sent in the meantime would restart the wait.

@@ -14,7 +14,7 @@ import {
   namedAlertsMax,
   orderedAlerts,
   sharedLabels,
-} from '../host-shares.ts';
+} from '../alert-list.ts';
 import { type Alert, alertsMax, type NotificationKind } from '../notification.ts';
 import type { Notice } from '../records.ts';
 import { confirmedMembers, spansLoss } from '../suppression/lost-history.ts';

@@ -2,7 +2,7 @@
 
 import { hash } from 'node:crypto';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
-import { alertBytesMax, hostOfProblem, inListOrder, memberBytes } from '../host-shares.ts';
+import { alertBytesMax, memberBytes } from '../alert-list.ts';
 import { eventLogReceiver } from '../subscribers/alert-events.ts';
 import { lastingMs } from '../suppression/flapping.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
@@ -25,15 +25,12 @@ import type { ReceiverInput } from './types.ts';
 export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Incident[] {
   const before = batch.incident?.members ?? [];
   const knownCount = batch.news.filter(({ known }) => known !== undefined).length;
-  const news = fairly(rareFirst(batch.news)).slice(0, membersMax - before.length + knownCount);
+  const news = rareFirst(batch.news).slice(0, membersMax - before.length + knownCount);
   const added = fittingMembers(pass, receiver, batch, news, before);
   const keys = new Set(added.map(({ key }) => key));
   const kept = before.filter(({ key }) => !keys.has(key)).map(asListed);
   for (const { key } of kept) keys.add(key);
-  const rest = fairly(restOfOutage(pass, receiver.name, batch, keys)).slice(
-    0,
-    Math.max(0, membersMax - keys.size),
-  );
+  const rest = restOfOutage(pass, receiver.name, batch, keys).slice(0, Math.max(0, membersMax - keys.size));
   const others = fittingMembers(pass, receiver, batch, rest, [...added, ...kept]);
   const members = [...added, ...kept, ...others];
   const failing = members.filter(({ current }) => current !== null);
@@ -68,14 +65,6 @@ export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Inciden
   const isFlapping = content.kind === 'firing' && failing.every(({ flapping }) => flapping === 'yes');
   const kind = isFlapping && knownCount === 0 ? 'flapping' : content.kind;
   return [notify(pass, incident, { ...content, kind })];
-}
-
-function fairly(news: News[]): News[] {
-  return inListOrder(
-    news,
-    ({ problem }) => hostOfProblem(problem),
-    ({ severity }) => severity === 'warning',
-  );
 }
 
 /**

@@ -5,7 +5,7 @@
 
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { Incident, Member } from '../../fsm/tables/notify.ts';
-import { hostOfAlert, memberBytes } from '../host-shares.ts';
+import { memberBytes } from '../alert-list.ts';
 import { never } from '../now.ts';
 import { activeRecipients } from '../routing.ts';
 import { lastingMs } from '../suppression/flapping.ts';
@@ -188,7 +188,6 @@ function problemOf(pass: Pass, member: Member): Problem {
 export function summaryOf(pass: Pass, incident: Head, member: Member): MemberSummary {
   const { severity, current, flapping, changedClusterMs, alert, isAcknowledged } = member;
   const isFailing = current !== null;
-  const hasCritical = severity === 'critical' && current !== 'warning';
   const isRecovered =
     !isFailing &&
     (flapping === 'no' || isDeregistered(pass, alert) || pass.hasReached(changedClusterMs + steadyMs));
@@ -201,13 +200,11 @@ export function summaryOf(pass: Pass, incident: Head, member: Member): MemberSum
     hasAcknowledged: isAcknowledged,
     hasNewAcknowledgement:
       isFailing && !isAcknowledged && pass.acknowledgedBy(problemOf(pass, member)) !== null,
-    hasCritical,
+    hasCritical: severity === 'critical' && current !== 'warning',
     outdatedClusterMs: isFailing ? outdatedClusterMsOf(pass, incident, member) : never,
     repeatMs: isFailing ? repeatMsOf(pass, incident, member) : never,
     addedClusterMs: member.notifiedClusterMs,
     bytes: incident.kind === 'single' ? 0 : memberBytes(member),
-    host: isFailing && hostOfAlert(alert),
-    criticalHost: isFailing && hasCritical && hostOfAlert(alert),
   };
 }
 

@@ -11,7 +11,7 @@
  */
 
 import type { Incident } from '../../fsm/tables/notify.ts';
-import { hostOfProblem } from '../host-shares.ts';
+import { hostOfProblem } from '../alert-list.ts';
 import { earliest, never } from '../now.ts';
 import { defaultDelayMs } from '../routing.ts';
 import { outageOf } from '../suppression/outage-guard.ts';

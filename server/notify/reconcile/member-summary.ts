@@ -27,10 +27,6 @@ export interface MemberSummary {
   readonly addedClusterMs: number;
   /** The sum of `memberBytes`; 0 for an incident that no other problem can join. */
   readonly bytes: number;
-  /** The host of the failing members if they all have the same; true if they have several hosts, and false if none is failing. */
-  readonly host: string | boolean;
-  /** The same for the failing members that count for `hasCritical`. */
-  readonly criticalHost: string | boolean;
 }
 
 export const noMembers: MemberSummary = {
@@ -46,8 +42,6 @@ export const noMembers: MemberSummary = {
   repeatMs: never,
   addedClusterMs: -never,
   bytes: 0,
-  host: false,
-  criticalHost: false,
 };
 
 function combined(a: MemberSummary, b: MemberSummary): MemberSummary {
@@ -64,16 +58,7 @@ function combined(a: MemberSummary, b: MemberSummary): MemberSummary {
     repeatMs: Math.min(a.repeatMs, b.repeatMs),
     addedClusterMs: Math.max(a.addedClusterMs, b.addedClusterMs),
     bytes: a.bytes + b.bytes,
-    host: commonHost(a.host, b.host),
-    criticalHost: commonHost(a.criticalHost, b.criticalHost),
   };
-}
-
-function commonHost(a: string | boolean, b: string | boolean): string | boolean {
-  if (b === false) return a;
-  // '' stands for an unknown host, which may be the other one. See `hostOfProblem`.
-  if (a === false || a === '') return b;
-  return b === '' || a === b ? a : true;
 }
 
 /** A segment tree of summaries. After a change of one member among 2,000, the total takes 11 steps. */

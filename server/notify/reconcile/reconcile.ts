@@ -525,7 +525,7 @@ interface IncidentChange {
 }
 
 /** The fields of an incident's summary that decide how long further failures wait to join that incident. */
-const waitFields = ['host', 'criticalHost', 'hasCritical', 'hasAcknowledged'] as const;
+const waitFields = ['hasCritical', 'hasAcknowledged'] as const;
 
 const noInputs: ReadonlySet<string> = new Set();
 

@@ -35,11 +35,7 @@ export interface ReceiverTraits {
 
 export interface ReceiverInput extends ReceiverTraits {
   /** The receiver's queue of undelivered notifications. */
-  readonly outbox: {
-    readonly count: number;
-    isWaiting(lane: string): boolean;
-    countsByHost?(): ReadonlyMap<string, number>;
-  };
+  readonly outbox: { readonly count: number; isWaiting(lane: string): boolean };
 }
 
 export interface ReconcileInput {

@@ -10,7 +10,7 @@ import {
 } from '../../../proto/text/problem-sentence.ts';
 import { beginningOf, endOf } from '../../../proto/text/shorten.ts';
 import { cronCheckId } from '../../fsm/fleet/state.ts';
-import { namedAlertsMax } from '../host-shares.ts';
+import { namedAlertsMax } from '../alert-list.ts';
 import type { Alert, Notification, NotificationKind } from '../notification.ts';
 
 /** The fields of a notification from which its title and text are rendered. */

@@ -22,12 +22,8 @@ export const availabilityMethods = defineMethods(availabilityRpc, {
       const access = caller.access();
       if (!access.readsWhole(kind, name)) throw access.denied(`${kind}:read`, JSON.stringify(name));
     },
-    handle: (query, { consensus, context, caller }) =>
-      runStep(
-        context.clock,
-        () => readAvailability(consensus.fsm.state, query, consensus.now()),
-        caller.owner,
-      ),
+    handle: (query, { consensus, context }) =>
+      runStep(context.clock, () => readAvailability(consensus.fsm.state, query, consensus.now()), 'reads'),
   },
   'availability.report': {
     ...onLeaderIfAny,
@@ -40,7 +36,7 @@ export const availabilityMethods = defineMethods(availabilityRpc, {
       return runSliced(
         context.clock,
         readReport(() => [consensus.fsm.state, consensus.now()], query, access),
-        caller.owner,
+        'reads',
       );
     },
   },

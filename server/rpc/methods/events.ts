@@ -62,7 +62,7 @@ export const eventMethods = defineMethods(eventRpc, {
     access: ({ node, check }, request) => requireChecksRead(node, check === '' ? [] : [check], request),
     runsOn: 'any',
     idempotency: 'read',
-    handle: (query, { consensus, caller }) => consensus.history.read(query, caller.access(), caller.owner),
+    handle: (query, { consensus, caller }) => consensus.history.read(query, caller.access()),
   },
 });
 
@@ -86,7 +86,7 @@ async function searchWholeLog(
     }
   }
   const ports = { index: history.index, clock: context.clock, catalog: () => fsm.state.catalog };
-  const found = await searchEvents(ports, search, caller.access(), caller.owner);
+  const found = await searchEvents(ports, search, caller.access());
   const reason = 'these events are missing on the server that answered';
   const lacking = missing === null ? [] : [{ from: missing.from, to: events.first - 1, reason }];
   return { ...found, gaps: [...lacking, ...fsm.state.events.gaps], logId: events.logId };
@@ -123,14 +123,12 @@ async function subscribeHere(
   signal: AbortSignal,
   progress?: CursorProgress,
 ): Promise<AsyncIterable<SubscriptionItem>> {
-  // Subscribers have their own queue, so that they do not wait for the reads of their host.
-  const owner = `${caller.owner} events`;
   const serviceOf = (node: string, id: string) => consensus.fsm.state.catalog.service(node, id);
   const compile = () =>
     compileSubscription(filter, serviceOf, (node, check) =>
       labelsOf(consensus.fsm.state.catalog.check(node, check)),
     );
-  const isWanted = await runPromptly(context.clock, compile, owner);
+  const isWanted = await runPromptly(context.clock, compile);
   const selects = (event: HealthEvent) => {
     const access = caller.access();
     if (canReadEvent(access, event)) return isWanted(withReadableServices(access, event));
@@ -151,7 +149,7 @@ async function subscribeHere(
     fetchFromPeers: (from: number, until: AbortSignal) =>
       fetchFromPeers(context, { after: from, logId: consensus.events.logId }, until),
   };
-  return subscribe(ports, { after, logId, matches, positions, owner }, signal);
+  return subscribe(ports, { after, logId, matches, positions }, signal);
 }
 
 function recordOf(item: SubscriptionItem, caller: Caller): Read['item'] {

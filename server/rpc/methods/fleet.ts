@@ -87,7 +87,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
   'fleet.indexes': {
     access: ofOwnNode,
     runsOn: 'any',
-    handle: ({ node }, { context, consensus, caller }, signal) =>
+    handle: ({ node }, { context, consensus }, signal) =>
       untilStopped(context, signal, (ended) =>
         consensus.indexNotifier.indexes(
           {
@@ -97,7 +97,6 @@ export const fleetMethods = defineMethods(fleetRpc, {
           null,
           0,
           ended.signal,
-          caller.owner,
         ),
       ),
   },
@@ -105,15 +104,11 @@ export const fleetMethods = defineMethods(fleetRpc, {
   'fleet.work': {
     access: ofOwnNode,
     ...leaderRead,
-    handle: ({ digest, ...host }, { context, consensus, caller }) => {
+    handle: ({ digest, ...host }, { context, consensus }) => {
       const { node } = host;
       const meta = metaOf(consensus.fsm.state, host);
       context.leaderTasks()?.targets?.heardOf(node);
-      return runSliced(
-        context.clock,
-        workOf(consensus.fsm.state, { name: node, meta }, digest),
-        caller.owner,
-      );
+      return runSliced(context.clock, workOf(consensus.fsm.state, { name: node, meta }, digest), 'sync');
     },
   },
   'targets.report': {
@@ -179,7 +174,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
         const run = state.cronRuns.get(name);
         return run === undefined ? [] : [cronJobStatus(state, run)];
       };
-      return (await runSliced(context.clock, mapSliced(names, statusOf), caller.owner)).flat();
+      return (await runSliced(context.clock, mapSliced(names, statusOf), 'reads')).flat();
     },
   },
   'cron.secrets': {
@@ -242,5 +237,5 @@ function readTargets(names: readonly string[], request: MethodRequest) {
   const rows = names.flatMap((name) => (access.allows('node:read', name) && targets.get(name)) || []);
   const monitor = monitorOf(request);
   const statuses = mapSliced(rows, (row) => monitor.statusOf(row));
-  return runSliced(request.context.clock, statuses, request.caller.owner);
+  return runSliced(request.context.clock, statuses, 'reads');
 }

@@ -69,7 +69,7 @@ export const journalMethods = defineMethods(journalRpc, {
   'journal.digest': {
     access: ofOwnNode,
     ...leaderRead,
-    handle: async (params, { context, consensus, caller }) => {
+    handle: async (params, { context, consensus }) => {
       const { identity, journalId, seenIndex, revision, digest } = params;
       await leaderTasksOf(context).lostHistory.checkAgent(identity.node, seenIndex);
       const index = leaderTasksOf(context).lostHistory.signedIndex();
@@ -82,7 +82,7 @@ export const journalMethods = defineMethods(journalRpc, {
         isCurrent &&
         row.id === identity.nodeId &&
         hasHostFields(row, hostFieldsOf(consensus.fsm.state, identity)) &&
-        digest === (await digestOf(context, catalog, identity, caller.owner));
+        digest === (await digestOf(context, catalog, identity));
       if (same) {
         context.leaderTasks()?.agentWatch.compared(identity.node);
         const warning = catalog.check(identity.node, builtInChecks.reachability.id);
@@ -206,12 +206,11 @@ function digestOf(
   { clock }: MethodContext,
   catalog: Catalog,
   identity: AgentIdentity,
-  owner: string,
 ): string | Promise<string> {
   const work = digestSteps(catalog, identity);
   return catalog.sizeOf(identity.node).bytes <= quickDigestBytesMax
     ? runAtOnce(work)
-    : runSliced(clock, work, owner);
+    : runSliced(clock, work, 'sync');
 }
 
 function digestSteps(catalog: Catalog, identity: AgentIdentity): Work<string> {

@@ -42,7 +42,7 @@ export const listMethods = defineMethods(listRpc, {
   'GET /v1/lists/locks': {
     ...anyServer,
     handle: (query, { consensus, caller, context }) =>
-      runSliced(context.clock, listLocks(consensus.fsm.state, caller.access(), query), caller.owner),
+      runSliced(context.clock, listLocks(consensus.fsm.state, caller.access(), query), 'reads'),
   },
   'GET /v1/lists/services': {
     ...anyServer,
@@ -57,7 +57,7 @@ export const listMethods = defineMethods(listRpc, {
       return runSliced(
         request.context.clock,
         listServices(hosts, services, new Set(failing), query),
-        request.caller.owner,
+        'reads',
       );
     },
   },
@@ -66,7 +66,7 @@ export const listMethods = defineMethods(listRpc, {
     handle: async ({ group }, request) => {
       const hosts = hostsOf(request.consensus.fsm.state, allHosts, request.caller.access());
       const { problems } = await readProblems(request, ({ node }) => node !== '');
-      return runSliced(request.context.clock, fleetMap(hosts, problems, group), request.caller.owner);
+      return runSliced(request.context.clock, fleetMap(hosts, problems, group), 'reads');
     },
   },
   'GET /v1/lists/problems': {
@@ -84,11 +84,7 @@ export const listMethods = defineMethods(listRpc, {
           .filter((name) => access.allows('service:read', name)),
       });
       const list = await readProblems(request, (problem) => isAbout(problem, query));
-      const page = await runSliced(
-        request.context.clock,
-        problemPage(list, nodeOf, query),
-        request.caller.owner,
-      );
+      const page = await runSliced(request.context.clock, problemPage(list, nodeOf, query), 'reads');
       const rows = mapSliced(page.entries, ({ problem, nodeKind, group, related, relatedCount }) => ({
         Problem: problemJson(problem, problem.causes),
         NodeKind: nodeKind,
@@ -99,7 +95,7 @@ export const listMethods = defineMethods(listRpc, {
       return {
         Counts: page.counts,
         Matching: page.matching,
-        Rows: await runSliced(request.context.clock, rows, request.caller.owner),
+        Rows: await runSliced(request.context.clock, rows, 'reads'),
       };
     },
   },
@@ -112,7 +108,7 @@ function catalogList<Query extends object, Answer>(
     ...anyServer,
     handle: (query: Query, { consensus, caller, context }: MethodRequest) => {
       const hosts = hostsOf(consensus.fsm.state, { ...allHosts, ...query }, caller.access());
-      return runSliced(context.clock, list(hosts, query), caller.owner);
+      return runSliced(context.clock, list(hosts, query), 'reads');
     },
   };
 }

@@ -143,12 +143,12 @@ const pinged = new WeakSet<AgentConnection>();
  */
 function pingRemoteAgent(context: MethodContext, node: string, nodeId: string, contactAgoMs: number): void {
   // The answers of punctual agents show that the link of a site works, so their pings must not wait behind thousands of others.
-  const owner = contactAgoMs > pingMsMax ? 'pings to late agents' : 'pings to punctual agents';
+  const queue = contactAgoMs > pingMsMax ? 'pings to late agents' : 'pings to punctual agents';
   for (const agent of context.agents(nodeId)) {
     if (agent.node !== node || pinged.has(agent)) continue;
     pinged.add(agent);
     const ping = () => agent.call('agent.ping', { node }, { timeoutMs: remotePingTimeoutMs });
-    void runStep(context.clock, ping, owner)
+    void runStep(context.clock, ping, queue)
       .catch((error: unknown) => {
         if (!isExpected(error)) throw error;
       })

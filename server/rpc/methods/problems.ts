@@ -60,7 +60,7 @@ export const problemMethods = defineMethods(problemsRpc, {
       const kinds = filter.kinds.length > 0 ? filter.kinds : ['problem.*'];
       const matches = compileEventFilter({ ...filter, kinds }, () => undefined);
       const wanted = filterSliced(opened, (event) => canReadEvent(access, event) && matches(event));
-      return { events: await runSliced(context.clock, wanted, caller.owner), ...position };
+      return { events: await runSliced(context.clock, wanted, 'reads'), ...position };
     },
   },
   'node.retire': {
@@ -185,7 +185,7 @@ export async function readProblems(
       withKeys(notifications(problem), eventsOf(problem)),
     );
   }
-  return { problems: await runSliced(context.clock, steps(), caller.owner), ...counts };
+  return { problems: await runSliced(context.clock, steps(), 'reads'), ...counts };
 }
 
 /**

@@ -68,18 +68,6 @@ function deliveries(count: number, recordOf: (serial: number) => object): Flood 
   };
 }
 
-function newCheck(outputBytes: number) {
-  const fields = {
-    notes: '',
-    status: 'passing',
-    output: 'x'.repeat(outputBytes),
-    serviceId: '',
-    type: '',
-    definition: {},
-  };
-  return (serial: number) => ({ kind: 'check.put', check: { id: `c${serial}`, name: 'flood', ...fields } });
-}
-
 async function pingCronJob(server: Host, hosts: Hosts): Promise<void> {
   const { rpc } = await connectAsClient(hosts);
   const token = read(server, 'etc/operator.token');
@@ -107,7 +95,5 @@ export const floodsWithCredentials: Readonly<Record<string, Flood>> = {
     output: '',
     cause: 'check',
   })),
-  'host-many-checks': deliveries(250, newCheck(4_000)),
-  'host-huge-checks': deliveries(1, newCheck(4_000_000)),
   'cron-url': { target: 'server', start: pingCronJob },
 };

@@ -30,29 +30,6 @@ test.each(['http', 'https'])('one port carries megabytes over %s, under any path
   expect(accepted!.certificate!()).toMatchObject({ enrolledAs: 'till', isVerified: true });
 });
 
-test('a receiver that pauses holds the sender back, and gets everything afterwards', async () => {
-  const { url, seen } = await openPort(cluster.certificates);
-  const stream = await dialer.dial(url, till);
-  await roundTrip(stream);
-  stream.setPaused!(true);
-  const [sender] = seen.streams;
-  const piece = Buffer.alloc(256 * 1024);
-  let sent = 0;
-  // The buffers of the kernel take some megabytes.
-  while (sender!.bufferedBytes < 4 * piece.length) {
-    expect(sent).toBeLessThan(64 * 1024 * 1024);
-    sender!.write(piece);
-    sent += piece.length;
-    for (let turn = 0; turn < 30; turn++) await new Promise(setImmediate);
-  }
-  sender!.end();
-  let received = 0;
-  await new Promise((onClose) =>
-    stream.receive({ onData: (chunk) => (received += chunk.length), onDrain() {}, onClose }),
-  );
-  expect(received).toBe(sent);
-});
-
 test('an expired certificate of the CA gets through, marked as such', async () => {
   const { url, seen } = await openPort(cluster.certificates);
   await roundTrip(await dialer.dial(url, await cluster.host('old', -60_000)));

@@ -4,7 +4,6 @@ import { answerWindowBytes } from '../../../proto/rpc/flow-control.ts';
 import { isInterruptedRelay, type LargeAnswer } from '../../../proto/rpc/large-answer.ts';
 import { stalledMsMax } from '../../../proto/rpc/result-sender.ts';
 import { highWaterMark } from '../../../proto/rpc/write-buffer.ts';
-import { ForwardingLimits } from '../../../server/rpc/forwarding-limits.ts';
 import { connected } from './connected.ts';
 import { statusOf } from './memory-network.ts';
 
@@ -118,8 +117,8 @@ test.each([1, 5])(
   async (count) => {
     const answer = answerOf(400);
     const followers = await Promise.all(Array.from({ length: count }, () => connected(serving(answer))));
-    const read = ({ near, clock }: (typeof followers)[number], host: string) =>
-      new ForwardingLimits(clock).limit(host, 'leader', near).call('status', {}, { relay: true });
+    const read = ({ near }: (typeof followers)[number], host: string) =>
+      near.call('status', {}, { relay: true, relayHost: host });
     for (const follower of followers)
       await Promise.allSettled(Array.from({ length: answersPerReaderMax }, () => read(follower, 'slow')));
     const other = (await read(followers[0]!, 'other')) as unknown as LargeAnswer;

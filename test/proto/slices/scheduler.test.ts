@@ -72,15 +72,15 @@ test('under overload the oldest computation ends long before the others', async 
   await Promise.all(all);
 });
 
-test.each([2, 100])('many steps of %i ms for one host do not hold up the work of others', async (ms) => {
+test.each([2, 100])('many steps of %i ms in one queue do not hold up the other queues', async (ms) => {
   const startMs = nowMs;
   const flood = Array.from({ length: 200 }, () => [
-    runStep(clock, spend(ms), 'a'),
-    runSliced(clock, compute(9), 'a'),
+    runStep(clock, spend(ms), 'streams'),
+    runSliced(clock, compute(9), 'streams'),
   ]);
   await Promise.all([
     runSliced(clock, compute(20)),
-    ...Array.from({ length: 20 }, () => startRead(clock, spend(1), 'b')),
+    ...Array.from({ length: 20 }, () => startRead(clock, spend(1))),
   ]);
   expect(nowMs - startMs).toBeLessThan(200);
   await Promise.all(flood.flat());

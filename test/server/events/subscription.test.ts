@@ -3,7 +3,7 @@ import { beforeEach, expect, test, vi } from 'vitest';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 import { draftEvent } from '../../../proto/schema/event-draft.ts';
 import { wakesAtOnceMax } from '../../../proto/slices/wake-queue.ts';
-import { pagesHeldMax, readsPerOwnerMax } from '../../../server/events/disk-pages.ts';
+import { diskReadsMax, pagesHeldMax } from '../../../server/events/disk-pages.ts';
 import { EventLog } from '../../../server/events/event-log.ts';
 import { type SubscriptionRequest, subscribe } from '../../../server/events/subscription.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
@@ -227,19 +227,15 @@ test('an unreadable event is retried with a delay', async () => {
   expect(asked).toBeGreaterThan(1);
 });
 
-test('slow filters of one host run in separate turns, and the subscribers of another host do not wait for them', async () => {
+test('slow filters run in separate turns', async () => {
   let runs = 0;
   const nowMs = clock.nowMs.bind(clock);
   vi.spyOn(clock, 'nowMs').mockImplementation(() => nowMs() + 100 * runs);
-  const slow = Array.from(
-    { length: 50 },
-    () => new Reader({ after: 0, owner: 'a', matches: () => ++runs > 0 }),
-  );
-  const others = Array.from({ length: 50 }, () => new Reader({ after: 0, owner: 'b' }));
+  const slow = Array.from({ length: 50 }, () => new Reader({ after: 0, matches: () => ++runs > 0 }));
   await nextTurn();
   append(1, 2);
-  while (others.some(({ records }) => records.length < 2)) await nextTurn();
-  expect(runs).toBe(1);
+  await nextTurn();
+  expect(runs).toBeLessThanOrEqual(2);
   while (slow.some(({ records }) => records.length < 2)) {
     const before = runs;
     await nextTurn();
@@ -269,22 +265,20 @@ test('subscribers that stop reading retain a limited number of pages, and miss n
     subscribe(ports, { after: 0, logId: '', matches: () => true }, new AbortController().signal),
   );
   await Promise.all(streams.map((stream) => stream.next()));
-  expect(runningMax).toBe(readsPerOwnerMax);
+  expect(runningMax).toBe(diskReadsMax);
   read.mockClear();
   for (const stream of [streams[1]!, streams[0]!])
     expect((await stream.next()).value).toMatchObject({ event: { offset: 2 } });
   expect(read).toHaveBeenCalledOnce();
 });
 
-test('an event wakes the many subscribers of one host over several turns, and none misses an event', async () => {
-  const many = Array.from({ length: 3 * wakesAtOnceMax }, () => new Reader({ after: 0, owner: 'a' }));
-  const other = new Reader({ after: 0, owner: 'b' });
+test('an event wakes many subscribers over several turns, and none misses an event', async () => {
+  const many = Array.from({ length: 3 * wakesAtOnceMax }, () => new Reader({ after: 0 }));
   await nextTurn();
   const turn = nextTurn();
   append(1, 1);
   await turn;
   expect(many.filter(({ records }) => records.length > 0).length).toBe(wakesAtOnceMax);
-  expect(other.records).toHaveLength(1);
   append(2, 2);
   many.pop()!.abort.abort();
   for (let turns = 0; turns < 4; turns++) await nextTurn();

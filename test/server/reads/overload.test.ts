@@ -12,22 +12,20 @@ import { catalogRead } from '../../../server/reads/catalog.ts';
 import { selectedRows } from '../../../server/reads/read.ts';
 import { readAll, startAclCluster } from './acl-cluster.ts';
 
-test('while the queue of one caller is full, its lists get 429, but writes, alias checks and other callers work', async () => {
-  const { clock, follower, createToken, register, wait } = await startAclCluster();
+test('while the queue of reads is full, lists get 429, but writes and alias checks work', async () => {
+  const { clock, createToken, register, wait } = await startAclCluster();
   const rpc = await createToken('reader', readAll);
-  const other = await createToken('other', readAll);
   let isOverloaded = true;
   const fillTurn = () => {
     if (!isOverloaded) return;
     countTime(sliceMs);
-    void runStep(clock, fillTurn, `${follower.id} reader`);
+    void runStep(clock, fillTurn, 'reads');
   };
   for (let count = 0; count < readsWaitingMax; count += 1) fillTurn();
-  const list = (caller = rpc) =>
-    wait(caller.call('catalog.query', { query: { of: 'checks' }, mode: 'default', maxStaleMs: null }));
+  const list = () =>
+    wait(rpc.call('catalog.query', { query: { of: 'checks' }, mode: 'default', maxStaleMs: null }));
   try {
     await expect(list()).rejects.toMatchObject({ status: 429 });
-    expect((await list(other)).rows.checks).not.toEqual([]);
     await register('shop', 'warning');
     expect(await wait(aliasChecksFromCatalog(rpc, 'db-1', 'instance-4'))).toMatchObject([
       { status: 'warning' },

@@ -4,11 +4,11 @@ import { everyEvent } from '../../../proto/filter/event-filter.ts';
 import { connectRpc } from '../../../proto/rpc/client.ts';
 import { streamsServedMax } from '../../../proto/rpc/dispatcher.ts';
 import { encodeFrame } from '../../../proto/rpc/frames.ts';
-import { RequestMemory } from '../../../proto/rpc/request-memory.ts';
+import { HostBudgets } from '../../../server/rpc/host-budgets.ts';
 import { RpcListener } from '../../../server/rpc/listener.ts';
+import { connected } from '../../proto/rpc/connected.ts';
+import { MemoryNetwork, testHost } from '../../proto/rpc/memory-network.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
-import { connected } from './connected.ts';
-import { MemoryNetwork, testHost } from './memory-network.ts';
 
 const at = { host: '127.0.0.2', port: 8300 };
 const readOf = (expression: string) => ({ after: null, logId: '', filter: { ...everyEvent, expression } });
@@ -57,11 +57,27 @@ test.each(['calls', 'streams'])(
 
 test('a host can use all streams of a connection for small watches, but only a few for large ones', () => {
   const open = (count: number, bytes: number) => () => {
-    const memory = new RequestMemory();
-    for (let n = 0; n < count; n++) memory.reserve('a', 'streams', readOf('ServiceName == "shop"'), bytes);
+    const budgets = new HostBudgets();
+    for (let n = 0; n < count; n++) budgets.reserve('a', 'streams', readOf('ServiceName == "shop"'), bytes);
   };
   expect(open(streamsServedMax, 300)).not.toThrow();
   expect(open(32, 3 * 2 ** 20)).toThrow('the streams of this host use too much memory');
+});
+
+test('all calls of one host leave room on the connection from a follower to the leader', async () => {
+  const calls = {
+    status: () => new Promise<never>(() => {}),
+    'node.retire': async () => ({ isRetired: true }),
+  };
+  const { near } = await connected({ calls });
+  const budgets = new HostBudgets();
+  expect(() => {
+    for (let n = 0; n < 20_000; n++) {
+      budgets.reserve('a', 'calls', {}, 0);
+      near.call('status', {}).catch(() => {});
+    }
+  }).toThrow('the calls of this host');
+  expect(await near.call('node.retire', { node: 'b' })).toEqual({ isRetired: true });
 });
 
 test('a stream ends when its ID is used again', async () => {

@@ -2,9 +2,10 @@
 import { expect, test, vi } from 'vitest';
 import type { OwnCheck } from '../../../proto/schema/catalog.ts';
 import { causeOf } from '../../../server/fsm/problems/dependencies.ts';
+import { Outbox } from '../../../server/notify/outbox.ts';
 import { alertsOf } from '../../../server/notify/receivers/alertmanager-alert.ts';
+import { combinedLane } from '../../../server/notify/reconcile/mass-failure.ts';
 import type { Notice } from '../../../server/notify/records.ts';
-import { summarize } from '../../../server/notify/summary.ts';
 import { checkOf, identityOf, serviceOf } from '../fsm-harness.ts';
 import { Scenario } from './scenario.ts';
 
@@ -46,13 +47,13 @@ test.each(['critical', 'warning'] as const)(
   },
 );
 
-test('a host that fills the queue of a receiver does not get the failures of others into its incident', () => {
+test('a host that fills the queue of a receiver does not hide the failure of another', () => {
   const run = new Scenario();
   run.waitingMax = 20;
   run.restart();
   flood(run, 30);
   run.disk('critical', 4);
-  expect(run.take().sort()).toEqual(['ops firing 1: app app app (30)', 'ops firing 1: web (1)']);
+  expect(run.render(run.sent[0]!).text).toContain('web: disk is critical');
 });
 
 test('a summary of the many failures of one host does not replace the notification about another', () => {
@@ -65,72 +66,25 @@ test('a summary of the many failures of one host does not replace the notificati
   expect(run.titles()).toContain('ops web: disk is critical');
 });
 
-test('the message about a group names a host among the many failures of another', () => {
-  const run = new Scenario(grouped);
-  flood(run, 40);
-  run.disk('critical', 9);
-  expect(run.render(run.sent[0]!).text).toContain('web: disk is critical');
-});
-
-test('a group that one host keeps open does not delay the failure of another', () => {
-  const run = new Scenario(grouped);
-  flood(run, 2);
-  run.seconds(20);
-  run.disk('critical', 9);
-  expect(run.sent.filter(isAboutWeb)).toHaveLength(1);
-});
-
-test.each([
-  [5, 5],
-  [40, 8],
-])('of %i critical checks of one host, %i are listed before the warnings of others', (count, listed) => {
-  const run = new Scenario(grouped);
-  flood(run, count);
-  for (const at of range(25))
-    run.check(`w${at}`, { status: 'warning', definition: { StartPeriodMs: 0 } }, `n${at}`);
-  run.seconds(30);
-  const notice = run.sent[0]!;
-  const queued = { ...notice, kind: 'repeat', severity: 'warning' } as const;
-  for (const { alerts } of [notice, summarize([queued, queued])!.content])
-    expect(alerts.findIndex(({ status }) => status === 'warning')).toBe(listed);
-});
-
-test.each(['passing', 'critical'] as const)(
-  'a host does not count twice through min_passing on a %s instance',
+test.each(['critical', 'warning'] as const)(
+  'the message about a group names a %s check among the many failures of another host',
   (status) => {
-    const run = new Scenario(
-      { ...grouped, match: { kind: 'service' } },
-      { ...grouped, match: { check: ['disk', 'c0'] } },
-    );
-    flood(run, 1);
-    for (const node of ['aaa', 'app']) run.instance('a', 'passing', node);
-    run.seconds(70);
-    run.instance('a', status, 'app', { minPassing: 100 });
-    // After this time the service has joined the group, less than one `group_interval` ago.
-    run.seconds(3_560);
-    expect(run.sent.at(-1)?.total).toBe(2);
-    run.disk('critical', 9);
-    expect(run.sent.filter(isAboutWeb)).toHaveLength(1);
+    const run = new Scenario(grouped);
+    flood(run, 1_000);
+    run.disk(status, 9);
+    expect(run.render(run.sent[0]!).text).toContain('web: disk');
   },
 );
 
-test.each([
-  ['different hosts', 5, (at: number) => `n${at}`],
-  ['one host', 2, () => 'db'],
-])(
-  'short failures of %s skip group_interval %i times in a group that another host keeps open',
-  (_, count, nodeOf) => {
-    const run = new Scenario(grouped);
-    flood(run, 1);
-    run.seconds(20);
-    for (const at of range(8))
-      for (const status of ['critical', 'passing'] as const) {
-        run.check(`c${at}`, { status, definition: { StartPeriodMs: 0 } }, nodeOf(at));
-        run.seconds(20);
-      }
-    expect(run.sent).toHaveLength(1 + count);
-  },
-);
+test('the combined notification of a full queue does not wait for that queue', () => {
+  const run = new Scenario();
+  flood(run, 30);
+  run.seconds(4);
+  const outbox = new Outbox(() => 0, Infinity);
+  for (const notice of [...run.sent, { ...run.sent[0]!, lane: combinedLane }]) outbox.add(notice);
+  expect(outbox.count).toBe(31);
+  expect(outbox.take(0, Infinity)[1]!.notice.lane).toBe(combinedLane);
+});
 
 test('an instance with the id of another service cannot end or replace the alerts about that service', () => {
   const run = new Scenario({ receiver: 'ops', match: { service: 'shop', kind: ['check', 'service'] } });
