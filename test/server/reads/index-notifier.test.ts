@@ -83,7 +83,7 @@ test('a changed fleet check reaches the agents of a large fleet one after the ot
   const streams = nodes.map(async (node) => {
     const delayMs = (index: number) => announceDelayMs(state, node, index);
     const read = { topics: () => workTopics(node), delayMs };
-    for await (const _ of notifier.indexes(read, null, 0, abort.signal, node)) told += 1;
+    for await (const _ of notifier.indexes(read, null, 0, abort.signal)) told += 1;
   });
   const toldWithin = async (ms: number, changed?: readonly [topic: string, index: number]) => {
     if (changed) state.catalog.indexes.change(...changed);
