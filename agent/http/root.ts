@@ -5,7 +5,7 @@
 import { cachedBuilt, readBuilt } from './built-files.ts';
 import type { ApiRequest } from './request.ts';
 import { type ApiResponse, type Headers, text } from './response.ts';
-import { defineRoutes } from './route.ts';
+import { defineRoutes, noSchemas } from './route.ts';
 
 const contentTypes: Readonly<Record<string, string>> = {
   js: 'text/javascript; charset=utf-8',
@@ -34,13 +34,33 @@ const pageHeaders: Headers = {
   'Referrer-Policy': 'same-origin',
 };
 
-const schemas = () => import('./root-schemas.ts');
-
-export const rootRoutes = defineRoutes(schemas, {
-  'GET /': { access: 'anyone', handler: bannerOrRedirect },
-  'GET /ui': { access: 'anyone', handler: () => page('index.html') },
-  'GET /ui/{any}': { access: 'anyone', handler: pageOrAsset },
-  'GET /ui/assets/{file}': { access: 'anyone', anyHost: true, handler: ({ param }) => asset(param) },
+export const rootRoutes = defineRoutes(noSchemas, {
+  'GET /': {
+    summary:
+      'Redirects a browser (a request that accepts `text/html`) to the web page. Other clients get the same short text as from a Consul agent.',
+    access: 'anyone',
+    answer: 'text/plain',
+    handler: bannerOrRedirect,
+  },
+  'GET /ui': {
+    summary: 'Serves the web page for operators.',
+    access: 'anyone',
+    answer: 'text/html',
+    handler: () => page('index.html'),
+  },
+  'GET /ui/{any}': {
+    summary: 'Serves the web page for operators.',
+    access: 'anyone',
+    answer: 'text/html',
+    handler: pageOrAsset,
+  },
+  'GET /ui/assets/{file}': {
+    summary: 'Serves a file that the web page loads, such as a script.',
+    access: 'anyone',
+    answer: 'text/javascript',
+    anyHost: true,
+    handler: ({ param }) => asset(param),
+  },
 });
 
 /** Sends a browser to the web page. The address is relative, so that it keeps the path prefix of a proxy. */

@@ -1,13 +1,15 @@
-/** Types for defining HTTP routes, and the router that finds the handler for a method and path. */
-
-import type { Permission } from '../../proto/acl/permission.ts';
-import { loadSafely } from '../../proto/open-files.ts';
+import type {
+  ContentType,
+  JsonNamed,
+  Operation,
+  RouteAccess,
+  SchemaName,
+} from '../../proto/schema/api/operation.ts';
 import type { KeyWrites } from '../../proto/slices/key-writes.ts';
 import type { TableReader } from '../reads/table-reader.ts';
 import type { CatalogReader } from './consul/blocking-query.ts';
 import type { HttpContext } from './context.ts';
 import type { EventFanOut } from './events/event-fan-out.ts';
-import type { AnswerOf, Operation, Operations } from './openapi/operation.ts';
 import type { ApiRequest } from './request.ts';
 import type { ApiResponse } from './response.ts';
 
@@ -28,20 +30,6 @@ export type Handler<Body = never> = (
   request: ApiRequest,
   context: RouteContext,
 ) => Promise<ApiResponse<Body>> | ApiResponse<Body>;
-
-/**
- * The ACL permission that a route needs when ACLs are on (`acl:` in the configuration).
- * - a permission: checked before the handler runs, for the path parameter (`event`, `key`) or for this host (`agent`,
- *   `node`);
- * - `inHandler`: the handler checks the permission, because it depends on the body or on the catalog;
- * - `filtered`: the response contains only what the token may read;
- * - `anyone`: no permission is needed. If such a route changes something, it must check a secret of its own.
- */
-export type RouteAccess =
-  | Permission
-  | { readonly inHandler: readonly Permission[] }
-  | { readonly filtered: readonly Permission[] }
-  | 'anyone';
 
 export interface Route<Body = unknown> {
   readonly access: RouteAccess;
@@ -77,26 +65,35 @@ type Method = 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
  */
 export type Routes = Readonly<Record<`${Method} /${string}`, Route>>;
 
-export interface DescribedRoute<Body = unknown> extends Route<Body> {
-  /** Loads the schemas of the route. */
-  describe(): Promise<Operation>;
+export interface DescribedRoute<Body = unknown> extends Route<Body>, Operation {
+  loadSchemas(): Promise<object> | object;
 }
 
+/** A route whose handler returns what its `answer` says. */
+type Declaration<Schemas> = Operation<Schemas> &
+  (
+    | {
+        [Name in SchemaName<Schemas>]: { answer: Name } & Route<JsonNamed<Schemas, Name>>;
+      }[SchemaName<Schemas>]
+    | ({ answer?: ContentType } & Route<never>)
+  );
+
 /**
- * Defines a group of routes and links them to their schemas. `loadSchemas` imports the file `NAME-schemas.ts` on
- * demand, because zod needs 12 MiB of memory and most agents never use it. TypeScript reports an error if the route
- * table and the schema file list different routes, or if a handler's JSON does not match its schema.
+ * Declares a group of routes. `loadSchemas` imports the module whose schemas the routes name in `body` and `answer`.
+ * TypeScript reports an error if the module lacks such a name, or if a handler's JSON does not match its schema.
  */
-export function defineRoutes<Described extends Operations>(
-  loadSchemas: () => Promise<{ readonly operations: Described }> | { readonly operations: Described },
-  routes: NoInfer<{ readonly [Key in keyof Described]: Route<AnswerOf<Described[Key]>> }>,
-): { readonly [Key in keyof Described]: DescribedRoute<AnswerOf<Described[Key]>> } {
-  const entries = Object.entries<Route>(routes).map(([key, route]) => {
-    const describe = async () => (await loadSafely(async () => loadSchemas())).operations[key];
-    return [key, { ...route, describe }];
-  });
+export function defineRoutes<Schemas extends object, Declared extends Record<string, Declaration<Schemas>>>(
+  loadSchemas: () => Promise<Schemas> | Schemas,
+  routes: Declared,
+): { readonly [Key in keyof Declared]: DescribedRoute<JsonNamed<Schemas, AnswerOf<Declared[Key]>>> } {
+  const entries = Object.entries(routes).map(([key, route]) => [key, { ...route, loadSchemas }]);
   return Object.fromEntries(entries);
 }
+
+type AnswerOf<Declared> = Declared extends { answer: infer Name } ? Name : never;
+
+/** The `loadSchemas` of routes that have no schemas of their own. */
+export const noSchemas = () => ({});
 
 type Methods = ReadonlyMap<string, Route>;
 

@@ -2,7 +2,7 @@
 import type { Permission } from '../../proto/acl/permission.ts';
 import { type ForwardedRoute, forwardedRoutes } from '../../proto/forwarded-routes.ts';
 import type { CallMethod, ParamsOf, ResultOf, RpcMethod, StreamMethod } from '../../proto/rpc.ts';
-import type { operations } from '../../proto/schema/api/index.ts';
+import type { ParsedRequest } from '../../proto/schema/rpc/forwarded.ts';
 import type { WireMethod } from '../../proto/schema/rpc/wire.ts';
 import type { Consensus } from '../consensus/consensus.ts';
 import type { Idempotency } from '../consensus/forward-to-leader.ts';
@@ -102,7 +102,7 @@ type RouteDefinition<Route extends ForwardedRoute> = Omit<
   CallDefinition<unknown, never>,
   'access' | 'handle'
 > &
-  Pick<CallDefinition<ReturnType<(typeof operations)[Route]['parse']>, ResultOf<Route>>, 'handle'>;
+  Pick<CallDefinition<ParsedRequest<(typeof forwardedRoutes)[Route]>, ResultOf<Route>>, 'handle'>;
 
 type Definitions = {
   readonly [M in RpcMethod]: M extends ForwardedRoute
@@ -132,7 +132,7 @@ export function defineMethods<M extends RpcMethod>(
 ): Record<M, Method> {
   const names = Object.keys(wire) as M[];
   const methods = names.map((name) => {
-    const rule = forwardedRoutes[name as ForwardedRoute];
+    const rule = forwardedRoutes[name as ForwardedRoute]?.access;
     const access = typeof rule === 'object' ? 'filtered' : rule;
     return [name, Object.assign({ access }, wire[name], definitions[name])];
   });

@@ -1,9 +1,10 @@
 import { anonymousId } from '../../../proto/acl/access.ts';
 import type { Permission, Resource } from '../../../proto/acl/permission.ts';
+import type { RouteAccess } from '../../../proto/schema/api/operation.ts';
 import { withToken } from '../../acl/with-token.ts';
 import type { HttpContext } from '../context.ts';
 import { ApiRequest, type RequestParts } from '../request.ts';
-import type { RouteAccess, RouteContext } from '../route.ts';
+import type { RouteContext } from '../route.ts';
 
 /**
  * Returns the ACL token of a request, looking in Consul's order: `?token`, `X-Consul-Token`, then `Authorization:

@@ -7,7 +7,7 @@ import { secretOf } from '../access/authorize.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import { aclRoute, deleteRow, foundOr404, write } from './acl.ts';
+import { deleteRow, foundOr404, needsAcls, write } from './acl.ts';
 import type { AuthMethod, BindingRule, ListedAuthMethod } from './acl-login-schemas.ts';
 import type { Token } from './acl-schemas.ts';
 import { shapeToken } from './acl-shapes.ts';
@@ -17,25 +17,92 @@ const bodies = lazyImport(() => import('./acl-login-bodies.ts'));
 export const aclLoginRoutes = defineRoutes(() => import('./acl-login-schemas.ts'), {
   // The JWT in the body authenticates the login. An ACL token in the request is ignored, because Nomad sends its own
   // agent's token.
-  'POST /v1/acl/login': aclRoute('anyone', login),
-  'POST /v1/acl/logout': aclRoute({ inHandler: [] }, logout),
-  'GET /v1/acl/auth-methods': aclRoute('acl:read', async (_, context) => {
-    const { methods, headers } = await read(context);
-    return json(methods.map(shapeListedMethod), headers);
-  }),
-  'PUT /v1/acl/auth-method': aclRoute('acl:write', putMethod),
-  'GET /v1/acl/auth-method/{name}': aclRoute('acl:read', ({ param }, context) => showMethod(context, param)),
-  'PUT /v1/acl/auth-method/{name}': aclRoute('acl:write', putMethod),
-  'DELETE /v1/acl/auth-method/{name}': aclRoute('acl:write', ({ param }, context) =>
-    deleteRow(context, { kind: 'acl.authMethod.delete', v: 1, name: param }),
-  ),
-  'GET /v1/acl/binding-rules': aclRoute('acl:read', listRules),
-  'PUT /v1/acl/binding-rule': aclRoute('acl:write', putRule),
-  'GET /v1/acl/binding-rule/{id}': aclRoute('acl:read', ({ param }, context) => showRule(context, param)),
-  'PUT /v1/acl/binding-rule/{id}': aclRoute('acl:write', putRule),
-  'DELETE /v1/acl/binding-rule/{id}': aclRoute('acl:write', ({ param }, context) =>
-    deleteRow(context, { kind: 'acl.bindingRule.delete', v: 1, id: param }),
-  ),
+  'POST /v1/acl/login': {
+    summary: 'Logs in: verifies a JSON Web Token (JWT) with an auth method, and returns a new ACL token.',
+    access: 'anyone',
+    body: 'loginBody',
+    answer: 'token',
+    handler: needsAcls(login),
+  },
+  'POST /v1/acl/logout': {
+    summary:
+      'Logs out: deletes the token that was sent with this request. Only a token that was created by a login can be deleted this way.',
+    access: { inHandler: [] },
+    answer: 'boolean',
+    handler: needsAcls(logout),
+  },
+  'GET /v1/acl/auth-methods': {
+    summary: 'Lists all auth methods.',
+    access: 'acl:read',
+    answer: 'listedMethod[]',
+    handler: needsAcls(async (_, context) => {
+      const { methods, headers } = await read(context);
+      return json(methods.map(shapeListedMethod), headers);
+    }),
+  },
+  'PUT /v1/acl/auth-method': {
+    summary: 'Creates an auth method of type `jwt`.',
+    access: 'acl:write',
+    body: 'authMethodBody',
+    answer: 'method',
+    handler: needsAcls(putMethod),
+  },
+  'GET /v1/acl/auth-method/{name}': {
+    summary: 'Returns one auth method.',
+    access: 'acl:read',
+    answer: 'method',
+    handler: needsAcls(({ param }, context) => showMethod(context, param)),
+  },
+  'PUT /v1/acl/auth-method/{name}': {
+    summary: 'Changes an auth method.',
+    access: 'acl:write',
+    body: 'authMethodBody',
+    answer: 'method',
+    handler: needsAcls(putMethod),
+  },
+  'DELETE /v1/acl/auth-method/{name}': {
+    summary: 'Deletes an auth method, its binding rules, and the tokens that were created by logins with it.',
+    access: 'acl:write',
+    answer: 'boolean',
+    handler: needsAcls(({ param }, context) =>
+      deleteRow(context, { kind: 'acl.authMethod.delete', v: 1, name: param }),
+    ),
+  },
+  'GET /v1/acl/binding-rules': {
+    summary: 'Lists all binding rules.',
+    access: 'acl:read',
+    query: { authmethod: 'Only the binding rules of this auth method.' },
+    answer: 'rule[]',
+    handler: needsAcls(listRules),
+  },
+  'PUT /v1/acl/binding-rule': {
+    summary: 'Creates a binding rule.',
+    access: 'acl:write',
+    body: 'bindingRuleBody',
+    answer: 'rule',
+    handler: needsAcls(putRule),
+  },
+  'GET /v1/acl/binding-rule/{id}': {
+    summary: 'Returns one binding rule.',
+    access: 'acl:read',
+    answer: 'rule',
+    handler: needsAcls(({ param }, context) => showRule(context, param)),
+  },
+  'PUT /v1/acl/binding-rule/{id}': {
+    summary: 'Changes a binding rule.',
+    access: 'acl:write',
+    body: 'bindingRuleBody',
+    answer: 'rule',
+    handler: needsAcls(putRule),
+  },
+  'DELETE /v1/acl/binding-rule/{id}': {
+    summary: 'Deletes a binding rule.',
+    access: 'acl:write',
+    answer: 'boolean',
+    handler: needsAcls(({ param }, context) =>
+      deleteRow(context, { kind: 'acl.bindingRule.delete', v: 1, id: param }),
+    ),
+  },
 });
 
 async function login(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<Token>> {

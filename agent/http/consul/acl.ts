@@ -13,7 +13,7 @@ import { secretOf } from '../access/authorize.ts';
 import { error500, rethrowAs500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
-import { defineRoutes, type Handler, type Route, type RouteAccess, type RouteContext } from '../route.ts';
+import { defineRoutes, type Handler, type RouteContext } from '../route.ts';
 import type { BootstrapToken, ListedPolicy, Policy, Role, Token } from './acl-schemas.ts';
 import { shapeListedPolicy, shapePolicy, shapeRole, shapeToken } from './acl-shapes.ts';
 
@@ -21,47 +21,155 @@ const bodies = lazyImport(() => import('./acl-bodies.ts'));
 
 const managementPolicyId = '00000000-0000-0000-0000-000000000001';
 
-/** Defines an ACL route. If ACLs are disabled, the route responds with status 401, as in Consul. */
-export function aclRoute<Body>(access: RouteAccess, handler: Handler<Body>): Route<Body> {
-  return {
-    access,
-    handler: (request, context) => {
-      if (context.acl !== null) return handler(request, context);
-      throw new ExpectedError('BAD_REQUEST', 'ACL support disabled', { status: 401 });
-    },
+/** Wraps a handler so that it responds with status 401 if ACLs are disabled, as in Consul. */
+export function needsAcls<Body>(handler: Handler<Body>): Handler<Body> {
+  return (request, context) => {
+    if (context.acl !== null) return handler(request, context);
+    throw new ExpectedError('BAD_REQUEST', 'ACL support disabled', { status: 401 });
   };
 }
 
-const schemas = () => import('./acl-schemas.ts');
-
-export const aclRoutes = defineRoutes(schemas, {
+export const aclRoutes = defineRoutes(() => import('./acl-schemas.ts'), {
   // Bootstrap needs no token, because none exists yet. It works only once.
-  'PUT /v1/acl/bootstrap': aclRoute('anyone', bootstrap),
-  'GET /v1/acl/tokens': aclRoute('acl:read', listTokens),
-  'PUT /v1/acl/token': aclRoute('acl:write', (request, context) => putToken(request, context, '')),
-  'GET /v1/acl/token/self': aclRoute({ inHandler: [] }, ownToken),
-  'GET /v1/acl/token/{accessor}': aclRoute('acl:read', showToken),
-  'PUT /v1/acl/token/{accessor}': aclRoute('acl:write', changeToken),
-  'DELETE /v1/acl/token/{accessor}': aclRoute('acl:write', deleteToken),
-  'GET /v1/acl/policies': aclRoute('acl:read', listPolicies),
-  'PUT /v1/acl/policy': aclRoute('acl:write', (request, context) => putPolicy(request, context, '')),
-  'GET /v1/acl/policy/{id}': aclRoute('acl:read', showPolicy),
-  'GET /v1/acl/policy/name/{name}': aclRoute('acl:read', showPolicy),
-  'PUT /v1/acl/policy/{id}': aclRoute('acl:write', (request, context) =>
-    putPolicy(request, context, request.param),
-  ),
-  'DELETE /v1/acl/policy/{id}': aclRoute('acl:write', ({ param }, context) =>
-    deleteRow(context, { kind: 'acl.policy.delete', v: 1, id: param }),
-  ),
-  'PUT /v1/agent/token/{kind}': aclRoute('agent:write', setAgentToken),
-  'GET /v1/acl/roles': aclRoute('acl:read', listRoles),
-  'PUT /v1/acl/role': aclRoute('acl:write', putRole),
-  'GET /v1/acl/role/{id}': aclRoute('acl:read', showRole),
-  'GET /v1/acl/role/name/{name}': aclRoute('acl:read', showRole),
-  'PUT /v1/acl/role/{id}': aclRoute('acl:write', putRole),
-  'DELETE /v1/acl/role/{id}': aclRoute('acl:write', ({ param }, context) =>
-    deleteRow(context, { kind: 'acl.role.delete', v: 1, id: param }),
-  ),
+  'PUT /v1/acl/bootstrap': {
+    summary: 'Creates the first management token of the cluster. A second request is refused.',
+    access: 'anyone',
+    body: 'bootstrapBody',
+    answer: 'bootstrapToken',
+    handler: needsAcls(bootstrap),
+  },
+  'GET /v1/acl/tokens': {
+    summary: 'Lists all tokens, without their secrets.',
+    access: 'acl:read',
+    query: {
+      policy: 'Only entries that have the policy with this id.',
+      role: 'Only tokens that have the role with this id.',
+      authmethod: 'Only tokens from logins with this auth method.',
+      servicename: 'Only tokens with this service identity.',
+    },
+    answer: 'token[]',
+    handler: needsAcls(listTokens),
+  },
+  'PUT /v1/acl/token': {
+    summary: 'Creates a token.',
+    access: 'acl:write',
+    body: 'tokenBody',
+    answer: 'token',
+    handler: needsAcls((request, context) => putToken(request, context, '')),
+  },
+  'GET /v1/acl/token/self': {
+    summary: 'Returns the token that was sent with this request.',
+    access: { inHandler: [] },
+    answer: 'token',
+    handler: needsAcls(ownToken),
+  },
+  'GET /v1/acl/token/{accessor}': {
+    summary: 'Returns one token.',
+    access: 'acl:read',
+    answer: 'token',
+    handler: needsAcls(showToken),
+  },
+  'PUT /v1/acl/token/{accessor}': {
+    summary:
+      'Changes a token. With `/clone` at the end of the path, the request instead creates a new token with the same rights.',
+    access: 'acl:write',
+    body: 'tokenBody',
+    answer: 'token',
+    handler: needsAcls(changeToken),
+  },
+  'DELETE /v1/acl/token/{accessor}': {
+    summary: 'Deletes a token.',
+    access: 'acl:write',
+    answer: 'boolean',
+    handler: needsAcls(deleteToken),
+  },
+  'GET /v1/acl/policies': {
+    summary: 'Lists all policies.',
+    access: 'acl:read',
+    answer: 'listedPolicy[]',
+    handler: needsAcls(listPolicies),
+  },
+  'PUT /v1/acl/policy': {
+    summary: 'Creates a policy.',
+    access: 'acl:write',
+    body: 'policyBody',
+    answer: 'policy',
+    handler: needsAcls((request, context) => putPolicy(request, context, '')),
+  },
+  'GET /v1/acl/policy/{id}': {
+    summary: 'Returns one policy.',
+    access: 'acl:read',
+    answer: 'policy',
+    handler: needsAcls(showPolicy),
+  },
+  'GET /v1/acl/policy/name/{name}': {
+    summary: 'Returns the policy with this name.',
+    access: 'acl:read',
+    answer: 'policy',
+    handler: needsAcls(showPolicy),
+  },
+  'PUT /v1/acl/policy/{id}': {
+    summary: 'Changes a policy.',
+    access: 'acl:write',
+    body: 'policyBody',
+    answer: 'policy',
+    handler: needsAcls((request, context) => putPolicy(request, context, request.param)),
+  },
+  'DELETE /v1/acl/policy/{id}': {
+    summary: 'Deletes a policy.',
+    access: 'acl:write',
+    answer: 'boolean',
+    handler: needsAcls(({ param }, context) =>
+      deleteRow(context, { kind: 'acl.policy.delete', v: 1, id: param }),
+    ),
+  },
+  'PUT /v1/agent/token/{kind}': {
+    summary: 'Sets a token that the agent uses itself: `agent`, `default`, `dns` or `agent_recovery`.',
+    access: 'agent:write',
+    body: 'agentTokenBody',
+    handler: needsAcls(setAgentToken),
+  },
+  'GET /v1/acl/roles': {
+    summary: 'Lists all roles.',
+    access: 'acl:read',
+    query: { policy: 'Only entries that have the policy with this id.' },
+    answer: 'role[]',
+    handler: needsAcls(listRoles),
+  },
+  'PUT /v1/acl/role': {
+    summary: 'Creates a role.',
+    access: 'acl:write',
+    body: 'roleBody',
+    answer: 'role',
+    handler: needsAcls(putRole),
+  },
+  'GET /v1/acl/role/{id}': {
+    summary: 'Returns one role.',
+    access: 'acl:read',
+    answer: 'role',
+    handler: needsAcls(showRole),
+  },
+  'GET /v1/acl/role/name/{name}': {
+    summary: 'Returns the role with this name.',
+    access: 'acl:read',
+    answer: 'role',
+    handler: needsAcls(showRole),
+  },
+  'PUT /v1/acl/role/{id}': {
+    summary: 'Changes a role.',
+    access: 'acl:write',
+    body: 'roleBody',
+    answer: 'role',
+    handler: needsAcls(putRole),
+  },
+  'DELETE /v1/acl/role/{id}': {
+    summary: 'Deletes a role. Tokens that had the role lose its rights.',
+    access: 'acl:write',
+    answer: 'boolean',
+    handler: needsAcls(({ param }, context) =>
+      deleteRow(context, { kind: 'acl.role.delete', v: 1, id: param }),
+    ),
+  },
 });
 
 /**

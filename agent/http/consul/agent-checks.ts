@@ -8,6 +8,7 @@ import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { hideOwnSecrets } from '../../../proto/text/redact.ts';
 import { parseBody, parseDefinition } from '../body.ts';
 import { error500 } from '../consul-errors.ts';
+import { filter } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
 import { defineRoutes, type Handler, type RouteContext } from '../route.ts';
@@ -27,34 +28,69 @@ type Status = 'passing' | 'warning' | 'critical';
 
 const schemas = lazyImport(() => import('./agent-checks-schemas.ts'));
 
+const noteQuery = { note: 'Output of the check.' };
+const ownerRights =
+  'the token needs `service:write` for the service to which the check belongs, or `node:write` for this node if the check belongs to no service.';
+const updateRights =
+  'the token needs `check:write` for the id of the check. Alternatively, it needs `service:write` for the service to which the check belongs, or `node:write` for this node if the check belongs to no service.';
+
 export const agentCheckRoutes = defineRoutes(schemas, {
-  'GET /v1/agent/checks': { access: { filtered: ['node:read', 'service:read'] }, handler: list },
+  'GET /v1/agent/checks': {
+    summary: 'Returns the checks of this host, as a map from the id of each check to the check.',
+    access: { filtered: ['node:read', 'service:read'] },
+    rights:
+      'the response contains the checks of a service only if the token has `service:read` for that service, and the checks of the node only if it has `node:read` for this node.',
+    query: filter,
+    answer: 'checksById',
+    handler: list,
+  },
   'PUT /v1/agent/check/register': {
+    summary:
+      'Registers a check on this host. The new check replaces an existing check with the same id. But if the existing check belongs to another service and does not come from `rollcall apply`, the request fails with status 400.',
     access: { inHandler: ['node:write', 'service:write'] },
+    rights: `${ownerRights} The same rule applies to the check that is replaced. Replacing a check that comes from \`rollcall apply\` always needs \`node:write\`.`,
+    body: 'checkInput',
     handler: persisted(register),
   },
   'PUT /v1/agent/check/deregister/{check_id}': {
+    summary: 'Deregisters a check.',
     access: { inHandler: ['node:write', 'service:write'] },
+    rights: ownerRights,
     handler: persisted(deregister),
   },
   'PUT /v1/agent/check/run/{check_id}': {
+    summary: 'Runs a check of this host at once, and returns the result.',
     access: { inHandler: ['node:write', 'service:write', 'check:write'] },
+    rights: updateRights,
+    answer: 'checkRun',
     handler: persisted(run),
   },
   'PUT /v1/agent/check/pass/{check_id}': {
+    summary: 'Sets a TTL check to passing.',
     access: { inHandler: ['node:write', 'service:write', 'check:write'] },
+    rights: updateRights,
+    query: noteQuery,
     handler: persisted(setTtlStatus('passing')),
   },
   'PUT /v1/agent/check/warn/{check_id}': {
+    summary: 'Sets a TTL check to warning.',
     access: { inHandler: ['node:write', 'service:write', 'check:write'] },
+    rights: updateRights,
+    query: noteQuery,
     handler: persisted(setTtlStatus('warning')),
   },
   'PUT /v1/agent/check/fail/{check_id}': {
+    summary: 'Sets a TTL check to critical.',
     access: { inHandler: ['node:write', 'service:write', 'check:write'] },
+    rights: updateRights,
+    query: noteQuery,
     handler: persisted(setTtlStatus('critical')),
   },
   'PUT /v1/agent/check/update/{check_id}': {
+    summary: 'Sets the status of a TTL check.',
     access: { inHandler: ['node:write', 'service:write', 'check:write'] },
+    rights: updateRights,
+    body: 'ttlUpdate',
     handler: persisted(update),
   },
 });

@@ -16,11 +16,25 @@ import type { LocalHealth } from './row-schemas.ts';
 const httpStatuses = { maintenance: 503, critical: 503, warning: 429, passing: 200 } as const;
 type AggregatedStatus = keyof typeof httpStatuses;
 
-const schemas = () => import('./agent-health-schemas.ts');
+const formatQuery = { format: 'With `text`, the response is only the status, as plain text.' };
 
-export const agentHealthRoutes = defineRoutes(schemas, {
-  'GET /v1/agent/health/service/id/{service_id}': { access: { inHandler: ['service:read'] }, handler: byId },
-  'GET /v1/agent/health/service/name/{service}': { access: { inHandler: ['service:read'] }, handler: byName },
+export const agentHealthRoutes = defineRoutes(() => import('./row-schemas.ts'), {
+  'GET /v1/agent/health/service/id/{service_id}': {
+    summary:
+      'Returns the health of the service with this id on this host. The HTTP status is 200 for passing, 429 for warning and 503 for critical, and 404 if there is no such service.',
+    access: { inHandler: ['service:read'] },
+    query: formatQuery,
+    answer: 'localHealth',
+    handler: byId,
+  },
+  'GET /v1/agent/health/service/name/{service}': {
+    summary:
+      'Returns the health of all instances of a service on this host. The worst instance decides the HTTP status: 200 for passing, 429 for warning and 503 for critical. The status is 404 if there is no instance.',
+    access: { inHandler: ['service:read'] },
+    query: formatQuery,
+    answer: 'localHealth[]',
+    handler: byName,
+  },
 });
 
 function byId(request: ApiRequest, context: RouteContext): ApiResponse<LocalHealth> {

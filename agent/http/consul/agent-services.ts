@@ -1,4 +1,5 @@
 /** `/v1/agent/service…`: the services of this host. */
+
 import { createHash } from 'node:crypto';
 import { isIPv4 } from 'node:net';
 import { isOnCallFor } from '../../../proto/acl/on-call.ts';
@@ -8,6 +9,7 @@ import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { OwnService } from '../../../proto/schema/catalog.ts';
 import type { ServiceDefinition } from '../../../proto/schema/definitions.ts';
 import { parseDefinition } from '../body.ts';
+import { filter, maintenanceQuery } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
@@ -26,20 +28,43 @@ const pollMs = 250;
 const schemas = lazyImport(() => import('./agent-services-schemas.ts'));
 
 export const agentServiceRoutes = defineRoutes(schemas, {
-  'GET /v1/agent/services': { access: { filtered: ['service:read'] }, handler: list },
+  'GET /v1/agent/services': {
+    summary: 'Returns the services of this host, as a map from the id of each service to the service.',
+    access: { filtered: ['service:read'] },
+    query: filter,
+    answer: 'servicesById',
+    handler: list,
+  },
   'PUT /v1/agent/service/register': {
+    summary: 'Registers a service on this host.',
     access: { inHandler: ['service:write'] },
+    query: {
+      'replace-existing-checks': 'Remove the checks of the service that are not in the request body.',
+    },
+    body: 'serviceInput',
     handler: persisted(register),
   },
   'PUT /v1/agent/service/deregister/{service_id}': {
+    summary: 'Deregisters a service and its checks.',
     access: { inHandler: ['service:write'] },
     handler: persisted(deregister),
   },
   'PUT /v1/agent/service/maintenance/{service_id}': {
+    summary: 'Starts or ends maintenance mode for a service of this host.',
     access: { inHandler: ['service:write', 'oncall:write'] },
+    query: maintenanceQuery,
     handler: persisted(maintenance),
   },
-  'GET /v1/agent/service/{service_id}': { access: { inHandler: ['service:read'] }, handler: show },
+  'GET /v1/agent/service/{service_id}': {
+    summary: 'Returns one service of this host.',
+    access: { inHandler: ['service:read'] },
+    query: {
+      hash: 'The `ContentHash` of your last response. The request then waits until the service has changed.',
+      wait: 'Maximum time to wait.',
+    },
+    answer: 'hashedService',
+    handler: show,
+  },
 });
 
 async function list(

@@ -8,6 +8,7 @@ import { runSliced, startRead } from '../../../proto/slices/scheduler.ts';
 import { consulVersion } from '../../../proto/version.ts';
 import { serverAddressFromTags } from '../../gossip-runtime/member-tags.ts';
 import { error500, multiError } from '../consul-errors.ts';
+import { filter, maintenanceQuery } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import { requireGossip } from '../require-gossip.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
@@ -20,36 +21,77 @@ import { shapeMember } from './json-shapes.ts';
 import { parseTimeLimit } from './maintenance-limit.ts';
 import type { ApiMember } from './row-schemas.ts';
 
-const schemas = () => import('./agent-schemas.ts');
-
-export const agentRoutes = defineRoutes(schemas, {
+export const agentRoutes = defineRoutes(() => import('./agent-schemas.ts'), {
   'GET /v1/agent/self': {
+    summary: 'Returns the configuration and the statistics of this agent. Secrets are left out.',
     access: 'agent:read',
+    answer: 'agentSelf',
     handler: async (_request, context) => json(await agentSelf(context)),
   },
   'GET /v1/agent/version': {
+    summary: 'Returns the version of Consul whose API the agent serves.',
     access: 'agent:read',
+    answer: 'version',
     handler: () => json({ SHA: '', BuildDate: '', HumanVersion: consulVersion, FIPS: '' }),
   },
-  'GET /v1/agent/host': { access: 'operator:read', handler: async () => json(await hostInfo()) },
+  'GET /v1/agent/host': {
+    summary: 'Describes the memory, the processors and the disk of this host.',
+    access: 'operator:read',
+    answer: 'host',
+    handler: async () => json(await hostInfo()),
+  },
   'GET /v1/agent/info': {
+    summary:
+      "Returns the statistics that `rollcall info` prints. They cover the agent's connections, gossip, Raft, and the journal, which is the agent's queue of changes for the servers.",
     access: 'agent:read',
+    answer: 'info',
     handler: async (_request, context) => json(await agentInfo(context)),
   },
   'PUT /v1/agent/doctor': {
+    summary: 'Looks for common faults of this host and its network connections, as `rollcall doctor` does.',
     access: 'agent:write',
+    answer: 'diagnosis',
     handler: async (_request, context) => json(await context.diagnose()),
   },
-  'GET /v1/agent/members': { access: { filtered: ['node:read'] }, handler: members },
-  'PUT /v1/agent/join/{address}': { access: 'agent:write', handler: join },
-  'PUT /v1/agent/leave': { access: 'agent:write', handler: leave },
-  'PUT /v1/agent/force-leave/{node}': { access: 'operator:write', handler: forceLeave },
-  'PUT /v1/agent/reload': {
+  'GET /v1/agent/members': {
+    summary: 'Lists the members that this agent knows by gossip.',
+    access: { filtered: ['node:read'] },
+    query: filter,
+    answer: 'members',
+    handler: members,
+  },
+  'PUT /v1/agent/join/{address}': {
+    summary: 'Makes this agent join the cluster of the member at this address.',
     access: 'agent:write',
+    handler: join,
+  },
+  'PUT /v1/agent/leave': {
+    summary: 'Makes this agent leave the cluster and stop.',
+    access: 'agent:write',
+    handler: leave,
+  },
+  'PUT /v1/agent/force-leave/{node}': {
+    summary:
+      'Marks a failed or stopped node as permanently gone. The state of the node becomes `left`, and rollcall stops reporting the node as failed or missing. If the node was set up with `rollcall enroll`, its certificate and its tokens are revoked.',
+    access: 'operator:write',
+    query: {
+      prune: 'Also remove the node from the list of members.',
+      revoke:
+        'Remove an enrolled client agent and revoke its certificate and tokens even if the agent is alive.',
+    },
+    answer: 'revocation',
+    handler: forceLeave,
+  },
+  'PUT /v1/agent/reload': {
+    summary: 'Makes this agent read its configuration files again.',
+    access: 'agent:write',
+    answer: 'reloadResult',
     handler: async (_request, context) => json(await context.reload()),
   },
   'PUT /v1/agent/maintenance': {
+    summary: 'Starts or ends maintenance mode for this host.',
     access: { inHandler: ['node:write', 'oncall:write'] },
+    query: maintenanceQuery,
     handler: persisted(maintenance),
   },
 });

@@ -1,4 +1,4 @@
-/** Schemas and descriptions of the routes in `catalog-register.ts`. Converts their bodies to commands for the Raft log. */
+/** Schemas of the routes in `catalog-register.ts`. Converts their bodies to commands for the Raft log. */
 
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
@@ -11,7 +11,6 @@ import { hideOwnSecrets } from '../../../proto/text/redact.ts';
 import { parseJsonBody } from '../body.ts';
 import { error500 } from '../consul-errors.ts';
 import { decodeBody } from '../decode-body.ts';
-import type { Operations } from '../openapi/operation.ts';
 import type { ApiRequest } from '../request.ts';
 import type { RouteContext } from '../route.ts';
 
@@ -68,7 +67,7 @@ const checkInput = z.strictObject({
   ...ignoredKeys,
 });
 
-const registerInput = z.strictObject({
+export const registerInput = z.strictObject({
   datacenter: text,
   id: text,
   node: text,
@@ -84,7 +83,7 @@ const registerInput = z.strictObject({
 
 const compiledRegisterInput = z.compile(registerInput);
 
-const deregisterInput = z.strictObject({
+export const deregisterInput = z.strictObject({
   node: text,
   datacenter: text,
   address: text,
@@ -93,23 +92,6 @@ const deregisterInput = z.strictObject({
   namespace: anything,
   partition: anything,
 });
-
-export const operations = {
-  'PUT /v1/catalog/register': {
-    summary: 'Registers a node that runs no agent, with a service and checks.',
-    rights:
-      'the token needs `service:write` for each service that the request registers or replaces, or whose checks it writes. The token needs `node:write` to create or change the node, to register a service with the id `consul`, or to write a check that belongs to no service, is built in or comes from `rollcall apply`. Renaming a node needs `node:write` for both names. A token without `node:write` must either set `skip_node_update`, or have `node:read` and send the data of the node unchanged.',
-    body: registerInput,
-    answer: z.boolean(),
-  },
-  'PUT /v1/catalog/deregister': {
-    summary: 'Deregisters a node, or one of its services or checks.',
-    rights:
-      '`node:write` for the node allows all of these. To deregister only an existing service or a check of a service, `service:write` for that service is enough, unless the request names a built-in check or the service id `consul`, or would remove a check that comes from `rollcall apply`.',
-    body: deregisterInput,
-    answer: z.boolean(),
-  },
-} satisfies Operations;
 
 export function parseRegister(request: ApiRequest, { facts, catalog }: RouteContext): Register {
   const input = decodeBody(compiledRegisterInput, parseJsonBody(request));

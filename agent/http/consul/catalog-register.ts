@@ -21,11 +21,21 @@ const schemas = lazyImport(() => import('./catalog-register-schemas.ts'));
 
 export const registerRoutes = defineRoutes(schemas, {
   'PUT /v1/catalog/register': {
+    summary: 'Registers a node that runs no agent, with a service and checks.',
     access: { inHandler: ['node:write', 'service:write'] },
+    rights:
+      'the token needs `service:write` for each service that the request registers or replaces, or whose checks it writes. The token needs `node:write` to create or change the node, to register a service with the id `consul`, or to write a check that belongs to no service, is built in or comes from `rollcall apply`. Renaming a node needs `node:write` for both names. A token without `node:write` must either set `skip_node_update`, or have `node:read` and send the data of the node unchanged.',
+    body: 'registerInput',
+    answer: 'boolean',
     handler: (request, context) => write(request, context, 'parseRegister'),
   },
   'PUT /v1/catalog/deregister': {
+    summary: 'Deregisters a node, or one of its services or checks.',
     access: { inHandler: ['node:write', 'service:write'] },
+    rights:
+      '`node:write` for the node allows all of these. To deregister only an existing service or a check of a service, `service:write` for that service is enough, unless the request names a built-in check or the service id `consul`, or would remove a check that comes from `rollcall apply`.',
+    body: 'deregisterInput',
+    answer: 'boolean',
     handler: (request, context) => write(request, context, 'parseDeregister'),
   },
 });

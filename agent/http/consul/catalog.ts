@@ -1,4 +1,5 @@
 /** `/v1/catalog/…`: the nodes and services of the cluster. */
+
 import type { CatalogSelection } from '../../../proto/rpc.ts';
 import {
   joinInstances,
@@ -8,6 +9,7 @@ import {
 } from '../../../proto/schema/consul-shapes.ts';
 import { mapSliced } from '../../../proto/slices/lists.ts';
 import { runSliced } from '../../../proto/slices/scheduler.ts';
+import { blocking, catalogRead, filter, tag } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
@@ -15,29 +17,56 @@ import type { NodeServiceList, NodeServices } from './catalog-schemas.ts';
 import { sortByDistance } from './coordinate.ts';
 import type { ApiNode, CatalogService } from './row-schemas.ts';
 
-const schemas = () => import('./catalog-schemas.ts');
-
-export const catalogRoutes = defineRoutes(schemas, {
+export const catalogRoutes = defineRoutes(() => import('./catalog-schemas.ts'), {
   'GET /v1/catalog/datacenters': {
+    summary:
+      'Returns a list with one name, the datacenter of this agent. rollcall does not connect datacenters.',
     access: 'anyone',
+    answer: 'text[]',
     handler: (_request, { facts }) => json([facts.datacenter]),
   },
-  'GET /v1/catalog/nodes': { access: { filtered: ['node:read'] }, handler: nodes },
-  'GET /v1/catalog/services': { access: { filtered: ['service:read'] }, handler: services },
+  'GET /v1/catalog/nodes': {
+    summary: 'Lists all nodes.',
+    access: { filtered: ['node:read'] },
+    query: catalogRead,
+    answer: 'node[]',
+    handler: nodes,
+  },
+  'GET /v1/catalog/services': {
+    summary: 'Lists the names of all services, each with the tags of its instances.',
+    access: { filtered: ['service:read'] },
+    query: catalogRead,
+    answer: 'tagsByService',
+    handler: services,
+  },
   'GET /v1/catalog/service/{service}': {
+    summary: 'Lists the instances of a service, each with its node.',
     access: { filtered: ['node:read', 'service:read'] },
+    query: { ...catalogRead, ...tag },
+    answer: 'catalogService[]',
     handler: service,
   },
   'GET /v1/catalog/connect/{service}': {
+    summary:
+      'Always returns an empty list, because rollcall has no service mesh. The endpoint exists for clients of Consul.',
     access: { filtered: ['node:read', 'service:read'] },
+    query: blocking,
+    answer: 'emptyList',
     handler: noProxies,
   },
   'GET /v1/catalog/node/{node}': {
+    summary:
+      'Returns a node, and a map from the id of each of its services to the service. The response is `null` if there is no such node.',
     access: { filtered: ['node:read', 'service:read'] },
+    query: { ...blocking, ...filter },
+    answer: 'nodeServices',
     handler: node,
   },
   'GET /v1/catalog/node-services/{node}': {
+    summary: 'Returns a node and the list of its services.',
     access: { filtered: ['node:read', 'service:read'] },
+    query: { ...blocking, ...filter },
+    answer: 'nodeServiceList',
     handler: nodeServices,
   },
 });

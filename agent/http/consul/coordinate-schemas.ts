@@ -1,9 +1,10 @@
-/** Schemas and descriptions of the routes in `coordinate.ts`. */
+/** Schemas of the routes in `coordinate.ts`. */
 import { z } from 'zod';
 import { optionalText, text } from '../../../proto/schema/api/fields.ts';
-import type { JsonOf, Operations } from '../openapi/operation.ts';
-import { blocking } from '../openapi/parameters.ts';
+import type { JsonOf } from '../../../proto/schema/api/operation.ts';
 import { nodeCoordinate } from './row-schemas.ts';
+
+export { nodeCoordinate } from './row-schemas.ts';
 
 export const coordinateUpdate = z.strictObject({
   node: z.string(),
@@ -17,29 +18,7 @@ export const coordinateUpdate = z.strictObject({
   }),
 });
 
-const datacenters = z.array(
+export const datacenters = z.array(
   z.object({ Datacenter: text, AreaID: text, Coordinates: z.array(nodeCoordinate) }),
 );
 export type Datacenters = JsonOf<typeof datacenters>;
-
-export const operations = {
-  'GET /v1/coordinate/datacenters': {
-    summary: 'Returns the network coordinates of the servers.',
-    answer: datacenters,
-  },
-  'GET /v1/coordinate/nodes': {
-    summary: 'Returns the network coordinates of all nodes.',
-    query: blocking,
-    answer: z.array(nodeCoordinate),
-  },
-  'PUT /v1/coordinate/update': {
-    summary:
-      'Has no effect, because rollcall takes all coordinates from gossip. The endpoint exists for clients of Consul.',
-    body: coordinateUpdate,
-  },
-  'GET /v1/coordinate/node/{node}': {
-    summary: 'Returns the network coordinate of a node.',
-    query: blocking,
-    answer: z.array(nodeCoordinate),
-  },
-} satisfies Operations;

@@ -1,4 +1,5 @@
 /** `/v1/coordinate/…` and `near=`: network coordinates, as this agent knows them from gossip. */
+
 import { type Coordinate, coordinateDimensions } from '../../../proto/gossip/serf/coordinate.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import { forEachSliced, sortSliced } from '../../../proto/slices/lists.ts';
@@ -7,6 +8,7 @@ import { estimate } from '../../gossip/serf/coordinate-distance.ts';
 import { parseBody } from '../body.ts';
 import { error500 } from '../consul-errors.ts';
 import type { HttpContext } from '../context.ts';
+import { blocking } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
@@ -17,11 +19,31 @@ import type { NodeCoordinate } from './row-schemas.ts';
 const schemas = lazyImport(() => import('./coordinate-schemas.ts'));
 
 export const coordinateRoutes = defineRoutes(schemas, {
-  'GET /v1/coordinate/datacenters': { access: 'anyone', handler: datacenters },
-  'GET /v1/coordinate/nodes': { access: { filtered: ['node:read'] }, handler: withDatacenterCheck(nodes) },
-  'PUT /v1/coordinate/update': { access: 'node:write', handler: withDatacenterCheck(update) },
+  'GET /v1/coordinate/datacenters': {
+    summary: 'Returns the network coordinates of the servers.',
+    access: 'anyone',
+    answer: 'datacenters',
+    handler: datacenters,
+  },
+  'GET /v1/coordinate/nodes': {
+    summary: 'Returns the network coordinates of all nodes.',
+    access: { filtered: ['node:read'] },
+    query: blocking,
+    answer: 'nodeCoordinate[]',
+    handler: withDatacenterCheck(nodes),
+  },
+  'PUT /v1/coordinate/update': {
+    summary:
+      'Has no effect, because rollcall takes all coordinates from gossip. The endpoint exists for clients of Consul.',
+    access: 'node:write',
+    body: 'coordinateUpdate',
+    handler: withDatacenterCheck(update),
+  },
   'GET /v1/coordinate/node/{node}': {
+    summary: 'Returns the network coordinate of a node.',
     access: { inHandler: ['node:read'] },
+    query: blocking,
+    answer: 'nodeCoordinate[]',
     handler: withDatacenterCheck(node),
   },
 });

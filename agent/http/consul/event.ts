@@ -11,6 +11,7 @@ import {
 import { makeUuid } from '../../../proto/text/uuid.ts';
 import { consulEventIndex, ownEventPrefix, payloadText } from '../../gossip-events/user-events.ts';
 import { error500 } from '../consul-errors.ts';
+import { blocking } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import { requireGossip } from '../require-gossip.ts';
 import { type ApiResponse, json } from '../response.ts';
@@ -18,12 +19,39 @@ import { defineRoutes, type RouteContext } from '../route.ts';
 import { blockingIndex } from './blocking-query.ts';
 import type { ApiUserEvent, SerfEvent } from './event-schemas.ts';
 
-const schemas = () => import('./event-schemas.ts');
-
-export const userEventRoutes = defineRoutes(schemas, {
-  'PUT /v1/event/fire/{name}': { access: 'event:write', handler: fire },
-  'GET /v1/event/list': { access: { filtered: ['event:read'] }, handler: list },
-  'PUT /v1/agent/user-event/{name}': { access: 'event:write', handler: fireSerfEvent },
+export const userEventRoutes = defineRoutes(() => import('./event-schemas.ts'), {
+  'PUT /v1/event/fire/{name}': {
+    summary:
+      'Sends a user event by gossip, as `consul event` does. The request body is the payload of the event.',
+    access: 'event:write',
+    query: {
+      node: 'Deliver the event only to nodes whose name matches this regular expression.',
+      service: 'Deliver the event only to nodes with a service whose name matches this regular expression.',
+      tag: 'With `service`: the service must also have a tag that matches this regular expression.',
+    },
+    body: 'application/octet-stream',
+    answer: 'userEvent',
+    handler: fire,
+  },
+  'GET /v1/event/list': {
+    summary: 'Lists the newest user events that this agent has received.',
+    access: { filtered: ['event:read'] },
+    query: { name: 'Only events of this name.', index: blocking.index, wait: blocking.wait },
+    answer: 'userEvent[]',
+    handler: list,
+  },
+  'PUT /v1/agent/user-event/{name}': {
+    summary:
+      'Sends a user event to all members by gossip, as `serf event` does. The request body is the payload of the event.',
+    access: 'event:write',
+    query: {
+      coalesce:
+        'Allow Serf agents to combine several user events of this name before they run their event handlers. rollcall agents do not combine events.',
+    },
+    body: 'application/octet-stream',
+    answer: 'serfEvent',
+    handler: fireSerfEvent,
+  },
 });
 
 async function fire(request: ApiRequest, context: RouteContext): Promise<ApiResponse<ApiUserEvent>> {

@@ -7,6 +7,7 @@ import { joinInstances, shapeServiceHealth } from '../../../proto/schema/consul-
 import { consulStatus } from '../../../proto/schema/consul-status.ts';
 import { filterSliced, mapSliced } from '../../../proto/slices/lists.ts';
 import { runSliced } from '../../../proto/slices/scheduler.ts';
+import { blocking, catalogRead, filter, tag } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import type { ApiResponse } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
@@ -16,30 +17,52 @@ import { applyFilter } from './filter-fields.ts';
 import { checkSerializer, filtersLiveOutput } from './live-output.ts';
 import type { ApiCheck, ServiceHealth } from './row-schemas.ts';
 
-const schemas = () => import('./health-schemas.ts');
-
-export const healthRoutes = defineRoutes(schemas, {
+export const healthRoutes = defineRoutes(() => import('./row-schemas.ts'), {
   'GET /v1/health/node/{node}': {
+    summary: 'Lists the checks of a node and of its services.',
     access: { filtered: ['node:read', 'service:read'] },
+    query: { ...blocking, ...filter },
+    answer: 'check[]',
     handler: (request, context) =>
       checks(request, context, { of: 'nodeChecks', node: request.required('Missing node name') }),
   },
   'GET /v1/health/checks/{service}': {
+    summary: 'Lists the checks of all instances of a service.',
     access: { filtered: ['node:read', 'service:read'] },
+    query: catalogRead,
+    answer: 'check[]',
     handler: (request, context) =>
       checks(request, context, { of: 'serviceChecks', name: request.required('Missing service name') }),
   },
-  'GET /v1/health/state/{state}': { access: { filtered: ['node:read', 'service:read'] }, handler: state },
-  'GET /v1/health/service/{service}': {
+  'GET /v1/health/state/{state}': {
+    summary:
+      'Lists all checks with the status in the path, which is `passing`, `warning`, `critical` or `any`.',
     access: { filtered: ['node:read', 'service:read'] },
+    query: catalogRead,
+    answer: 'check[]',
+    handler: state,
+  },
+  'GET /v1/health/service/{service}': {
+    summary: 'Lists the instances of a service, each with its node and its checks.',
+    access: { filtered: ['node:read', 'service:read'] },
+    query: { ...catalogRead, ...tag, passing: 'Only instances of which all checks are passing.' },
+    answer: 'serviceHealth[]',
     handler: service,
   },
   'GET /v1/health/connect/{service}': {
+    summary:
+      'Always returns an empty list, because rollcall has no service mesh. The endpoint exists for clients of Consul.',
     access: { filtered: ['node:read', 'service:read'] },
+    query: blocking,
+    answer: 'emptyList',
     handler: noProxies,
   },
   'GET /v1/health/ingress/{service}': {
+    summary:
+      'Always returns an empty list, because rollcall has no service mesh. The endpoint exists for clients of Consul.',
     access: { filtered: ['node:read', 'service:read'] },
+    query: blocking,
+    answer: 'emptyList',
     handler: noProxies,
   },
 });

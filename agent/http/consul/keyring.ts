@@ -15,29 +15,51 @@ import { defineRoutes, type RouteContext } from '../route.ts';
 import type { Keyrings, Rotation } from './keyring-schemas.ts';
 import { parseRelayFactor } from './serf-query.ts';
 
-const schemas = () => import('./keyring-schemas.ts');
-
-export const keyringRoutes = defineRoutes(schemas, {
-  'GET /v1/operator/keyring': { access: 'keyring:read', handler: list },
+export const keyringRoutes = defineRoutes(() => import('./keyring-schemas.ts'), {
+  'GET /v1/operator/keyring': {
+    summary: 'Lists the gossip keys that the members have installed.',
+    access: 'keyring:read',
+    query: { rings: 'Also list the keys of each single member.' },
+    answer: 'keyring[]',
+    handler: list,
+  },
   'PUT /v1/operator/keyring': {
+    summary: 'Makes an installed gossip key the primary key, with which the members encrypt.',
     access: 'keyring:write',
+    body: 'gossipKey',
     handler: (request, context) => changeKeys('use', request, context),
   },
   'POST /v1/operator/keyring': {
+    summary: 'Installs a gossip key on all members.',
     access: 'keyring:write',
+    body: 'gossipKey',
     handler: (request, context) => changeKeys('install', request, context),
   },
   'DELETE /v1/operator/keyring': {
+    summary: 'Removes a gossip key from all members.',
     access: 'keyring:write',
+    body: 'gossipKey',
     handler: (request, context) => changeKeys('remove', request, context),
   },
   'GET /v1/agent/key-rotation': {
+    summary: 'Reports the progress of `rollcall keyring rotate`, which replaces the gossip key.',
     access: 'keyring:read',
+    answer: 'rotation',
     handler: (_request, context) => statusJson(requireGossip(context).keyRotation.status()),
   },
-  'PUT /v1/agent/key-rotation': { access: 'keyring:write', handler: startRotation },
-  'DELETE /v1/agent/key-rotation': {
+  'PUT /v1/agent/key-rotation': {
+    summary: 'Replaces the gossip key on all members, as `rollcall keyring rotate` does.',
     access: 'keyring:write',
+    query: { resume: 'Continue an interrupted rotation.' },
+    body: 'rotationBody',
+    answer: 'rotation',
+    handler: startRotation,
+  },
+  'DELETE /v1/agent/key-rotation': {
+    summary:
+      'Aborts a running or interrupted rotation of the gossip key, and reverts all members to the old key.',
+    access: 'keyring:write',
+    answer: 'rotation',
     handler: async ({ token }, context) => statusJson(await requireGossip(context).keyRotation.abort(token)),
   },
 });

@@ -1,4 +1,4 @@
-/** Schemas and descriptions of the routes in `kv.ts`. */
+/** Schemas of the routes in `kv.ts`. */
 
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
@@ -9,8 +9,6 @@ import { parseUint64, quoteFlags } from '../../../proto/text/flags-json.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { checkJsonValues } from '../body.ts';
 import { decodeBody } from '../decode-body.ts';
-import type { Operations } from '../openapi/operation.ts';
-import { blocking, consistency } from '../openapi/parameters.ts';
 
 const flags = z.number().nonnegative().describe('Any unsigned 64-bit number of the client.');
 
@@ -40,11 +38,11 @@ const operationInput = z.strictObject({
   partition: z.literal(['', 'default']).optional(),
 });
 const other = z.unknown().optional().describe('Not supported.');
-const transactionInput = z.array(
+export const transactionInput = z.array(
   z.strictObject({ kv: operationInput.optional(), node: other, service: other, check: other }),
 );
 
-const transactionAnswer = z.object({
+export const transactionAnswer = z.object({
   Results: z.array(z.object({ KV: pair })).nullable(),
   Errors: z.array(z.object({ OpIndex: count, What: text })).nullable(),
   Index: count.optional().describe('This and the following keys only if the transaction writes nothing.'),
@@ -53,49 +51,7 @@ const transactionAnswer = z.object({
   ConsistencyLevel: text.optional(),
 });
 
-const cas = 'Change the key only if it has this `ModifyIndex`.';
-
-export const operations = {
-  'GET /v1/kv/{key}': {
-    summary: 'Returns one key, or all keys with a prefix. The status is 404 if there is no such key.',
-    query: {
-      ...blocking,
-      recurse: 'All keys that begin with the path.',
-      keys: 'Only the names of all keys that begin with the path.',
-      separator:
-        'With `keys`: list each name only up to this separator, such as `/`, so that a folder appears once.',
-      raw: 'Only the value of one key, without JSON.',
-    },
-    answer: z.union([z.array(pair), z.array(text)]),
-  },
-  'PUT /v1/kv/{key}': {
-    summary:
-      'Stores the request body, of at most 512 KiB, as the value of a key. The response is `false` if the condition of `cas`, `acquire` or `release` does not hold. The status is 507 if the store is full.',
-    query: {
-      flags: 'An unsigned 64-bit number that is stored with the value. Default: 0.',
-      cas: `${cas} With 0, the key is written only if it does not exist.`,
-      acquire:
-        'Id of a session. Write and lock the key for this session, unless another session holds the lock.',
-      release: 'Id of a session. Write and unlock the key, but only if this session holds the lock.',
-    },
-    body: 'application/octet-stream',
-    answer: z.boolean(),
-  },
-  'DELETE /v1/kv/{key}': {
-    summary:
-      'Deletes a key, even if the key is locked. The response is `false` if the condition of `cas` does not hold.',
-    query: { recurse: 'All keys that begin with the path.', cas },
-    answer: z.boolean(),
-  },
-  'PUT /v1/txn': {
-    summary: `Runs up to ${operationsMax} operations on keys as one transaction. If an operation fails, nothing is changed, the status is 409, and \`Errors\` in the response gives the reason.`,
-    rights:
-      'the token needs `key:write` for each key that the transaction sets, deletes, locks or unlocks, and `key:read` for each key that a `check-*` operation tests. A `delete-tree` operation needs `key:write` for the whole prefix. A `get` operation is never denied, but the results contain only the keys for which the token has `key:read`.',
-    query: consistency,
-    body: transactionInput,
-    answer: transactionAnswer,
-  },
-} satisfies Operations;
+export const pairsOrKeys = z.union([z.array(pair), z.array(text)]);
 
 /** Parses the body of `/v1/txn`. Throws BAD_REQUEST, or TOO_LARGE for too many operations. */
 export function parseOperations(body: Buffer): KeyOperation[] {

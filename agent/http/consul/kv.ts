@@ -1,15 +1,17 @@
 /** `/v1/kv/…` and `/v1/txn`: the key/value store. A write of one key is a transaction of one operation. */
+
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Clock } from '../../../proto/host.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { KeyOperation, KeyQuery, KeyRow } from '../../../proto/rpc.ts';
-import { isWrite, kvBytesMax } from '../../../proto/schema/kv.ts';
+import { isWrite, kvBytesMax, operationsMax } from '../../../proto/schema/kv.ts';
 import { mapSliced } from '../../../proto/slices/lists.ts';
 import { runSliced } from '../../../proto/slices/scheduler.ts';
 import { unquoteFlags } from '../../../proto/text/flags-json.ts';
 import { error500 } from '../consul-errors.ts';
 import { encodeJson } from '../json/encode-json.ts';
 import { EncodedJson } from '../json/json-body.ts';
+import { blocking, consistency } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, type Headers, json, stream } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
@@ -21,18 +23,59 @@ import { checkDatacenter, readOptions, readTable } from './blocking-query.ts';
  */
 const schemas = lazyImport(() => import('./kv-schemas.ts'));
 
+const cas = 'Change the key only if it has this `ModifyIndex`.';
+
 export const kvRoutes = defineRoutes(schemas, {
-  'GET /v1/kv/{key}': { access: { filtered: ['key:read'] }, handler: read, cleansPath: true },
+  'GET /v1/kv/{key}': {
+    summary: 'Returns one key, or all keys with a prefix. The status is 404 if there is no such key.',
+    access: { filtered: ['key:read'] },
+    query: {
+      ...blocking,
+      recurse: 'All keys that begin with the path.',
+      keys: 'Only the names of all keys that begin with the path.',
+      separator:
+        'With `keys`: list each name only up to this separator, such as `/`, so that a folder appears once.',
+      raw: 'Only the value of one key, without JSON.',
+    },
+    answer: 'pairsOrKeys',
+    handler: read,
+    cleansPath: true,
+  },
   'PUT /v1/kv/{key}': {
+    summary:
+      'Stores the request body, of at most 512 KiB, as the value of a key. The response is `false` if the condition of `cas`, `acquire` or `release` does not hold. The status is 507 if the store is full.',
     access: 'key:write',
+    query: {
+      flags: 'An unsigned 64-bit number that is stored with the value. Default: 0.',
+      cas: `${cas} With 0, the key is written only if it does not exist.`,
+      acquire:
+        'Id of a session. Write and lock the key for this session, unless another session holds the lock.',
+      release: 'Id of a session. Write and unlock the key, but only if this session holds the lock.',
+    },
+    body: 'application/octet-stream',
+    answer: 'boolean',
     handler: put,
     cleansPath: true,
     bodyBytesMax: kvBytesMax,
     queuesUploads: true,
   },
-  'DELETE /v1/kv/{key}': { access: { inHandler: ['key:write'] }, handler: remove, cleansPath: true },
+  'DELETE /v1/kv/{key}': {
+    summary:
+      'Deletes a key, even if the key is locked. The response is `false` if the condition of `cas` does not hold.',
+    access: { inHandler: ['key:write'] },
+    query: { recurse: 'All keys that begin with the path.', cas },
+    answer: 'boolean',
+    handler: remove,
+    cleansPath: true,
+  },
   'PUT /v1/txn': {
+    summary: `Runs up to ${operationsMax} operations on keys as one transaction. If an operation fails, nothing is changed, the status is 409, and \`Errors\` in the response gives the reason.`,
     access: { inHandler: ['key:read', 'key:write'] },
+    rights:
+      'the token needs `key:write` for each key that the transaction sets, deletes, locks or unlocks, and `key:read` for each key that a `check-*` operation tests. A `delete-tree` operation needs `key:write` for the whole prefix. A `get` operation is never denied, but the results contain only the keys for which the token has `key:read`.',
+    query: consistency,
+    body: 'transactionInput',
+    answer: 'transactionAnswer',
     handler: transact,
     bodyBytesMax: kvBytesMax,
     queuesUploads: true,

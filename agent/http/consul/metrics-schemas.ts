@@ -1,11 +1,11 @@
-/** Schemas and descriptions of the routes in `metrics.ts`. */
+/** Schemas of the routes in `metrics.ts`. */
 import { z } from 'zod';
 import { text, texts } from '../../../proto/schema/api/fields.ts';
-import type { JsonOf, Operations } from '../openapi/operation.ts';
+import type { JsonOf } from '../../../proto/schema/api/operation.ts';
 
 const metric = z.object({ Name: text, Value: z.number(), Labels: texts });
 
-const metrics = z.object({
+export const metrics = z.object({
   Timestamp: text,
   Gauges: z.array(metric),
   Points: z.array(metric),
@@ -13,12 +13,3 @@ const metrics = z.object({
   Samples: z.array(metric),
 });
 export type ApiMetrics = JsonOf<typeof metrics>;
-
-export const operations = {
-  'GET /metrics': { summary: 'Returns the metrics in the text format of Prometheus.', answer: 'text/plain' },
-  'GET /v1/agent/metrics': {
-    summary: 'Returns the metrics of this agent.',
-    query: { format: 'With `prometheus`, the response has the text format of Prometheus instead of JSON.' },
-    answer: metrics,
-  },
-} satisfies Operations;

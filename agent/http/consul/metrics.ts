@@ -10,14 +10,20 @@ import { type ApiResponse, json, text } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import type { ApiMetrics } from './metrics-schemas.ts';
 
-const schemas = () => import('./metrics-schemas.ts');
-
-export const metricRoutes = defineRoutes(schemas, {
+export const metricRoutes = defineRoutes(() => import('./metrics-schemas.ts'), {
   'GET /metrics': {
+    summary: 'Returns the metrics in the text format of Prometheus.',
     access: 'agent:read',
+    answer: 'text/plain',
     handler: async (request, context) => textOf(await readableMetrics(request, context), context),
   },
-  'GET /v1/agent/metrics': { access: 'agent:read', handler: metrics },
+  'GET /v1/agent/metrics': {
+    summary: 'Returns the metrics of this agent.',
+    access: 'agent:read',
+    query: { format: 'With `prometheus`, the response has the text format of Prometheus instead of JSON.' },
+    answer: 'metrics',
+    handler: metrics,
+  },
 });
 
 /** Loaded on demand, because most agents are never asked for metrics. */

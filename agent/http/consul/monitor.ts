@@ -9,12 +9,17 @@ import type { LogRecord } from '../../logger.ts';
 import { authorize } from '../access/authorize.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, liveStream } from '../response.ts';
-import { defineRoutes, type RouteContext } from '../route.ts';
+import { defineRoutes, noSchemas, type RouteContext } from '../route.ts';
 
-const schemas = () => import('./monitor-schemas.ts');
-
-export const monitorRoutes = defineRoutes(schemas, {
-  'GET /v1/agent/monitor': { access: 'agent:read', handler: monitor },
+export const monitorRoutes = defineRoutes(noSchemas, {
+  'GET /v1/agent/monitor': {
+    summary:
+      'Streams the log messages of this agent as they are written. After 40 seconds without a message, the agent sends an empty line, or a space with `logjson`, so that proxies keep the connection open.',
+    access: 'agent:read',
+    query: { loglevel: 'trace, debug, info, warn or error.', logjson: 'One JSON object per line.' },
+    answer: 'text/plain',
+    handler: monitor,
+  },
 });
 
 /** Interval at which an open log stream checks again that its ACL token is valid and has the permission. */

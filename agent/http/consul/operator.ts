@@ -2,6 +2,7 @@
  * `/v1/operator/…`: the servers and their Raft configuration. `raft/voter`, which promotes a learner, and
  * `finalize-upgrade` do not exist in Consul.
  */
+
 import { ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import { consulServiceName } from '../../../proto/schema/constants.ts';
@@ -10,6 +11,7 @@ import { formatDuration } from '../../../proto/text/duration.ts';
 import { consulVersion } from '../../../proto/version.ts';
 import { parseBody } from '../body.ts';
 import { rethrowAs500 } from '../consul-errors.ts';
+import { blocking } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
 import { defineRoutes, type Handler, type RouteContext } from '../route.ts';
@@ -26,37 +28,76 @@ import type {
 
 const schemas = lazyImport(() => import('./operator-schemas.ts'));
 
+const serverQuery = { id: 'Id of the server.', address: 'RPC address of the server, instead of its id.' };
+const transferRoute = {
+  summary: 'Makes another server the leader.',
+  access: 'operator:write',
+  query: { id: 'Id of the new leader; default: the most up-to-date one.' },
+  answer: 'transferResult',
+  handler: withDatacenterCheck(transferLeader),
+} as const;
+
 export const operatorRoutes = defineRoutes(schemas, {
   'GET /v1/operator/raft/configuration': {
+    summary: 'Lists the servers in the Raft configuration.',
     access: 'operator:read',
+    answer: 'raftConfiguration',
     handler: withDatacenterCheck(configuration),
   },
-  'DELETE /v1/operator/raft/peer': { access: 'operator:write', handler: withDatacenterCheck(removePeer) },
-  'PUT /v1/operator/raft/voter': { access: 'operator:write', handler: withDatacenterCheck(addVoter) },
-  'PUT /v1/operator/raft/transfer-leader': {
+  'DELETE /v1/operator/raft/peer': {
+    summary: 'Removes a server from the Raft configuration.',
     access: 'operator:write',
-    handler: withDatacenterCheck(transferLeader),
+    query: serverQuery,
+    handler: withDatacenterCheck(removePeer),
   },
-  'POST /v1/operator/raft/transfer-leader': {
+  'PUT /v1/operator/raft/voter': {
+    summary: 'Makes a server a voting member of Raft.',
     access: 'operator:write',
-    handler: withDatacenterCheck(transferLeader),
+    query: serverQuery,
+    handler: withDatacenterCheck(addVoter),
   },
+  'PUT /v1/operator/raft/transfer-leader': transferRoute,
+  'POST /v1/operator/raft/transfer-leader': transferRoute,
   'PUT /v1/operator/finalize-upgrade': {
+    summary:
+      'Finalizes an upgrade of rollcall, after which the servers can no longer be downgraded to the previous version. In the response, `Changed` is `false` if there was nothing to finalize.',
     access: 'operator:write',
+    answer: 'finalization',
     handler: withDatacenterCheck(finalizeUpgrade),
   },
-  'GET /v1/operator/autopilot/health': { access: 'operator:read', handler: withDatacenterCheck(health) },
-  'GET /v1/operator/autopilot/state': {
+  'GET /v1/operator/autopilot/health': {
+    summary: 'Returns the health of each server. The status is 429 if a server is unhealthy.',
     access: 'operator:read',
+    answer: 'autopilotHealth',
+    handler: withDatacenterCheck(health),
+  },
+  'GET /v1/operator/autopilot/state': {
+    summary: 'Returns the health of each server, in the format of Consul 1.9 and newer.',
+    access: 'operator:read',
+    answer: 'autopilotState',
     handler: withDatacenterCheck(autopilotState),
   },
-  'GET /v1/operator/usage': { access: 'operator:read', handler: usage },
-  'GET /v1/operator/autopilot/configuration': {
+  'GET /v1/operator/usage': {
+    summary: 'Counts the nodes, services and service instances.',
     access: 'operator:read',
+    query: blocking,
+    answer: 'usageResponse',
+    handler: usage,
+  },
+  'GET /v1/operator/autopilot/configuration': {
+    summary: 'Returns the configuration of autopilot.',
+    access: 'operator:read',
+    answer: 'autopilotConfiguration',
     handler: withDatacenterCheck(autopilotConfiguration),
   },
   'PUT /v1/operator/autopilot/configuration': {
+    summary: 'Changes the configuration of autopilot.',
     access: 'operator:write',
+    query: {
+      cas: 'Change the configuration only if it has this `ModifyIndex`. Otherwise the response is `false`.',
+    },
+    body: 'autopilotConfig',
+    answer: 'boolean',
     handler: withDatacenterCheck(configureAutopilot),
   },
 });

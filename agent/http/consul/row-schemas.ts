@@ -1,8 +1,7 @@
 /** Schemas of the nodes, services, checks and members that several route files return. */
 import { z } from 'zod';
 import { count, text, texts } from '../../../proto/schema/api/fields.ts';
-import type { JsonOf } from '../openapi/operation.ts';
-import { blocking } from '../openapi/parameters.ts';
+import type { JsonOf } from '../../../proto/schema/api/operation.ts';
 
 const indexes = { CreateIndex: count, ModifyIndex: count };
 const time = z.string().describe("RFC 3339, or ''.");
@@ -138,6 +137,3 @@ export const coordinate = z
   .meta({ id: 'Coordinate' });
 export const nodeCoordinate = z.object({ Node: text, Segment: text, Coord: coordinate });
 export type NodeCoordinate = JsonOf<typeof nodeCoordinate>;
-
-/** Description shared by the routes of Consul's service mesh, which always return an empty list. */
-export const noMesh = { query: blocking, answer: z.array(z.never()) };

@@ -15,11 +15,25 @@ import type { QueryResponses } from './serf-query-schemas.ts';
 const relayFactorMax = 5;
 const timeoutMsMax = 120_000;
 
-const schemas = () => import('./serf-query-schemas.ts');
+const queryRoute = {
+  summary:
+    'Sends a query to the members by gossip and collects their responses, as `serf query` does. The request body is the payload of the query.',
+  access: 'event:write',
+  query: {
+    node: 'Ask only the member with this name. Repeatable.',
+    tag: 'Ask only the members with a matching tag, written as `KEY=REGEX`. Repeatable.',
+    ack: 'Also list the members that have received the query.',
+    'relay-factor': 'Number of members that relay each response, up to 5.',
+    timeout: 'How long to wait for responses, such as `5s`.',
+  },
+  body: 'application/octet-stream',
+  answer: 'queryResponses',
+  handler: query,
+} as const;
 
-export const queryRoutes = defineRoutes(schemas, {
-  'PUT /v1/agent/query-members/{name}': { access: 'event:write', handler: query },
-  'POST /v1/agent/query-members/{name}': { access: 'event:write', handler: query },
+export const queryRoutes = defineRoutes(() => import('./serf-query-schemas.ts'), {
+  'PUT /v1/agent/query-members/{name}': queryRoute,
+  'POST /v1/agent/query-members/{name}': queryRoute,
 });
 
 /**

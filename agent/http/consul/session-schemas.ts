@@ -1,15 +1,14 @@
-/** Schemas and descriptions of the routes in `session.ts`. */
+/** Schemas of the routes in `session.ts`. */
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { SessionDraft } from '../../../proto/rpc.ts';
 import { count, text } from '../../../proto/schema/api/fields.ts';
+import type { JsonOf } from '../../../proto/schema/api/operation.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import { formatDuration, parseDuration } from '../../../proto/text/duration.ts';
 import { decodeJsonBody } from '../body.ts';
 import { error500 } from '../consul-errors.ts';
 import { decodeBody } from '../decode-body.ts';
-import type { JsonOf, Operations } from '../openapi/operation.ts';
-import { blocking } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 
 const ttlMsMin = 10_000;
@@ -21,7 +20,7 @@ const lockDelayNsMax = 9e18;
 const name = text.max(512);
 const ids = z.array(name).max(32).optional();
 
-const sessionInput = z.object({
+export const sessionInput = z.object({
   name: name.optional(),
   node: name.optional().describe('Default: the node of this agent.'),
   lock_delay: z
@@ -50,7 +49,7 @@ const sessionInput = z.object({
   checks: ids.describe('Further checks, as older clients name them.'),
 });
 
-const session = z.object({
+export const session = z.object({
   ID: text,
   Name: text,
   Node: text,
@@ -63,28 +62,8 @@ const session = z.object({
   ModifyIndex: count,
 });
 export type SessionJson = JsonOf<typeof session>;
-const answer = z.array(session);
 
-export const operations = {
-  'PUT /v1/session/create': {
-    summary: 'Creates a session, which can hold locks.',
-    body: sessionInput,
-    answer: z.object({ ID: text }),
-  },
-  'PUT /v1/session/renew/{id}': {
-    summary:
-      'Renews a session, so that its TTL starts again. The status is 404 if the session has already ended.',
-    answer,
-  },
-  'PUT /v1/session/destroy/{id}': { summary: 'Ends a session and frees its locks.', answer: z.boolean() },
-  'GET /v1/session/info/{id}': {
-    summary: 'Returns a list that contains this session. The list is empty if there is no such session.',
-    query: blocking,
-    answer,
-  },
-  'GET /v1/session/node/{node}': { summary: 'Lists the sessions of a node.', query: blocking, answer },
-  'GET /v1/session/list': { summary: 'Lists all sessions.', query: blocking, answer },
-} satisfies Operations;
+export const createdSession = z.object({ ID: text });
 
 /** Parses the body of `/v1/session/create`. Throws BAD_REQUEST with Consul's status and message. */
 export function parseSession({ body }: ApiRequest, ownNode: string): SessionDraft {

@@ -2,6 +2,7 @@
  * `/v1/session/…`: creates, renews, destroys and lists sessions. The rules for when a session ends are in
  * `server/fsm/kv/sessions.ts`.
  */
+
 import { ExpectedError } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/lazy-import.ts';
 import type { SessionQuery, SessionRow } from '../../../proto/rpc.ts';
@@ -9,6 +10,7 @@ import { mapSliced } from '../../../proto/slices/lists.ts';
 import { runSliced } from '../../../proto/slices/scheduler.ts';
 import { isUuid } from '../../../proto/text/uuid.ts';
 import { error500, rethrowAs500 } from '../consul-errors.ts';
+import { blocking } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import { json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
@@ -26,7 +28,10 @@ const reads = { filtered: ['session:read'] } as const;
 
 export const sessionRoutes = defineRoutes(schemas, {
   'PUT /v1/session/create': {
+    summary: 'Creates a session, which can hold locks.',
     access: writes,
+    body: 'sessionInput',
+    answer: 'createdSession',
     async handler(request, context) {
       checkDatacenter(request.get('dc'), context);
       const draft = (await schemas()).parseSession(request, context.facts.node);
@@ -35,7 +40,10 @@ export const sessionRoutes = defineRoutes(schemas, {
     },
   },
   'PUT /v1/session/renew/{id}': {
+    summary:
+      'Renews a session, so that its TTL starts again. The status is 404 if the session has already ended.',
     access: writes,
+    answer: 'session[]',
     async handler(request, context) {
       checkDatacenter(request.get('dc'), context);
       const { session } = await context.rpc.call('session.renew', { id: idOf(request) });
@@ -44,7 +52,9 @@ export const sessionRoutes = defineRoutes(schemas, {
     },
   },
   'PUT /v1/session/destroy/{id}': {
+    summary: 'Ends a session and frees its locks.',
     access: writes,
+    answer: 'boolean',
     async handler(request, context) {
       checkDatacenter(request.get('dc'), context);
       await context.rpc.call('session.destroy', { id: idOf(request) });
@@ -52,16 +62,25 @@ export const sessionRoutes = defineRoutes(schemas, {
     },
   },
   'GET /v1/session/info/{id}': {
+    summary: 'Returns a list that contains this session. The list is empty if there is no such session.',
     access: reads,
+    query: blocking,
+    answer: 'session[]',
     handler: (request, context) => list(request, context, { of: 'id', name: idOf(request) }),
   },
   'GET /v1/session/node/{node}': {
+    summary: 'Lists the sessions of a node.',
     access: reads,
+    query: blocking,
+    answer: 'session[]',
     handler: (request, context) =>
       list(request, context, { of: 'node', name: request.required('Missing node name') }),
   },
   'GET /v1/session/list': {
+    summary: 'Lists all sessions.',
     access: reads,
+    query: blocking,
+    answer: 'session[]',
     handler: (request, context) => list(request, context, { of: 'all', name: '' }),
   },
 });

@@ -7,7 +7,7 @@ import { makeUuid } from '../../../proto/text/uuid.ts';
 import { rethrowAs500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, stream } from '../response.ts';
-import { defineRoutes, type RouteContext } from '../route.ts';
+import { defineRoutes, noSchemas, type RouteContext } from '../route.ts';
 import { readHeaders } from './blocking-query.ts';
 import { withDatacenterCheck } from './operator.ts';
 
@@ -29,11 +29,20 @@ const retryMs = 500;
 
 const archives = lazyImport(() => import('../../../proto/store/snapshot-archive.ts'));
 
-const schemas = () => import('./snapshot-schemas.ts');
-
-export const snapshotRoutes = defineRoutes(schemas, {
-  'GET /v1/snapshot': { access: 'acl:write', handler: withDatacenterCheck(save) },
-  'PUT /v1/snapshot': { access: 'acl:write', handler: withDatacenterCheck(restore), streams: true },
+export const snapshotRoutes = defineRoutes(noSchemas, {
+  'GET /v1/snapshot': {
+    summary: 'Returns a snapshot of the state of the servers.',
+    access: 'acl:write',
+    answer: 'application/x-gzip',
+    handler: withDatacenterCheck(save),
+  },
+  'PUT /v1/snapshot': {
+    summary: 'Replaces the state of the servers with the snapshot in the request body.',
+    access: 'acl:write',
+    body: 'application/x-gzip',
+    handler: withDatacenterCheck(restore),
+    streams: true,
+  },
 });
 
 async function save(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {

@@ -1,13 +1,13 @@
-/** Schemas and descriptions of the routes in `join-tokens.ts`. */
+/** Schemas of the routes in `join-tokens.ts`. */
 
 import { z } from 'zod';
 import { roles } from '../../../proto/enrollment/join-token.ts';
 import { servicePatterns } from '../../../proto/schema/api/allowed-services.ts';
 import { text } from '../../../proto/schema/api/fields.ts';
 import { joinToken } from '../../../proto/schema/api/join-tokens.ts';
+import type { JsonOf } from '../../../proto/schema/api/operation.ts';
 import { duration } from '../../../proto/schema/definitions/duration.ts';
 import { joinTokenMsMax, siteName } from '../../../proto/schema/rpc/enrollment.ts';
-import type { JsonOf, Operations } from '../openapi/operation.ts';
 
 export const joinTokenBody = z.strictObject({
   role: z.enum(roles),
@@ -26,15 +26,7 @@ export const joinTokenBody = z.strictObject({
   site: siteName.optional().describe('The site of its hosts. Only for the role `remote`. Default: none.'),
 });
 
-const createdJoinToken = joinToken.extend({
+export const createdJoinToken = joinToken.extend({
   Token: text.describe('For `rollcall enroll`; shown only here.'),
 });
 export type CreatedJoinToken = JsonOf<typeof createdJoinToken>;
-
-export const operations = {
-  'PUT /v1/join-tokens': {
-    summary: 'Creates a join token, which a new host needs for `rollcall enroll`.',
-    body: joinTokenBody,
-    answer: createdJoinToken,
-  },
-} satisfies Operations;

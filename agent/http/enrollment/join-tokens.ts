@@ -17,7 +17,13 @@ import type { CreatedJoinToken } from './join-tokens-schemas.ts';
 const schemas = lazyImport(() => import('./join-tokens-schemas.ts'));
 
 export const joinTokenRoutes = defineRoutes(schemas, {
-  'PUT /v1/join-tokens': { access: 'acl:write', handler: create },
+  'PUT /v1/join-tokens': {
+    summary: 'Creates a join token, which a new host needs for `rollcall enroll`.',
+    access: 'acl:write',
+    body: 'joinTokenBody',
+    answer: 'createdJoinToken',
+    handler: create,
+  },
 });
 
 async function create(

@@ -1,7 +1,7 @@
-/** Schemas and descriptions of the routes in `cursors.ts`. */
+/** Schemas of the routes in `cursors.ts`. */
 import { z } from 'zod';
 import { count, text } from '../../../proto/schema/api/fields.ts';
-import type { JsonOf, Operations } from '../openapi/operation.ts';
+import type { JsonOf } from '../../../proto/schema/api/operation.ts';
 
 const warnAfter = text.describe(
   'How long an event may wait for the cursor before the servers warn: a duration, or `never`. A new cursor has `5m`.',
@@ -20,7 +20,7 @@ export const acknowledgement = z.strictObject({
   pending_problems: pendingProblems.optional(),
 });
 
-const cursor = z.object({
+export const cursor = z.object({
   Name: text,
   Offset: count,
   Lag: count.describe('Number of events that it has not acknowledged.'),
@@ -30,25 +30,5 @@ const cursor = z.object({
 });
 export type Cursor = JsonOf<typeof cursor>;
 
-const cursorOffset = z.object({ Name: text, Offset: count });
+export const cursorOffset = z.object({ Name: text, Offset: count });
 export type CursorOffset = JsonOf<typeof cursorOffset>;
-
-export const operations = {
-  'GET /v1/events/cursors': {
-    summary: 'Lists all cursors. A cursor stores how far a program has read the event log.',
-    answer: z.array(cursor),
-  },
-  'GET /v1/events/cursors/{cursor}': {
-    summary: 'Returns one cursor, which stores how far a program has read the event log.',
-    answer: cursor,
-  },
-  'PUT /v1/events/cursors/{cursor}': {
-    summary:
-      'Saves how far your program has read the event log: the servers store the offset of the last handled event under a name, which is called a cursor. A later request to `/v1/events/stream` with this cursor continues after that offset.',
-    body: acknowledgement,
-    answer: cursorOffset,
-  },
-  'DELETE /v1/events/cursors/{cursor}': {
-    summary: 'Deletes a cursor, which stores how far a program has read the event log.',
-  },
-} satisfies Operations;

@@ -19,12 +19,30 @@ const schemas = lazyImport(() => import('./cursors-schemas.ts'));
 
 export const cursorRoutes = defineRoutes(schemas, {
   'GET /v1/events/cursors': {
+    summary: 'Lists all cursors. A cursor stores how far a program has read the event log.',
     access: { filtered: ['cursor:read'] },
+    answer: 'cursor[]',
     handler: list,
   },
-  'GET /v1/events/cursors/{cursor}': { access: 'cursor:read', handler: show },
-  'PUT /v1/events/cursors/{cursor}': { access: 'cursor:write', handler: acknowledge },
-  'DELETE /v1/events/cursors/{cursor}': { access: 'cursor:write', handler: remove },
+  'GET /v1/events/cursors/{cursor}': {
+    summary: 'Returns one cursor, which stores how far a program has read the event log.',
+    access: 'cursor:read',
+    answer: 'cursor',
+    handler: show,
+  },
+  'PUT /v1/events/cursors/{cursor}': {
+    summary:
+      'Saves how far your program has read the event log: the servers store the offset of the last handled event under a name, which is called a cursor. A later request to `/v1/events/stream` with this cursor continues after that offset.',
+    access: 'cursor:write',
+    body: 'acknowledgement',
+    answer: 'cursorOffset',
+    handler: acknowledge,
+  },
+  'DELETE /v1/events/cursors/{cursor}': {
+    summary: 'Deletes a cursor, which stores how far a program has read the event log.',
+    access: 'cursor:write',
+    handler: remove,
+  },
 });
 
 async function list(_request: ApiRequest, context: RouteContext): Promise<ApiResponse<Cursor[]>> {

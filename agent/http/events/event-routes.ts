@@ -6,6 +6,7 @@ import { filterSliced, mapSliced } from '../../../proto/slices/lists.ts';
 import { runSliced, type Work } from '../../../proto/slices/scheduler.ts';
 import { Calendar } from '../../../proto/text/period.ts';
 import { readHeaders, readOptions } from '../consul/blocking-query.ts';
+import { eventFilter } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
@@ -16,14 +17,69 @@ import { streamEvents } from './event-stream.ts';
 import { indexTimeoutMs } from './history.ts';
 import { timeOf } from './periods.ts';
 
-const schemas = () => import('./event-routes-schemas.ts');
+const positionQuery = {
+  after: 'Offset of the last event that you have read. The response begins with the next event.',
+  last: 'Begin with this number of the newest events. Use it instead of `after`.',
+  log: 'Id of the event log to which your offset belongs, from the response header `X-Rollcall-Log`.',
+};
 
-export const eventRoutes = defineRoutes(schemas, {
-  'GET /v1/events': { access: { filtered: ['node:read', 'service:read'] }, handler: pollEvents },
-  'GET /v1/events/stream': { access: { filtered: ['node:read', 'service:read'] }, handler: streamEvents },
-  'GET /v1/events/search': { access: { filtered: ['node:read', 'service:read'] }, handler: search },
-  'GET /v1/events/snapshot': { access: { filtered: ['node:read', 'service:read'] }, handler: snapshot },
-  'GET /v1/events/problems': { access: { filtered: ['node:read', 'service:read'] }, handler: openProblems },
+export const eventRoutes = defineRoutes(() => import('./event-routes-schemas.ts'), {
+  'GET /v1/events': {
+    summary:
+      'Returns events from the event log, oldest first. To get the next events, pass the value of the response header `X-Rollcall-Offset` as the parameter `after` of your next request.',
+    access: { filtered: ['node:read', 'service:read'] },
+    query: {
+      ...positionQuery,
+      wait: 'If there is no new event, wait at most this long for one.',
+      limit: 'Maximum number of events.',
+      ...eventFilter,
+    },
+    answer: 'event[]',
+    handler: pollEvents,
+  },
+  'GET /v1/events/stream': {
+    summary:
+      'Keeps the connection open, and sends events as they happen: as JSON lines, as server-sent events, or over a WebSocket.',
+    access: { filtered: ['node:read', 'service:read'] },
+    query: {
+      ...positionQuery,
+      cursor: 'Continue after the acknowledged offset of this cursor.',
+      warn_after:
+        'Sets how long an event may wait for the cursor before the servers warn: a duration, or `never`. A new cursor has `5m`.',
+      ...eventFilter,
+    },
+    answer: 'application/x-ndjson',
+    handler: streamEvents,
+  },
+  'GET /v1/events/search': {
+    summary: 'Searches the whole event log, and returns the newest events that match.',
+    access: { filtered: ['node:read', 'service:read'] },
+    query: {
+      ...eventFilter,
+      q: 'Only events that contain all of these words, in their names, their kind or their output.',
+      since: 'Only events that were written at this time or later, such as `2026-11-01T03:00:00Z`.',
+      before: 'Only events before this offset.',
+      after: 'Only events after this offset.',
+      limit: 'Maximum number: at most 1,000; default 100.',
+    },
+    answer: 'foundEvents',
+    handler: search,
+  },
+  'GET /v1/events/snapshot': {
+    summary:
+      'Returns the current catalog, together with the offset (the sequence number) of the last event that this catalog reflects. A program can load the catalog, and then follow the events after that offset.',
+    access: { filtered: ['node:read', 'service:read'] },
+    answer: 'snapshot',
+    handler: snapshot,
+  },
+  'GET /v1/events/problems': {
+    summary:
+      'Returns one `problem.opened` event for each current problem, such as a failing check or a failed host. The fields `To`, `Output` and `Suppressed` have their current values, not those from when the problem began. To follow later changes, pass the value of the response header `X-Rollcall-Offset` as the parameter `after` of `/v1/events/stream`. The request fails while the servers have no leader.',
+    access: { filtered: ['node:read', 'service:read'] },
+    query: eventFilter,
+    answer: 'event[]',
+    handler: openProblems,
+  },
 });
 
 const searchLimitDefault = 100;

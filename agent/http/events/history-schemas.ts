@@ -1,8 +1,9 @@
-/** Schemas and descriptions of the routes in `history.ts`. */
+/** Schemas of the routes in `history.ts`. */
 import { z } from 'zod';
 import { count, text } from '../../../proto/schema/api/fields.ts';
-import { availability } from '../../../proto/schema/status-page.ts';
-import type { JsonOf, Operations } from '../openapi/operation.ts';
+import type { JsonOf } from '../../../proto/schema/api/operation.ts';
+
+export { availability } from '../../../proto/schema/status-page.ts';
 
 const span = z.object({
   Status: text,
@@ -14,7 +15,7 @@ const span = z.object({
 });
 export type ApiSpan = JsonOf<typeof span>;
 
-const history = z.object({
+export const history = z.object({
   Node: text,
   Check: text,
   Since: text,
@@ -28,33 +29,3 @@ const history = z.object({
   Spans: z.array(span),
 });
 export type ApiHistory = JsonOf<typeof history>;
-
-const since =
-  'Start of the period: a duration before now, such as `24h` (the default) or `30d`, or a day such as `2026-11-01`, or a time.';
-const timezone =
-  'Time zone for days and for times without an offset, such as `Europe/Berlin`. Default: `UTC`.';
-
-export const operations = {
-  'GET /v1/events/history': {
-    summary: 'Returns the status changes and the uptime of one node or check for a period.',
-    rights:
-      'the token needs `node:read` for the node. For a check of a service, it also needs `service:read` for that service. For a check that is no longer registered, it needs `service:read` for all services.',
-    query: {
-      node: 'Name of the node.',
-      check: 'Id of a check; default: the node itself.',
-      since,
-      timezone,
-    },
-    answer: history,
-  },
-  'GET /v1/events/history/service/{service}': {
-    summary: 'Returns when a service was up and down in a period.',
-    query: { since, timezone },
-    answer: availability,
-  },
-  'GET /v1/events/history/node/{node}': {
-    summary: 'Returns when a node was up and down in a period.',
-    query: { since, timezone },
-    answer: availability,
-  },
-} satisfies Operations;

@@ -12,16 +12,38 @@ import type { ApiHistory } from './history-schemas.ts';
 import { calendarOf, recordedDays, timeOf } from './periods.ts';
 import { figuresJson } from './report.ts';
 
-const schemas = () => import('./history-schemas.ts');
+const since =
+  'Start of the period: a duration before now, such as `24h` (the default) or `30d`, or a day such as `2026-11-01`, or a time.';
+const timezone =
+  'Time zone for days and for times without an offset, such as `Europe/Berlin`. Default: `UTC`.';
 
-export const historyRoutes = defineRoutes(schemas, {
-  'GET /v1/events/history': { access: { inHandler: ['node:read', 'service:read'] }, handler: history },
+export const historyRoutes = defineRoutes(() => import('./history-schemas.ts'), {
+  'GET /v1/events/history': {
+    summary: 'Returns the status changes and the uptime of one node or check for a period.',
+    access: { inHandler: ['node:read', 'service:read'] },
+    rights:
+      'the token needs `node:read` for the node. For a check of a service, it also needs `service:read` for that service. For a check that is no longer registered, it needs `service:read` for all services.',
+    query: {
+      node: 'Name of the node.',
+      check: 'Id of a check; default: the node itself.',
+      since,
+      timezone,
+    },
+    answer: 'history',
+    handler: history,
+  },
   'GET /v1/events/history/service/{service}': {
+    summary: 'Returns when a service was up and down in a period.',
     access: { inHandler: ['service:read'] },
+    query: { since, timezone },
+    answer: 'availability',
     handler: (request, context) => availability('service', request, context),
   },
   'GET /v1/events/history/node/{node}': {
+    summary: 'Returns when a node was up and down in a period.',
     access: { inHandler: ['node:read'] },
+    query: { since, timezone },
+    answer: 'availability',
     handler: (request, context) => availability('node', request, context),
   },
 });

@@ -9,6 +9,7 @@ import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { compileEventFilter, kindsOf } from '../../../proto/filter/event-filter.ts';
 import type { LocalEvent, LocalRecord } from '../../../proto/schema/local-event.ts';
 import { localEventsKept, localKinds } from '../../gossip-events/local-events.ts';
+import { eventFilter } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import { requireGossip } from '../require-gossip.ts';
 import { type ApiResponse, json, liveStream } from '../response.ts';
@@ -18,12 +19,21 @@ import { parseEventRequest } from './event-request.ts';
 import { TextSink } from './event-sinks.ts';
 import { keepaliveMs } from './event-subscriber.ts';
 
-const schemas = () => import('./local-events-schemas.ts');
-
-export const localEventRoutes = defineRoutes(schemas, {
-  'GET /v1/events/local': { access: { filtered: ['node:read', 'service:read'] }, handler: listOrStream },
-  'GET /v1/events/local/stream': {
+export const localEventRoutes = defineRoutes(() => import('./local-events-schemas.ts'), {
+  'GET /v1/events/local': {
+    summary:
+      'Returns the events that this agent has received by gossip. This works even when no server is available.',
     access: { filtered: ['node:read', 'service:read'] },
+    query: { limit: 'Maximum number of events.', ...eventFilter },
+    answer: 'localEvents',
+    handler: listOrStream,
+  },
+  'GET /v1/events/local/stream': {
+    summary:
+      'Streams events as this agent receives them by gossip. This works even when no server is available.',
+    access: { filtered: ['node:read', 'service:read'] },
+    query: eventFilter,
+    answer: 'application/x-ndjson',
     handler: streamLocalEvents,
   },
 });

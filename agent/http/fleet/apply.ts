@@ -28,9 +28,41 @@ const bodyValuesMax = bodyBytesMax / 4;
 const timeoutMs = 25_000;
 
 export const applyRoutes = defineRoutes(schemas, {
-  'PUT /v1/apply': { access: 'operator:write', handler: apply, streams: true },
-  'GET /v1/apply': { access: 'operator:write', handler: list },
-  'DELETE /v1/apply': { access: 'operator:write', handler: remove },
+  'PUT /v1/apply': {
+    summary:
+      'Stores definitions on the servers, as `rollcall apply` does. A definition describes a fleet check (a check that many hosts run), a target (a website or device without an agent), a cron job, a receiver of notifications or another key of `notify`. Either all definitions of the request are stored, or none.',
+    access: 'operator:write',
+    query: {
+      'dry-run': 'Only report what would change.',
+      prune:
+        'Remove the stored definitions that the body does not have. A body without `notify` keeps the applied `notify`.',
+      by: 'Name of the author, which is recorded in the event `definitions.applied`.',
+    },
+    body: 'definitions',
+    answer: 'applied',
+    handler: apply,
+    streams: true,
+  },
+  'GET /v1/apply': {
+    summary:
+      'Returns all definitions that `rollcall apply` has stored. The secrets in `notify` are hidden. Checks may contain passwords, so reading them requires a write permission.',
+    access: 'operator:write',
+    answer: 'definitions',
+    handler: list,
+  },
+  'DELETE /v1/apply': {
+    summary:
+      'Removes single definitions, as `rollcall remove` does. A name that is not stored is skipped, and is reported in `Warnings`.',
+    access: 'operator:write',
+    query: {
+      kind: '`fleet_checks`, `targets` or `cron_jobs`.',
+      name: 'Name of a target or cron job, or id of a fleet check. It can be given up to 100 times.',
+      'dry-run': 'Only report what would be removed.',
+      by: 'Name of the author, for the event `definitions.applied`.',
+    },
+    answer: 'applied',
+    handler: remove,
+  },
 });
 
 async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiApplyResult>> {

@@ -16,7 +16,7 @@ import { secretOf } from '../access/authorize.ts';
 import { paced } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
-import { defineRoutes, type Route, type RouteContext } from '../route.ts';
+import { defineRoutes, noSchemas, type Route, type RouteContext } from '../route.ts';
 
 /**
  * Number of bytes that are kept from the end of the body that a cron job sends. Only the last `reportedLengthMax` bytes
@@ -38,12 +38,18 @@ function pingRoute(isPost: boolean): Route<never> {
   };
 }
 
+const pingDescription = {
+  summary:
+    'Reports a successful run of the cron job to which this secret belongs. To report something else, add to the path: `/start` for the start of a run, `/fail` for a failure, or an exit code such as `/3`. The optional parameter `rid` is an id of the run. With the optional parameter `job`, the report is refused unless the job has that name. A repeated report can say with `delay_ms` how many milliseconds ago it was due. Status 202 means that the servers have not stored the report yet, and that the agent will forward it to them later.',
+  answer: 'text/plain',
+} as const;
+
 const pingRoutes = {
-  'GET /v1/ping/{secret}': pingRoute(false),
-  'HEAD /v1/ping/{secret}': pingRoute(false),
-  'POST /v1/ping/{secret}': pingRoute(true),
-  'PUT /v1/ping/{secret}': pingRoute(false),
-};
+  'GET /v1/ping/{secret}': { ...pingDescription, ...pingRoute(false) },
+  'HEAD /v1/ping/{secret}': { ...pingDescription, ...pingRoute(false) },
+  'POST /v1/ping/{secret}': { ...pingDescription, body: 'text/plain', ...pingRoute(true) },
+  'PUT /v1/ping/{secret}': { ...pingDescription, body: 'text/plain', ...pingRoute(false) },
+} as const;
 
 /** The leader checks the token, and not the agent, so that the agent can also keep these reports while there is no leader. */
 function reportRoute(isPublicPort: boolean): Route<never> {
@@ -67,10 +73,24 @@ export function wrongReportPathText(path: string, takesReports: boolean): string
     : 'nothing was recorded: this port takes the reports of cron jobs only with status_page.cron_reports, at /v1/ping/SECRET';
 }
 
-export const cronJobRoutes = defineRoutes(() => import('./cron-jobs-schemas.ts'), {
+export const cronJobRoutes = defineRoutes(noSchemas, {
   // The secret URLs have a separate route, so that the read-only listener can serve the job list without them.
-  'GET /v1/cron-jobs/paths': { access: 'operator:write', handler: paths },
-  'POST /v1/cron-jobs/report/{job}': reportRoute(false),
+  'GET /v1/cron-jobs/paths': {
+    summary:
+      'Returns a map from the name of each cron job to the secret path at which the job reports its runs. Every agent accepts reports at these paths.',
+    access: 'operator:write',
+    answer: 'texts',
+    handler: paths,
+  },
+  'POST /v1/cron-jobs/report/{job}': {
+    summary:
+      'Reports a run of the cron job with this name, with the same endings of the path, parameters and answers as `/v1/ping/{secret}`.',
+    rights:
+      'the leader accepts the report only if the token has `cron_job:write` for the job, or `operator:write`.',
+    body: 'text/plain',
+    answer: 'text/plain',
+    ...reportRoute(false),
+  },
   ...pingRoutes,
 });
 

@@ -16,11 +16,36 @@ import type { Acknowledgement } from './acknowledge-schemas.ts';
 const schemas = lazyImport(() => import('./acknowledge-schemas.ts'));
 
 export const ackRoutes = defineRoutes(schemas, {
-  'GET /v1/notify/ack': { access: 'anyone', handler: showPage },
+  'GET /v1/notify/ack': {
+    summary:
+      'Returns the web page that opens when a person follows the acknowledgement link in a notification.',
+    access: 'anyone',
+    answer: 'text/html',
+    handler: showPage,
+  },
   // The cryptographic signature in the link authorizes the request, so it needs no ACL token. The `Origin` header
   // cannot be checked: because of the page's `Referrer-Policy`, browsers send `Origin: null` with its form.
-  'POST /v1/notify/ack': { access: { inHandler: [] }, signed: true, handler: acknowledgeByLink },
-  'PUT /v1/notify/ack': { access: { inHandler: silencePermissions }, handler: acknowledge },
+  'POST /v1/notify/ack': {
+    summary:
+      'Acknowledges a failure, to say that somebody is working on it. The request uses the acknowledgement link from a notification, and the signature in that link authorizes it instead of an ACL token.',
+    access: { inHandler: [] },
+    query: {
+      incident: 'Id of the incident.',
+      signature: 'The signature in the link of the notification.',
+      by: 'Name of the person who is working on the failure.',
+    },
+    answer: 'text/html',
+    signed: true,
+    handler: acknowledgeByLink,
+  },
+  'PUT /v1/notify/ack': {
+    summary:
+      'Acknowledges a failure, to say that somebody is working on it. No more reminders are sent for that failure.',
+    access: { inHandler: silencePermissions },
+    body: 'incidentAck',
+    answer: 'acknowledgement',
+    handler: acknowledge,
+  },
 });
 
 /**

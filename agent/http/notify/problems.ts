@@ -9,11 +9,12 @@ import { runSliced } from '../../../proto/slices/scheduler.ts';
 import { empty, json } from '../response.ts';
 import { defineRoutes } from '../route.ts';
 
-const schemas = () => import('./problems-schemas.ts');
-
-export const problemRoutes = defineRoutes(schemas, {
+export const problemRoutes = defineRoutes(() => import('./problems-schemas.ts'), {
   'GET /v1/problems': {
+    summary:
+      'Lists everything that is failing now. For each problem, the response says who was notified, or why nobody was. The request fails while the servers have no leader.',
     access: { filtered: ['node:read', 'service:read'] },
+    answer: 'problemList',
     handler: async (_request, { rpc, clock }) => {
       const { problems, nodes, services, offset, logId } = await rpc.call('problems.list', {});
       const idsByKey = new Map(problems.map(({ key, id }) => [key, id]));
@@ -37,7 +38,10 @@ export const problemRoutes = defineRoutes(schemas, {
     },
   },
   'PUT /v1/problems/retire': {
+    summary:
+      'Stops counting the deregistered instances of a service as failed, as `rollcall retire` does. An instance that was deregistered while it was failing can otherwise keep the service reported as unhealthy, even if you removed the instance on purpose. The status is 404 if the service has no such instance.',
     access: 'operator:write',
+    query: { service: 'Name of the service.' },
     handler: async (request, { rpc }) => {
       const name = request.get('service');
       if (name === '') throw new ExpectedError('BAD_REQUEST', 'Missing value for service');

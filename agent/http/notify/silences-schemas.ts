@@ -1,9 +1,9 @@
-/** Schemas and descriptions of the routes in `silences.ts`. */
+/** Schemas of the routes in `silences.ts`. */
 import { z } from 'zod';
 import { count, optionalText, text } from '../../../proto/schema/api/fields.ts';
+import type { JsonOf } from '../../../proto/schema/api/operation.ts';
 import { duration } from '../../../proto/schema/definitions/duration.ts';
 import { silenceMsMax } from '../../../proto/schema/rpc/silences.ts';
-import type { JsonOf, Operations } from '../openapi/operation.ts';
 
 export const silenceBody = z.strictObject({
   node: optionalText,
@@ -20,7 +20,7 @@ export const silenceBody = z.strictObject({
   end: optionalText,
 });
 
-const silence = z.object({
+export const silence = z.object({
   ID: text,
   Node: text,
   Service: text,
@@ -40,27 +40,5 @@ const silence = z.object({
 });
 export type ApiSilence = JsonOf<typeof silence>;
 
-const addedSilence = silence.extend({ Nodes: count, Checks: count });
+export const addedSilence = silence.extend({ Nodes: count, Checks: count });
 export type AddedSilence = JsonOf<typeof addedSilence>;
-
-export const operations = {
-  'GET /v1/silences': {
-    summary:
-      'Lists all silences. A silence is a rule that stops the notifications about certain nodes or checks for a limited time.',
-    answer: z.array(silence),
-  },
-  'GET /v1/agent/silences': {
-    summary: 'Lists the silences that this host has added for itself.',
-    answer: z.array(silence),
-  },
-  'PUT /v1/silences': {
-    summary:
-      'Creates a silence. While the silence lasts, nobody is notified of the failures that it matches.',
-    body: silenceBody,
-    answer: addedSilence,
-  },
-  'DELETE /v1/silences/{id}': {
-    summary:
-      'Ends a silence, which is a rule that temporarily stops certain notifications. rollcall then sends notifications about the matching failures again.',
-  },
-} satisfies Operations;

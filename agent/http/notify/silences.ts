@@ -22,10 +22,33 @@ const schemas = lazyImport(() => import('./silences-schemas.ts'));
 const changeAccess = { inHandler: [...silencePermissions, 'node:write'] } as const;
 
 export const silenceRoutes = defineRoutes(schemas, {
-  'GET /v1/silences': { access: 'operator:read', handler: list },
-  'GET /v1/agent/silences': { access: 'node:write', handler: listOwn },
-  'PUT /v1/silences': { access: changeAccess, handler: add },
-  'DELETE /v1/silences/{id}': { access: changeAccess, handler: remove },
+  'GET /v1/silences': {
+    summary:
+      'Lists all silences. A silence is a rule that stops the notifications about certain nodes or checks for a limited time.',
+    access: 'operator:read',
+    answer: 'silence[]',
+    handler: list,
+  },
+  'GET /v1/agent/silences': {
+    summary: 'Lists the silences that this host has added for itself.',
+    access: 'node:write',
+    answer: 'silence[]',
+    handler: listOwn,
+  },
+  'PUT /v1/silences': {
+    summary:
+      'Creates a silence. While the silence lasts, nobody is notified of the failures that it matches.',
+    access: changeAccess,
+    body: 'silenceBody',
+    answer: 'addedSilence',
+    handler: add,
+  },
+  'DELETE /v1/silences/{id}': {
+    summary:
+      'Ends a silence, which is a rule that temporarily stops certain notifications. rollcall then sends notifications about the matching failures again.',
+    access: changeAccess,
+    handler: remove,
+  },
 });
 
 async function list(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiSilence[]>> {

@@ -3,11 +3,11 @@
  * and zod and the schemas need 12 MiB of memory.
  */
 import { z } from 'zod';
+import * as fields from '../../../proto/schema/api/fields.ts';
+import type { Operation, Parameter } from '../../../proto/schema/api/operation.ts';
 import { programVersion } from '../../../proto/version.ts';
 import { permissionsOf } from '../access/authorize.ts';
-import type { Route } from '../route.ts';
 import { allRoutes } from '../routes.ts';
-import type { Operation } from './operation.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -26,27 +26,30 @@ export async function openApiDocument({ strict = false } = {}): Promise<Json> {
     Object.assign(components, $defs);
     return rest;
   };
-  const contentOf = (of: z.ZodType | string, io: 'input' | 'output') =>
-    typeof of === 'string'
-      ? { [of]: { schema: of.startsWith('text/') ? { type: 'string' } : {} } }
-      : { 'application/json': { schema: schemaOf(of, io) } };
+  const contentOf = (name: string, schemas: Json, io: 'input' | 'output') => {
+    if (name.includes('/')) return { [name]: { schema: name.startsWith('text/') ? { type: 'string' } : {} } };
+    const schema = schemas[name.replace('[]', '')] as z.ZodType;
+    return { 'application/json': { schema: schemaOf(name.endsWith('[]') ? z.array(schema) : schema, io) } };
+  };
   const paths: Record<string, Record<string, unknown>> = {};
   for (const [key, route] of Object.entries(allRoutes)) {
     const [method = '', path = ''] = key.split(' ');
-    const operation = await route.describe();
-    const { body, answer } = operation;
+    const schemas = { ...fields, ...(await route.loadSchemas()) };
+    const { body, answer } = route;
     paths[path] ??= {};
     paths[path][method.toLowerCase()] = {
-      summary: operation.summary,
-      description: accessText(route, operation),
-      parameters: parametersOf(path, operation),
-      ...(body === undefined ? {} : { requestBody: { content: contentOf(body, 'input') } }),
+      summary: route.summary,
+      description: accessText(route),
+      parameters: parametersOf(path, route, schemas),
+      ...(body === undefined ? {} : { requestBody: { content: contentOf(body, schemas, 'input') } }),
       responses: {
         200: {
           description: 'OK',
-          ...(answer === undefined ? {} : { content: contentOf(answer, strict ? 'output' : 'input') }),
+          ...(answer === undefined
+            ? {}
+            : { content: contentOf(answer, schemas, strict ? 'output' : 'input') }),
         },
-        default: { description: 'The reason as plain text.', content: contentOf('text/plain', 'output') },
+        default: { description: 'The reason as plain text.', content: contentOf('text/plain', {}, 'output') },
       },
     };
   }
@@ -73,16 +76,22 @@ function hoisted(schema: object): Json & { readonly $defs?: Json } {
   return JSON.parse(JSON.stringify(schema).replaceAll('"#/$defs/', '"#/components/schemas/'));
 }
 
-function parametersOf(path: string, { query = {} }: Operation): readonly Json[] {
+function parametersOf(path: string, { query = {}, undocumented }: Operation, schemas: Json): readonly Json[] {
   const schema = { type: 'string' };
   const names = [...path.matchAll(/\{(\w+)\}/g)].map(([, name]) => name);
+  const parameters =
+    typeof query === 'string'
+      ? Object.values(schemas[query] as Record<string, Parameter>)
+      : Object.entries(query).map(([name, description]) => ({ name, description }));
   return [
     ...names.map((name) => ({ name, in: 'path', required: true, schema })),
-    ...Object.entries(query).map(([name, description]) => ({ name, in: 'query', description, schema })),
+    ...parameters
+      .filter(({ name }) => !undocumented?.includes(name))
+      .map(({ name, description }) => ({ name, in: 'query', description, schema })),
   ];
 }
 
-function accessText({ access }: Route, { rights }: Operation): string {
+function accessText({ access, rights }: Operation): string {
   if (rights !== undefined) return `With access control, ${rights}`;
   const permissions = permissionsOf(access).map((permission) => `\`${permission}\``);
   const list = new Intl.ListFormat('en').format(permissions);

@@ -33,7 +33,7 @@ export const eventFilter = {
   ...filter,
 };
 export const tag = { tag: 'Only instances with this tag. Repeatable.' };
-export const maintenance = {
+export const maintenanceQuery = {
   enable: '`true` starts maintenance mode, and `false` ends it.',
   reason: 'Why maintenance is needed. The text becomes the output of the maintenance check.',
   for: 'A duration such as `1h`, after which the maintenance ends by itself. Default: no time limit.',

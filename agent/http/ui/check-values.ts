@@ -8,10 +8,16 @@ import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import type { ApiValue, CheckValues } from './check-values-schemas.ts';
 
-const schemas = () => import('./check-values-schemas.ts');
-
-export const checkValueRoutes = defineRoutes(schemas, {
-  'GET /v1/health/values/{node}': { access: { inHandler: ['node:read', 'service:read'] }, handler: values },
+export const checkValueRoutes = defineRoutes(() => import('./check-values-schemas.ts'), {
+  'GET /v1/health/values/{node}': {
+    summary: 'Returns the values that a check has measured in the last 24 hours, such as its response times.',
+    access: { inHandler: ['node:read', 'service:read'] },
+    rights:
+      'the token needs `node:read` for the node. For a check of a service, it also needs `service:read` for that service. For a check that is not registered, it needs `service:read` for all services.',
+    query: { check: 'Id of the check.' },
+    answer: 'checkValues',
+    handler: values,
+  },
 });
 
 /** Returns the measured values of a check. Rejects with NOT_FOUND if the node's agent is not connected to a server. */

@@ -1,7 +1,7 @@
-/** Schemas and descriptions of the routes in `cluster-status.ts`. */
+/** Schemas of the routes in `cluster-status.ts`. */
 import { z } from 'zod';
 import { count, text } from '../../../proto/schema/api/fields.ts';
-import type { JsonOf, Operations } from '../openapi/operation.ts';
+import type { JsonOf } from '../../../proto/schema/api/operation.ts';
 
 const server = z.object({
   Name: text,
@@ -12,7 +12,7 @@ const server = z.object({
 });
 export type ServerState = JsonOf<typeof server>;
 
-const clusterStatus = z.object({
+export const clusterStatus = z.object({
   Time: text,
   Agent: text,
   Datacenter: text,
@@ -34,21 +34,9 @@ const clusterStatus = z.object({
 });
 export type ClusterStatus = JsonOf<typeof clusterStatus>;
 
-const rights = z.object({
+export const rights = z.object({
   OnCallWrite: z.boolean().describe('Whether the token has `oncall:write`.'),
   OperatorWrite: z.boolean().describe('Whether the token has `operator:write`.'),
   NodeWrite: z.boolean().describe('Whether the token has `node:write` for any node.'),
 });
 export type Rights = JsonOf<typeof rights>;
-
-export const operations = {
-  'GET /v1/status/cluster': {
-    summary:
-      'Returns the state of the servers as this agent sees it, including whether they have a leader and can therefore accept writes. The agent responds even when it cannot reach any server. With access control, `Version` is empty and `Term` and `LastOffset` are 0 unless a server accepts the token of the request.',
-    answer: clusterStatus,
-  },
-  'GET /v1/status/rights': {
-    summary: 'Says which actions of the web page are allowed for the token that was sent with this request.',
-    answer: rights,
-  },
-} satisfies Operations;

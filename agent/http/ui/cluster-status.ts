@@ -19,16 +19,19 @@ import type { ClusterStatus, ServerState } from './cluster-status-schemas.ts';
 /** Timeout of the call to the servers. It is short so that the web page quickly learns when no server responds. */
 const timeoutMs = 3_000;
 
-const schemas = () => import('./cluster-status-schemas.ts');
-
-export const clusterStatusRoutes = defineRoutes(schemas, {
+export const clusterStatusRoutes = defineRoutes(() => import('./cluster-status-schemas.ts'), {
   'GET /v1/status/cluster': {
+    summary:
+      'Returns the state of the servers as this agent sees it, including whether they have a leader and can therefore accept writes. The agent responds even when it cannot reach any server. With access control, `Version` is empty and `Term` and `LastOffset` are 0 unless a server accepts the token of the request.',
     access: 'anyone',
+    answer: 'clusterStatus',
     handler: async (request, context) => json(await clusterStatus(request, context)),
   },
   // This is not part of the status, because looking up a token can need a server.
   'GET /v1/status/rights': {
+    summary: 'Says which actions of the web page are allowed for the token that was sent with this request.',
     access: { inHandler: [] },
+    answer: 'rights',
     handler: ({ access }) =>
       json({
         OnCallWrite: access.allows('oncall:write'),

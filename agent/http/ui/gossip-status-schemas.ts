@@ -1,9 +1,9 @@
-/** Schemas and descriptions of the routes in `gossip-status.ts`. */
+/** Schemas of the routes in `gossip-status.ts`. */
 import { z } from 'zod';
 import { count, text } from '../../../proto/schema/api/fields.ts';
-import type { JsonOf, Operations } from '../openapi/operation.ts';
+import type { JsonOf } from '../../../proto/schema/api/operation.ts';
 
-const gossipStatus = z.object({
+export const gossipStatus = z.object({
   Agent: text,
   Counts: z.record(text, count).describe('By state.'),
   HealthScore: count.describe('Of the agent itself; 0 is healthy.'),
@@ -20,11 +20,3 @@ const gossipStatus = z.object({
   ),
 });
 export type GossipStatus = JsonOf<typeof gossipStatus>;
-
-export const operations = {
-  'GET /v1/status/gossip': {
-    summary:
-      'Lists up to 200 gossip members as this agent sees them. Members that do not respond come first, followed by the slowest members.',
-    answer: gossipStatus,
-  },
-} satisfies Operations;

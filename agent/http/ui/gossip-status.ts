@@ -14,11 +14,12 @@ import type { GossipStatus } from './gossip-status-schemas.ts';
 
 const membersMax = 200;
 
-const schemas = () => import('./gossip-status-schemas.ts');
-
-export const gossipStatusRoutes = defineRoutes(schemas, {
+export const gossipStatusRoutes = defineRoutes(() => import('./gossip-status-schemas.ts'), {
   'GET /v1/status/gossip': {
+    summary:
+      'Lists up to 200 gossip members as this agent sees them. Members that do not respond come first, followed by the slowest members.',
     access: { filtered: ['node:read'] },
+    answer: 'gossipStatus',
     handler: async ({ access }, context) => {
       const { clock } = context;
       const { membership } = requireGossip(context);

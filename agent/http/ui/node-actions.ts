@@ -8,20 +8,35 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import { runCheck, setMaintenance } from '../../local/operator-actions.ts';
 import { parseTimeLimit } from '../consul/maintenance-limit.ts';
+import { maintenanceQuery } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import type { ApiMaintenance, NodeCheckRun } from './node-actions-schemas.ts';
 
-const schemas = () => import('./node-actions-schemas.ts');
-
-export const nodeActionRoutes = defineRoutes(schemas, {
-  'PUT /v1/health/run/{node}': { access: 'operator:write', handler: run },
+export const nodeActionRoutes = defineRoutes(() => import('./node-actions-schemas.ts'), {
+  'PUT /v1/health/run/{node}': {
+    summary: 'Runs a check at once, on any node of the cluster.',
+    access: 'operator:write',
+    query: { check: 'Id of the check.' },
+    answer: 'remoteRun',
+    handler: run,
+  },
   'PUT /v1/health/maintenance/{node}': {
+    summary: 'Starts or ends maintenance mode for any node of the cluster, or for one of its services.',
     access: { inHandler: [...silencePermissions, 'node:write'] },
+    query: {
+      ...maintenanceQuery,
+      service: 'Id of the service that enters or leaves maintenance mode. Without it, the whole node does.',
+    },
     handler: maintenance,
   },
-  'GET /v1/health/maintenance/{node}': { access: { inHandler: ['node:read'] }, handler: listMaintenance },
+  'GET /v1/health/maintenance/{node}': {
+    summary: 'Lists what is in maintenance mode on a node, and until when. The node may be shut down.',
+    access: { inHandler: ['node:read'] },
+    answer: 'maintenanceRow[]',
+    handler: listMaintenance,
+  },
 });
 
 /** Timeout of the call to the other agent. It must allow for a check that runs for a minute. */

@@ -25,12 +25,13 @@ const html: Route<never> = {
   },
 };
 
-const schemas = () => import('./status-page-schemas.ts');
-
-export const statusPageRoutes = defineRoutes(schemas, {
-  'GET /status': html,
+export const statusPageRoutes = defineRoutes(() => import('../../../proto/schema/status-page.ts'), {
+  'GET /status': { summary: 'Serves the public status page.', answer: 'text/html', ...html },
   'GET /v1/status/page': {
+    summary:
+      'Returns the data of the public status page. The status is 404 if the configuration of this agent has no `status_page`.',
     access: 'anyone',
+    answer: 'statusPage',
     anyHost: true,
     handler: (_request, context) => respond(context),
   },

@@ -1,8 +1,8 @@
-/** The endpoints that show and change which services each enrolled host may register. */
+/** Schemas of the routes that show and change which services each enrolled host may register. */
 import { z } from 'zod';
 import { servicePattern, servicePatternLengthMax, servicePatternRule } from '../../text/service-pattern.ts';
 import { text } from './fields.ts';
-import { type JsonOf, operation, validated } from './operation.ts';
+import { type JsonOf, validated } from './operation.ts';
 
 /** Patterns for service names, as `matchesPatterns` reads them. The list is short, because a host's certificate contains it. */
 export const servicePatterns = z
@@ -18,26 +18,15 @@ export const listedPatterns = z
   .array(text)
   .describe('Patterns for the names of the services that a host may register. `*` allows any name.');
 
-const host = z.object({ Node: text, Services: listedPatterns });
-const changedHost = host.extend({
+export const host = z.object({ Node: text, Services: listedPatterns });
+export const changedHost = host.extend({
   Removed: z.array(text).describe('The services whose instances on this host were removed from the catalog.'),
 });
 export type ApiChangedHost = JsonOf<typeof changedHost>;
 
-export const allowedServicesOperations = {
-  'GET /v1/enrollment/services': operation({
-    summary: 'Lists the enrolled client hosts and remote hosts, each with the services that it may register.',
-    answer: z.array(host),
-  }),
-  'PUT /v1/enrollment/services/{node}': operation({
-    summary:
-      'Sets the services that an enrolled client host or remote host may register, and removes its other services from the catalog.',
-    query: {
-      services: validated(servicePatterns.unwrap())(
-        'service',
-        'A name or a pattern with `*` and `?`. A pattern that begins with `!` excludes names. Required, and can be repeated.',
-      ),
-    },
-    answer: changedHost,
-  }),
+export const allowedServicesQuery = {
+  services: validated(servicePatterns.unwrap())(
+    'service',
+    'A name or a pattern with `*` and `?`. A pattern that begins with `!` excludes names. Required, and can be repeated.',
+  ),
 };

@@ -1,9 +1,9 @@
-/** The endpoints that list targets and cron jobs. */
+/** Schemas of the routes that list targets and cron jobs. */
 import { z } from 'zod';
 import { text } from './fields.ts';
-import { type JsonOf, operation, textParameter } from './operation.ts';
+import { type JsonOf, textParameter } from './operation.ts';
 
-const job = z.object({
+export const job = z.object({
   Name: text,
   Status: text,
   Output: text,
@@ -36,7 +36,7 @@ const agent = z.object({
   Output: text.describe('Of its newest failure, or of the run that made it passing.'),
 });
 
-const target = z.object({
+export const target = z.object({
   Name: text,
   Checks: z.array(
     z.object({
@@ -48,20 +48,4 @@ const target = z.object({
 });
 export type ApiTarget = JsonOf<typeof target>;
 
-export const fleetOperations = {
-  'GET /v1/cron-jobs': operation({
-    summary: 'Lists all cron jobs.',
-    query: { name: textParameter('name', 'Only the job with this name.') },
-    answer: z.array(job),
-  }),
-  'GET /v1/targets': operation({
-    summary:
-      'Lists all targets, each with the results of the agents that check it. A target is a website or a device without an agent.',
-    answer: z.array(target),
-  }),
-  'GET /v1/targets/{target}': operation({
-    summary:
-      'Returns one target, with the results of the agents that check it. A target is a website or a device without an agent.',
-    answer: target,
-  }),
-};
+export const jobQuery = { name: textParameter('name', 'Only the job with this name.') };

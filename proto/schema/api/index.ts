@@ -1,14 +1,6 @@
-/** The endpoints of the HTTP API that the servers answer. */
-import { allowedServicesOperations } from './allowed-services.ts';
-import { fleetOperations } from './fleet.ts';
-import { joinTokenOperations } from './join-tokens.ts';
-import { listOperations } from './lists.ts';
-import { notifyOperations } from './notify.ts';
-
-export const operations = {
-  ...allowedServicesOperations,
-  ...fleetOperations,
-  ...joinTokenOperations,
-  ...listOperations,
-  ...notifyOperations,
-};
+/** The schemas to which the routes in `proto/forwarded-routes.ts` refer by name. */
+export * from './allowed-services.ts';
+export * from './fleet.ts';
+export * from './join-tokens.ts';
+export * from './lists.ts';
+export * from './notify.ts';

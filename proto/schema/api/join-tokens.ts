@@ -1,10 +1,10 @@
-/** The endpoints that list and revoke join tokens, and that list revoked hosts. */
+/** Schemas of the routes that list and revoke join tokens, and that list revoked hosts. */
 
 import { z } from 'zod';
 import { roles } from '../../enrollment/join-token.ts';
 import { listedPatterns } from './allowed-services.ts';
 import { count, text } from './fields.ts';
-import { flagParameter, type JsonOf, operation } from './operation.ts';
+import { flagParameter, type JsonOf } from './operation.ts';
 
 export const listedHostsMax = 100;
 
@@ -27,7 +27,7 @@ export const joinToken = z.object({
 });
 export type ApiJoinToken = JsonOf<typeof joinToken>;
 
-const revokedHosts = z.object({
+export const revokedHosts = z.object({
   Revoked: z.array(text).describe(`At most ${listedHostsMax} names.`),
   RevokedCount: count,
   Servers: z
@@ -36,24 +36,9 @@ const revokedHosts = z.object({
 });
 export type ApiRevokedHosts = JsonOf<typeof revokedHosts>;
 
-export const joinTokenOperations = {
-  'GET /v1/enrollment/revoked-members': operation({
-    summary: 'Lists the names of the gossip members whose certificates are revoked. Needs no leader.',
-    answer: z.array(text),
-  }),
-  'GET /v1/join-tokens': operation({
-    summary:
-      'Lists the join tokens, without their secrets. A new host needs a join token for `rollcall enroll`.',
-    answer: z.array(joinToken),
-  }),
-  'DELETE /v1/join-tokens/{id}': operation({
-    summary: 'Revokes a join token, so that no further host can enroll with it.',
-    query: {
-      hosts: flagParameter(
-        'hosts',
-        'Also revoke the hosts that have enrolled with it, except for servers of the cluster.',
-      ),
-    },
-    answer: revokedHosts,
-  }),
+export const revocationQuery = {
+  hosts: flagParameter(
+    'hosts',
+    'Also revoke the hosts that have enrolled with it, except for servers of the cluster.',
+  ),
 };

@@ -1,14 +1,12 @@
-/** The endpoints that return one page of a list, with counts for the whole list. Only rows that the token may read count. */
+/** Schemas of the routes that return one page of a list, with counts for the whole list. Only rows that the token may read count. */
 import { z } from 'zod';
 import { listedNamesMax } from '../limits.ts';
 import {
-  fleetMap,
   listedCheck,
   listedInstance,
   listedNode,
   listedService,
   listSummary,
-  lockPage,
   nodeKind,
   problemCounts,
   problemGroup,
@@ -18,7 +16,6 @@ import { count, text } from './fields.ts';
 import {
   flagParameter,
   type JsonOf,
-  operation,
   parameter,
   queryText,
   textParameter,
@@ -26,6 +23,8 @@ import {
   validated,
 } from './operation.ts';
 import { problem } from './problem.ts';
+
+export { fleetMap, lockPage } from '../lists.ts';
 
 /** A whole number with a default. A value above `max` counts as `max`. */
 const countOr = (fallback: number, max = Infinity) =>
@@ -46,7 +45,7 @@ const page = {
 };
 export type PageQuery = ValuesOf<typeof page>;
 
-const listQuery = {
+export const listQuery = {
   ...page,
   kind: validated(z.enum(['', ...nodeKinds]))(
     'kind',
@@ -79,7 +78,7 @@ const listQuery = {
 };
 export type ListQuery = ValuesOf<typeof listQuery>;
 
-const nodeQuery = {
+export const nodeQuery = {
   ...listQuery,
   names: validated(z.array(queryText).max(listedNamesMax))(
     'name',
@@ -93,7 +92,7 @@ const nodeQuery = {
   ),
 };
 
-const problemQuery = {
+export const problemQuery = {
   ...page,
   expected: optionalFlag(
     'expected',
@@ -110,7 +109,7 @@ const problemQuery = {
 };
 export type ProblemQuery = ValuesOf<typeof problemQuery>;
 
-const lockQuery = {
+export const lockQuery = {
   text: page.text,
   status: textParameter('status', 'Only rows with this status.'),
   offset: page.offset,
@@ -118,7 +117,7 @@ const lockQuery = {
 };
 export type LockQuery = ValuesOf<typeof lockQuery>;
 
-const nameQuery = {
+export const nameQuery = {
   fields: validated(z.array(z.enum(['Node', 'ServiceID', 'ServiceName', 'CheckID', 'Name'])).max(5))(
     'field',
     'Which names to list: `Node`, `ServiceID`, `ServiceName`, `CheckID`, or `Name` for the names of checks. Repeatable.',
@@ -130,7 +129,7 @@ export type NameQuery = ValuesOf<typeof nameQuery>;
 
 const pageOf = <Row extends z.ZodType>(row: Row) => listSummary.extend({ Rows: z.array(row) });
 
-const problemPage = z.object({
+export const problemPage = z.object({
   Counts: problemCounts.describe('Of all problems of `node`, `service` and `check`.'),
   Matching: count.describe('Rows that match, on all pages.'),
   Rows: z.array(
@@ -151,63 +150,23 @@ const problemPage = z.object({
 });
 export type ApiProblemPage = JsonOf<typeof problemPage>;
 
-export const listOperations = {
-  'GET /v1/lists/checks': operation({
-    summary:
-      'Returns one page of the list of checks, with the worst status first. The checks of a failed node have the status `failed`.',
-    query: listQuery,
-    answer: pageOf(listedCheck),
-  }),
-  'GET /v1/lists/instances': operation({
-    summary: 'Returns one page of the list of service instances, with the worst status first.',
-    query: listQuery,
-    undocumented: ['check', 'named', 'recorded'],
-    answer: pageOf(listedInstance),
-  }),
-  'GET /v1/lists/nodes': operation({
-    summary:
-      'Returns one page of the list of nodes, with the worst status first. A node is a host, a target (a website or device without an agent), a cron job or a site. The list includes hosts that were shut down and are expected to rejoin.',
-    query: nodeQuery,
-    undocumented: ['check', 'named', 'recorded', 'output'],
-    answer: pageOf(listedNode),
-  }),
-  'GET /v1/lists/services': operation({
-    summary: 'Returns one page of the list of services, with the worst status first.',
-    query: listQuery,
-    undocumented: ['check', 'named', 'recorded', 'output'],
-    answer: pageOf(listedService),
-  }),
-  'GET /v1/lists/map': operation({
-    summary:
-      'Returns the name and the status of every host, in groups such as racks. The web page draws its map of the hosts from this list.',
-    query: {
-      group: textParameter(
-        'group',
-        'The key of `node_meta` to group by. If no host has it, the servers choose one.',
-      ),
-    },
-    answer: fleetMap,
-  }),
-  'GET /v1/lists/problems': operation({
-    summary:
-      'Returns one page of the list of current problems, such as failing checks and failed hosts, with the worst first. Problems that need no action right now, such as those of a host in maintenance mode, are called expected and come last. The request fails while the servers have no leader.',
-    query: problemQuery,
-    answer: problemPage,
-  }),
-  'GET /v1/lists/locks': operation({
-    summary:
-      'Returns one page of the list of locks, each with its key and its session. The list includes keys that cannot be locked yet because of a lock delay.',
-    query: lockQuery,
-    answer: lockPage,
-  }),
-  'GET /v1/lists/names': operation({
-    summary:
-      'Lists the names of nodes, services or checks in the catalog, each name once. The command line uses this list to complete and suggest names.',
-    query: nameQuery,
-    answer: z.object({
-      Names: z.array(text).describe('The first 10,000.'),
-      Matching: count,
-      Total: count.describe('Before `prefix` and `near`.'),
-    }),
-  }),
+export const checkPage = pageOf(listedCheck);
+
+export const instancePage = pageOf(listedInstance);
+
+export const nodePage = pageOf(listedNode);
+
+export const servicePage = pageOf(listedService);
+
+export const mapQuery = {
+  group: textParameter(
+    'group',
+    'The key of `node_meta` to group by. If no host has it, the servers choose one.',
+  ),
 };
+
+export const nameList = z.object({
+  Names: z.array(text).describe('The first 10,000.'),
+  Matching: count,
+  Total: count.describe('Before `prefix` and `near`.'),
+});

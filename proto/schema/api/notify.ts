@@ -1,9 +1,9 @@
-/** The endpoints that show and retry the deliveries of notifications. */
+/** Schemas of the routes that show and retry the deliveries of notifications. */
 import { z } from 'zod';
 import { count, text } from './fields.ts';
-import { type JsonOf, operation, textParameter } from './operation.ts';
+import { type JsonOf, textParameter } from './operation.ts';
 
-const notification = z.object({
+export const notification = z.object({
   Time: text,
   Receiver: text,
   Incident: text,
@@ -27,7 +27,7 @@ const receiver = z.object({
 });
 export type ApiReceiver = JsonOf<typeof receiver>;
 
-const notifyStatus = z.object({
+export const notifyStatus = z.object({
   Configured: z.boolean(),
   Applied: z
     .boolean()
@@ -53,10 +53,10 @@ export const sampleResult = z.object({
 });
 export type SampleResult = JsonOf<typeof sampleResult>;
 
-const retried = z.object({ Count: count });
+export const retried = z.object({ Count: count });
 export type Retried = JsonOf<typeof retried>;
 
-const explanation = z.object({
+export const explanation = z.object({
   Node: text,
   Check: text,
   Configured: z.boolean(),
@@ -78,26 +78,7 @@ const explanation = z.object({
 });
 export type Explanation = JsonOf<typeof explanation>;
 
-export const notifyOperations = {
-  'GET /v1/notify/explain': operation({
-    summary: 'Says who would be notified if a node or check failed, and when. Nothing is sent.',
-    query: {
-      node: textParameter('node', 'Name of the node.'),
-      check: textParameter('check', 'Id of the check; without it, the node itself.'),
-    },
-    answer: explanation,
-  }),
-  'GET /v1/notify/status': operation({
-    summary:
-      'Lists the receivers, which are the destinations of notifications such as a Slack channel, each with the state of its deliveries.',
-    answer: notifyStatus,
-  }),
-  'GET /v1/notify/failed': operation({
-    summary: 'Lists the notifications that could not be delivered.',
-    answer: z.array(notification),
-  }),
-  'PUT /v1/notify/retry': operation({
-    summary: 'Retries the notifications that could not be delivered.',
-    answer: retried,
-  }),
+export const explainQuery = {
+  node: textParameter('node', 'Name of the node.'),
+  check: textParameter('check', 'Id of the check; without it, the node itself.'),
 };

@@ -1,12 +1,57 @@
-/**
- * Declares an endpoint of the HTTP API that the servers answer. The declaration is both the entry in the OpenAPI
- * document and the RPC method, whose name is the route. `proto/forwarded-routes.ts` lists these routes.
- */
+/** The parts of the declaration of an HTTP route, which the router, the OpenAPI document and the response types are derived from. */
 import { z } from 'zod';
+import type { Permission } from '../../acl/permission.ts';
 import { ExpectedError } from '../../errors.ts';
-import { QueryParameters } from '../../text/query-parameters.ts';
-import { boundedName } from '../bounded.ts';
-import { call } from '../rpc/wire.ts';
+import type { QueryParameters } from '../../text/query-parameters.ts';
+import type * as fields from './fields.ts';
+
+/**
+ * The declaration of a route, without its handler. It refers to schemas by the names under which the module `Schemas`
+ * exports them, because zod needs 12 MiB of memory and most agents never load it.
+ */
+export interface Operation<Schemas = Record<string, z.ZodType>> {
+  readonly summary: string;
+  readonly access: RouteAccess;
+  /**
+   * Says which permission is needed when, for a route whose permissions depend on the request. The text continues
+   * "With access control, ", and replaces the sentence that is generated from `access`.
+   */
+  readonly rights?: string;
+  /** The query parameters and what they do. A forwarded route names an exported object of `Parameter`s instead. */
+  readonly query?: Readonly<Record<string, string>> | (keyof Schemas & `${string}Query`);
+  /** Names of parameters that the route accepts, but that the OpenAPI document leaves out. */
+  readonly undocumented?: readonly string[];
+  readonly body?: SchemaName<Schemas> | ContentType;
+  /** The response with status 200. Missing if that response is empty. */
+  readonly answer?: SchemaName<Schemas> | ContentType;
+}
+
+/**
+ * The ACL permission that a route needs when ACLs are on (`acl:` in the configuration).
+ * - a permission: checked before the handler runs, for the path parameter (`event`, `key`) or for this host (`agent`,
+ *   `node`);
+ * - `inHandler`: the handler checks the permission, because it depends on the body or on the catalog;
+ * - `filtered`: the response contains only what the token may read;
+ * - `anyone`: no permission is needed. If such a route changes something, it must check a secret of its own.
+ */
+export type RouteAccess =
+  | Permission
+  | { readonly inHandler: readonly Permission[] }
+  | { readonly filtered: readonly Permission[] }
+  | 'anyone';
+
+/** The type of a body that is not JSON. */
+export type ContentType = `${'text' | 'application'}/${string}`;
+
+/** The name of a schema in `Schemas` or in `fields.ts`, such as `silence`. `silence[]` stands for an array of silences. */
+export type SchemaName<Schemas> = `${(keyof Schemas & string) | keyof typeof fields}${'' | '[]'}`;
+
+/** The type of the JSON that the schema with this name describes, or `never` if there is no such schema. */
+export type JsonNamed<Schemas, Name> = Name extends `${infer Item}[]`
+  ? readonly JsonNamed<Schemas, Item>[]
+  : Name extends keyof Schemas
+    ? JsonOf<Schemas[Name]>
+    : JsonOf<(typeof fields)[Name & keyof typeof fields]>;
 
 /** The type of the JSON that a schema describes. */
 export type JsonOf<Schema> = DeepReadonly<z.output<Schema>>;
@@ -17,7 +62,7 @@ type DeepReadonly<Value> = z.core.util.JSONType extends Value
   : { readonly [Key in keyof Value]: DeepReadonly<Value[Key]> };
 
 /** A query parameter. `read` throws BAD_REQUEST for an invalid value. */
-interface Parameter<Value> {
+export interface Parameter<Value = unknown> {
   readonly name: string;
   readonly description: string;
   read(query: QueryParameters, name: string): Value;
@@ -46,31 +91,3 @@ export const queryText = z.string().max(1_024);
 /** A text, which is '' if the parameter is missing. */
 export const textParameter = validated(queryText);
 export const flagParameter = parameter((query, name) => query.flag(name));
-
-/** What an agent sends: the decoded path parameter, and the query without its `?`. */
-const forwarded = z.object({ param: boundedName, query: z.string().max(64 * 1024) });
-
-/** Declares an endpoint. Its handler receives the path parameter as `param`, and each parameter under its key in `query`. */
-export function operation<
-  Answer extends z.ZodType,
-  Query extends Record<keyof Query, Parameter<unknown>> = object,
->(declared: {
-  summary: string;
-  query?: Query;
-  /** Names of parameters that the endpoint accepts, but that the OpenAPI document leaves out. */
-  undocumented?: readonly string[];
-  answer: Answer;
-}) {
-  const parameters = Object.entries<Parameter<unknown>>(declared.query ?? {});
-  const documented = parameters.filter(([, { name }]) => !declared.undocumented?.includes(name));
-  return {
-    ...declared,
-    ...call(forwarded).returns<JsonOf<Answer>>(),
-    query: Object.fromEntries(documented.map(([, { name, description }]) => [name, description])),
-    parse({ param, query }: z.infer<typeof forwarded>): ValuesOf<Query> & { readonly param: string } {
-      const given = new QueryParameters(new URLSearchParams(query));
-      const values = parameters.map(([key, { name, read }]) => [key, read(given, name)]);
-      return { param, ...Object.fromEntries(values) };
-    },
-  };
-}

@@ -3,8 +3,10 @@
 import { z } from 'zod';
 import type { Refusal, RejoinRefusal, RejoinRequest } from '../../enrollment/exchange.ts';
 import { roles } from '../../enrollment/join-token.ts';
-import { allowedServicesOperations, servicePatterns } from '../api/allowed-services.ts';
-import { type ApiJoinToken, joinTokenOperations } from '../api/join-tokens.ts';
+import { enrollmentRoutes } from '../../forwarded-routes.ts';
+import { servicePatterns } from '../api/allowed-services.ts';
+import type { ApiJoinToken } from '../api/join-tokens.ts';
+import { rpcOfRoutes } from './forwarded.ts';
 import { call } from './wire.ts';
 
 const secretHash = z
@@ -134,8 +136,7 @@ interface CreatedJoinToken {
 }
 
 export const enrollmentRpc = {
-  ...joinTokenOperations,
-  ...allowedServicesOperations,
+  ...rpcOfRoutes(enrollmentRoutes),
   /**
    * Creates a join token. Returns the CA fingerprint and the server addresses, which the caller combines with the
    * secret into the token's text. Rejects with BAD_REQUEST if the cluster does not use enrollment.

@@ -2,10 +2,12 @@
  * RPC methods for the definitions that `rollcall apply` stores, for the check results of targets (nodes without an
  * agent, which other agents check), and for the reports of cron jobs.
  */
+
 import { z } from 'zod';
-import { fleetOperations } from '../api/fleet.ts';
+import { fleetRoutes } from '../../forwarded-routes.ts';
 import { type appliedKinds, checkStatuses, fleetKinds, reportedLengthMax } from '../constants.ts';
 import type { FleetCheckDefinition, FleetKind } from '../definitions/fleet.ts';
+import { rpcOfRoutes } from './forwarded.ts';
 import { call, type Nothing, noParams, stream } from './wire.ts';
 
 /**
@@ -109,7 +111,7 @@ export interface AgentView extends Pick<TargetResult, 'output'> {
 }
 
 export const fleetRpc = {
-  ...fleetOperations,
+  ...rpcOfRoutes(fleetRoutes),
   /**
    * Stores all definitions atomically. Rejects with BAD_REQUEST if a definition is invalid, and with INDEX_CHANGED if
    * another call changed the definitions in the meantime. The returned `offset` is the offset of the resulting event,

@@ -2,8 +2,10 @@
  * RPC methods that return one page of a list (of checks, nodes, services and so on), together with counts for the whole
  * list. Only rows that the ACL token may read are listed and counted.
  */
+import { listRoutes } from '../../forwarded-routes.ts';
 import type { ProblemCounts, ProblemGroup } from '../lists.ts';
 import type { NodeKind } from '../node-kind.ts';
+import { rpcOfRoutes } from './forwarded.ts';
 import type { ListedProblem } from './problems.ts';
 
 export interface ProblemPage {
@@ -26,4 +28,4 @@ export interface ProblemPage {
 }
 
 export type { ListQuery, LockQuery, NameQuery, PageQuery, ProblemQuery } from '../api/lists.ts';
-export { listOperations as listRpc } from '../api/lists.ts';
+export const listRpc = rpcOfRoutes(listRoutes);

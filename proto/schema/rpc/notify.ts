@@ -1,8 +1,10 @@
 /** Notifications: what was delivered, what waits, and what failed. */
 
 import { z } from 'zod';
-import { notifyOperations, type SampleResult } from '../api/notify.ts';
+import { notifyRoutes } from '../../forwarded-routes.ts';
+import type { SampleResult } from '../api/notify.ts';
 import { appliedNotifyMax } from '../notify/applied.ts';
+import { rpcOfRoutes } from './forwarded.ts';
 import { call } from './wire.ts';
 
 /** The state of the leader's deliveries to one receiver. */
@@ -82,7 +84,7 @@ export interface NotifyFindings {
 }
 
 export const notifyRpc = {
-  ...notifyOperations,
+  ...rpcOfRoutes(notifyRoutes),
   /** Asks a server whether it could use this JSON of a `notify` block. */
   'notify.examine': call(
     z.object({ source: z.string().max(appliedNotifyMax.length) }),

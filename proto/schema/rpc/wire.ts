@@ -6,7 +6,7 @@ export interface WireMethod<Kind = 'calls' | 'messages' | 'streams', Params = un
   readonly params: z.ZodType<Params>;
   /** Exists only to carry the TypeScript type of the answer, or of a stream's items. It is never set at run time. */
   readonly result?: Result;
-  /** Converts the parameters for the handler. Only the endpoints in `proto/schema/api/` have this function. */
+  /** Converts the parameters for the handler. Only the methods of forwarded HTTP routes have this function. */
   parse?(params: Params): unknown;
 }
 

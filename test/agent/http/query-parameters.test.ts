@@ -1,6 +1,6 @@
 /** Every route of rollcall reads its flags and numbers by the same rules. Consul's routes read them as Consul does. */
 import { expect, test } from 'vitest';
-import { operations } from '../../../proto/schema/api/index.ts';
+import { listRpc, type ProblemQuery } from '../../../proto/schema/rpc/lists.ts';
 import { forwarded } from '../../server/rpc/forwarded.ts';
 import { startApi } from './harness.ts';
 
@@ -53,7 +53,8 @@ test.each([
 });
 
 test('`expected` without a value is true, and only a missing `expected` selects all problems', () => {
-  const read = (query: string) => operations['GET /v1/lists/problems'].parse(forwarded(query)).expected;
+  const read = (query: string) =>
+    (listRpc['GET /v1/lists/problems'].parse!(forwarded(query)) as ProblemQuery).expected;
   expect(['expected', 'expected=1', 'expected=false', ''].map(read)).toEqual([true, true, false, null]);
   expect(() => read('expected&expected=0')).toThrow('different values');
 });

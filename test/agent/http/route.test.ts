@@ -1,29 +1,26 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { z } from 'zod';
 import { json } from '../../../agent/http/response.ts';
 import { defineRoutes } from '../../../agent/http/route.ts';
 
-const operations = { 'GET /count': { summary: 'Counts.', answer: z.object({ Count: z.int() }) } };
-const schemas = async () => ({ operations });
-const route = { access: 'anyone', handler: () => json({ Count: 1 }) } as const;
+const schemas = async () => ({ total: z.object({ Count: z.int() }) });
+const handler = () => json({ Count: 1 });
+const route = { summary: 'Counts.', access: 'anyone', answer: 'total', handler } as const;
 
 // `npm run check` fails if one of these compiles.
-// @ts-expect-error: a description without a route
-defineRoutes(schemas, {});
-// @ts-expect-error: a route without a description
-defineRoutes(schemas, { 'GET /count': route, 'GET /other': route });
+// @ts-expect-error: a schema that does not exist
+defineRoutes(schemas, { 'GET /count': { ...route, body: 'other' } });
 // @ts-expect-error: a response that does not fit its schema
-defineRoutes(schemas, { 'GET /count': { access: 'anyone', handler: () => json({ Count: '1' }) } });
+defineRoutes(schemas, { 'GET /count': { ...route, handler: () => json({ Count: '1' }) } });
+// @ts-expect-error: a single object instead of an array
+defineRoutes(schemas, { 'GET /count': { ...route, answer: 'total[]' } });
+// @ts-expect-error: JSON without a schema
+defineRoutes(schemas, { 'GET /count': { summary: 'Counts.', access: 'anyone', handler } });
 // @ts-expect-error: a route without an access rule
-defineRoutes(schemas, { 'GET /count': { handler: route.handler } });
+defineRoutes(schemas, { 'GET /count': { summary: 'Counts.', answer: 'total', handler } });
 
-test('the schemas of a route are not loaded before its description is needed', async () => {
-  let loads = 0;
-  const load = () => {
-    loads += 1;
-    return schemas();
-  };
-  const routes = defineRoutes(load, { 'GET /count': route });
-  expect(loads).toBe(0);
-  expect(await routes['GET /count'].describe()).toBe(operations['GET /count']);
+test('declaring a route does not load its schemas', () => {
+  const load = vi.fn(schemas);
+  defineRoutes(load, { 'GET /count': route });
+  expect(load).not.toHaveBeenCalled();
 });

@@ -1,8 +1,8 @@
 /** Asks every route of a real agent without a token, and with one. */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { secretOf } from '../../../../agent/http/access/authorize.ts';
-import type { RouteAccess } from '../../../../agent/http/route.ts';
 import { allRoutes } from '../../../../agent/http/routes.ts';
+import type { RouteAccess } from '../../../../proto/schema/api/operation.ts';
 import { AgentHarness, type Answer } from '../../agent-harness.ts';
 
 const secret = '11111111-2222-3333-4444-555555555555';
