@@ -52,8 +52,8 @@ export class BatchSender {
 
   /**
    * Sends a batch of journal records. Returns the last revision that the servers have stored, and the records that the
-   * servers refused. Each refused record is replaced by a placeholder of kind `lost`, and the batch is sent again. If
-   * the batch is too large, only its first part is sent. Rejects if the call fails for a reason other than a particular
+   * servers refused. If the batch is invalid or too large, only its first half is sent. A record that is refused on its
+   * own is replaced by a placeholder of kind `lost`. Rejects if the call fails for a reason other than a particular
    * record.
    */
   async send(batch: readonly JournalRecord[]): Promise<{ revision: number; refused: RefusedRecord[] }> {
@@ -70,18 +70,17 @@ export class BatchSender {
         return { revision, refused: refused.filter(({ record }) => record.revision <= revision) };
       } catch (error) {
         if (!isExpected(error) || !isInvalid(error)) throw error;
-        if (error.code === 'TOO_LARGE' && records.length > 1) {
+        if (records.length > 1) {
           const half = Math.ceil(records.length / 2);
           records.length = batchLength(records, half, records.length - 1) ?? half;
           continue;
         }
-        // A validation error begins with the path of the first invalid field.
-        const at = error.code === 'TOO_LARGE' ? 0 : Number(/^records\.(\d+)/.exec(error.message)?.[1]);
-        const record = records[at];
-        if (record === undefined || record.kind === 'lost') throw error;
+        const record = records[0]!;
+        // If the servers refuse even the placeholder, the record was not the reason, and it stays in the journal.
+        if (record.kind === 'lost') throw error;
         refused.push({ record, reason: error.message });
         const { revision, run, observedAtWallMs } = record;
-        records[at] = {
+        records[0] = {
           kind: 'lost',
           revision,
           ...(run && { run }),

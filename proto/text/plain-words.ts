@@ -9,7 +9,7 @@ export const aliveCheck = { id: '_agent_alive', name: 'Agent liveness' } as cons
 export const serfHealthName = 'Serf Health Status';
 
 /** The start of the message for a token that the servers do not have. */
-export const unknownTokenText = 'The token is unknown or has expired';
+const unknownTokenText = 'The token is unknown or has expired';
 
 /** Returns the id to show for a check of the catalog. */
 export function shownCheckId(id: string): string {

@@ -24,8 +24,8 @@ export function refusalAfterTrial(
   if (similar === undefined || firstFailure(fsm, command, [body]) === -1) return null;
   const text = `this write is refused because it would stop the servers, as the skipped Raft log entry ${similar.index} did`;
   if (body.kind !== 'journal') return new ExpectedError('BAD_REQUEST', text);
-  // The command is a batch of an agent's changes. Find the change that throws and name it in the error, so that the
-  // agent can set it aside and deliver its other changes.
+  // The command is a batch of an agent's changes. Find the change that throws and name it in the error, because agents
+  // up to version 1.1 read its position there to set it aside.
   const singles = body.records.map((record) => ({ ...body, records: [record] }));
   const at = Math.max(0, firstFailure(fsm, command, singles));
   return new ExpectedError('BAD_REQUEST', `records.${at}: ${text}`);

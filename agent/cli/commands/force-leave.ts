@@ -40,7 +40,7 @@ export function command(io: Io): Command {
         .put(`/v1/agent/force-leave/${pathSegment(node)}`, query)
         .catch(async (error) => {
           // The servers may know a node that this agent does not list, and refuse for another reason.
-          if (error instanceof HttpError && !error.message.includes('No node found')) throw error;
+          if (error instanceof HttpError && error.errorCode !== 'NOT_FOUND') throw error;
           const names = (await similarNames(api, ['Node'], node)) ?? (await memberNames(api));
           throw names === undefined || names.includes(node) ? error : unknownName('node', node, names);
         });

@@ -1,6 +1,8 @@
 /** Requests to the agent that served the page. */
+
 import { signal } from '@preact/signals';
 import { createTokenCommand, tokenOptionsFor } from '../../../proto/acl/refusal-advice.ts';
+import { errorCodeHeader } from '../../../proto/errors.ts';
 import { plainMessage } from '../../../proto/text/plain-words.ts';
 import { root } from './root.ts';
 
@@ -36,12 +38,15 @@ export const isReadOnly = signal(false);
 /** A response with an error status. `message` is the agent's error text, followed by advice if a right is missing. */
 export class ApiError extends Error {
   readonly status: number;
+  /** Such as `TOKEN_UNKNOWN`, or null if the response names no code. */
+  readonly code: string | null;
 
-  constructor(status: number, message: string) {
+  constructor(status: number, message: string, code: string | null) {
     const options = tokenOptionsFor(message);
     const advice = `. Log in with another token. This creates one on a server: ${createTokenCommand} ${options}`;
     super(options === '' ? message || `HTTP status ${status}` : message.trim().replace(/\.$/, '') + advice);
     this.status = status;
+    this.code = code;
   }
 }
 
@@ -69,8 +74,9 @@ export async function request<T>(
   isReadOnly.value = response.headers.has('X-Rollcall-Read-Only');
   deniesByDefault.value = response.headers.get('X-Consul-Default-ACL-Policy') === 'deny';
   const text = await response.text();
-  if (response.status === 403 && /acl|token|permission/i.test(text)) needsToken.value = true;
-  if (!response.ok) throw new ApiError(response.status, plainMessage(text));
+  const code = response.headers.get(errorCodeHeader);
+  if (code === 'TOKEN_UNKNOWN' || code === 'PERMISSION_DENIED') needsToken.value = true;
+  if (!response.ok) throw new ApiError(response.status, plainMessage(text), code);
   return (text === '' ? undefined : JSON.parse(text)) as T;
 }
 

@@ -1,6 +1,5 @@
 /** What the token allows, so that the page offers only actions that can succeed. It offers none until it knows. */
 import { computed, signal } from '@preact/signals';
-import { unknownTokenText } from '../../../proto/text/plain-words.ts';
 import type { Rights } from '../../http/ui/cluster-status-schemas.ts';
 import { ApiError, isReadOnly, isTokenUnknown, request } from './api.ts';
 
@@ -29,8 +28,7 @@ export function startRights(): void {
       setTimeout(startRights, everyMs);
     },
     (error: unknown) => {
-      if (error instanceof ApiError && error.message.startsWith(unknownTokenText))
-        isTokenUnknown.value = true;
+      if (error instanceof ApiError && error.code === 'TOKEN_UNKNOWN') isTokenUnknown.value = true;
       setTimeout(startRights, retryMs);
     },
   );

@@ -11,7 +11,6 @@ import type { Member } from '../../fsm/tables/notify.ts';
 import { earliest, never } from '../now.ts';
 import { activeRecipients, defaultDelayMs, groupOf, type Recipient, waitMsOf } from '../routing.ts';
 import { isBeforeLoss } from '../suppression/lost-history.ts';
-import { isLinkName } from '../suppression/suppression.ts';
 import type { IndexedIncident, Membership } from './incident-index.ts';
 import type { Pass } from './pass.ts';
 import type { Due, Progress, ReceiverInput } from './types.ts';
@@ -79,8 +78,9 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
   const isAcknowledged = pass.acknowledgedBy(problem) !== null;
   const isReleased =
     suppressedBy === null && (earlier !== null || (before?.isAcknowledged && !isAcknowledged));
-  // A host that has failed with its link has had its `remote.failed_after` to return.
-  const hasWaited = problem.status === 'failed' && isLinkName(before?.parent ?? '');
+  // Only a link can have been the parent of a failed host without `depends_on`. Such a host has already had its
+  // `remote.failed_after` to return.
+  const hasWaited = problem.status === 'failed' && !hasParent(pass.input.state.catalog, problem);
   const graceMs = earlier === 'parent' && !hasWaited ? afterParentMs : 0;
   return {
     severity: isOpen ? problem.severity : null,

@@ -132,11 +132,6 @@ export function suppressedBy(
 
 const serversLinkName = "the servers' link to the remote agents";
 
-/** Whether this `name` of a parent is that of a site or of the servers' link. */
-export function isLinkName(name: string): boolean {
-  return name === serversLinkName || name.startsWith('site ');
-}
-
 /** Returns the site, or the link of the servers, that explains the failure of a remote host or of something that needs that host. */
 function linkOf(
   state: Readonly<State>,

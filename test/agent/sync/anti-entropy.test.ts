@@ -32,6 +32,9 @@ class Harness {
   onDigest = () => {};
   /** The errors with which the server answers the next full comparisons. */
   refusals: ErrorCode[] = [];
+  /** The server refuses each batch that has such a record. */
+  isInvalid = (_record: JournalRecord) => false;
+  readonly setAside: number[] = [];
   members = 3;
   records: JournalRecord[] = [];
   lastRevision = 0;
@@ -77,6 +80,7 @@ class Harness {
         taggedAddresses: {},
         meta: {},
       },
+      setAside: (refused) => this.setAside.push(...refused.map(({ record }) => record.revision)),
       onCatalogStatus: ({ id }) => this.offered.push(id),
       compareIntervalMs: () => compareIntervalMs * scaleFactor(this.members),
       onConnected: (listener) => {
@@ -130,6 +134,7 @@ class Harness {
 
   #apply({ records }: RpcCalls['journal.deliver']['params']) {
     this.batches.push(records.length);
+    if (records.some(this.isInvalid)) throw new ExpectedError('BAD_REQUEST');
     for (const { revision } of records) {
       if (this.appliesNothing || revision !== this.held + 1) continue;
       this.held = revision;
@@ -155,6 +160,19 @@ test('a change is sent at once and removed from the journal when it is acknowled
   await harness.clock.settleFor(0);
   expect(harness.delivered).toEqual([1]);
   expect(harness.records).toEqual([]);
+});
+
+test('an invalid change is set aside, but no change is if the servers refuse every batch', async () => {
+  const harness = new Harness();
+  harness.isInvalid = () => true;
+  harness.append(10);
+  harness.sync.start();
+  await harness.clock.settleFor(1_000);
+  expect(harness.records).toHaveLength(10);
+  harness.isInvalid = ({ kind, revision }) => revision === 7 && kind !== 'lost';
+  await harness.clock.settleFor(60_000);
+  expect(harness.delivered).toEqual(upTo(10));
+  expect(harness.setAside).toEqual([7]);
 });
 
 test('many changes are sent in batches, in order', async () => {
