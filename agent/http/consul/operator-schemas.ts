@@ -22,7 +22,7 @@ export const autopilotConfig = z.strictObject({
 });
 
 export const transferResult = z.object({ Success: z.boolean() });
-export type LeaderTransfer = JsonOf<typeof transferLeader.answer>;
+export type LeaderTransfer = JsonOf<typeof transferResult>;
 
 export const finalization = z.object({ Changed: z.boolean() });
 export type Finalization = JsonOf<typeof finalization>;
