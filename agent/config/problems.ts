@@ -19,8 +19,8 @@ export class Problems {
     this.#found.push({ level: 'error', at, key: formatPath(path), message, suggestion });
   }
 
-  warning(at: Place, path: Path, message: string, suggestion = ''): void {
-    this.#found.push({ level: 'warning', at, key: formatPath(path), message, suggestion });
+  warning(at: Place, path: Path, message: string): void {
+    this.#found.push({ level: 'warning', at, key: formatPath(path), message, suggestion: '' });
   }
 
   addAll(other: Problems): void {

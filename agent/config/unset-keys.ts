@@ -2,6 +2,7 @@
 
 import { parseCheckDefinition } from '../../proto/schema/definitions.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
+import { normalizeKey } from '../../proto/text/suggest.ts';
 import type { GossipProfileName } from '../gossip/config.ts';
 import { keysAt } from './schema.ts';
 import { timingOfProfile } from './settings/gossip-timing.ts';
@@ -44,7 +45,7 @@ export function checkDefaults(check: SourceObject): ReadonlyArray<readonly [key:
   const parsed = parseCheckDefinition({ name: 'unnamed', ...(toPlain(check) as object) });
   if (!parsed.ok) return [];
   const { definition } = parsed;
-  const given = new Set([...check.entries.keys()].map(plain));
+  const given = new Set([...check.entries.keys()].map(normalizeKey));
   const runs = definition.intervalMs > 0 || definition.cron !== null;
   const defaults: ReadonlyArray<readonly [string, Scalar]> = [
     ['failures_before_critical', definition.failuresBeforeCritical],
@@ -54,9 +55,5 @@ export function checkDefaults(check: SourceObject): ReadonlyArray<readonly [key:
     ['success_before_passing', definition.successBeforePassing],
     ['timeout', runs ? formatDuration(definition.timeoutMs) : null],
   ];
-  return defaults.filter(([key, value]) => value !== null && !given.has(plain(key)));
-}
-
-function plain(key: string): string {
-  return key.toLowerCase().replaceAll('_', '');
+  return defaults.filter(([key, value]) => value !== null && !given.has(normalizeKey(key)));
 }

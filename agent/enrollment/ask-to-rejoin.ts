@@ -12,6 +12,7 @@ import {
 } from '../../proto/enrollment/exchange.ts';
 import { fingerprintOf } from '../../proto/enrollment/join-token.ts';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
+import { timeText } from '../../proto/text/iso-time.ts';
 import { enrollAgain, type HostSetup, moveToNewCluster, otherNameAdvice } from './advice.ts';
 import { clockDifferenceMsMax, pinnedCa, readGreeting, reasonOf, verifying, withServer } from './connect.ts';
 import { type Credentials, nodeOf, validityOf } from './renewal.ts';
@@ -230,8 +231,4 @@ function ownCertificateProblem(host: EnrolledHost): Lockout | null {
 
 function lockout(cause: Lockout['cause'], message: string, advice: string): Lockout {
   return { outcome: 'lockedOut', cause, message, advice };
-}
-
-function timeText(ms: number): string {
-  return new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 }

@@ -197,11 +197,6 @@ export class Gossip {
     return known;
   }
 
-  /** Number of alive members, including this node. */
-  get aliveCount(): number {
-    return this.#parts.members.aliveCount;
-  }
-
   /**
    * Returns the last used time of each of Serf's Lamport clocks. Pass the result as the option `lastClocks` after a
    * restart.

@@ -135,11 +135,6 @@ export class Journal {
     return this.#damage;
   }
 
-  /** The disk error that made the journal continue in memory only; null while the disk works. */
-  get fault(): ExpectedError | null {
-    return this.#fault;
-  }
-
   /** Assigns the next revision to a record and writes it. `pending` only returns the record once it is on disk. */
   append(draft: JournalDraft): JournalRecord {
     this.#run ??= makeUuid(this.#ports.random).slice(-12);

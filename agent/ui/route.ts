@@ -1,5 +1,6 @@
 /** Client-side routing. Each view has a shareable URL that includes its search and filters. */
 import { computed, signal } from '@preact/signals';
+import { percentDecoded } from '../../proto/text/percent-decoded.ts';
 import { root } from './data/root.ts';
 
 const base = `${root}/ui`;
@@ -11,16 +12,8 @@ export const path = computed(() =>
     .slice(base.length)
     .split('/')
     .filter((part) => part !== '')
-    .map(decode),
+    .map(percentDecoded),
 );
-
-function decode(part: string): string {
-  try {
-    return decodeURIComponent(part);
-  } catch {
-    return part;
-  }
-}
 
 export function query(name: string): string {
   return url.value.searchParams.get(name) ?? '';

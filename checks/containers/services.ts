@@ -34,14 +34,3 @@ export function currentOf<Each extends ListedContainer>(containers: readonly Eac
   const rank = ({ state }: Each) => ['created', 'running'].indexOf(state);
   return containers.toSorted((a, b) => rank(b) - rank(a) || b.createdWallMs - a.createdWallMs)[0]!;
 }
-
-/** Like `Map.groupBy`, which Node.js 20 lacks. */
-export function groupBy<Each>(all: readonly Each[], keyOf: (each: Each) => string): Map<string, Each[]> {
-  const groups = new Map<string, Each[]>();
-  for (const each of all) {
-    const group = groups.get(keyOf(each));
-    if (group === undefined) groups.set(keyOf(each), [each]);
-    else group.push(each);
-  }
-  return groups;
-}

@@ -2,12 +2,13 @@
  * Observes Swarm services. Swarm keeps the containers that it has replaced, and the replacement may run on another host.
  * So a container that has exited proves no outage, and only a manager knows whether replicas are missing.
  */
+
+import { groupBy } from '../../proto/group-by.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { Observation } from '../items/verdict.ts';
 import { loopWindowMs, restartsInLoopMin } from '../types/restart-history.ts';
 import type { ContainerState, Engine, SwarmService } from './engine.ts';
 import { isUnhealthy } from './health.ts';
-import { groupBy } from './services.ts';
 import { startMsMax } from './watched-container.ts';
 
 /** How often the check asks whether the host has become a manager. Docker starts several programs for each answer. */

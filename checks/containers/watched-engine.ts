@@ -1,5 +1,6 @@
 /** Reads the containers that one check selects, and returns the result of each container or service. */
 import type { CheckMemory } from '../../proto/check-host.ts';
+import { groupBy } from '../../proto/group-by.ts';
 import type { Clock } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import type { ItemRecords } from '../items/records.ts';
@@ -8,7 +9,7 @@ import { selectorOf } from '../types/items.ts';
 import type { Engine, ListedContainer } from './engine.ts';
 import { EventRecorder, forgetEventsExcept } from './event-recorder.ts';
 import { forgetExitsExcept } from './exits.ts';
-import { currentOf, groupBy, type Membership, membershipOf } from './services.ts';
+import { currentOf, type Membership, membershipOf } from './services.ts';
 import { type Task, WatchedSwarm } from './swarm.ts';
 import { type ContainerRun, WatchedContainer } from './watched-container.ts';
 

@@ -4,7 +4,7 @@ import type { DiskSpace, HostMount } from '../../proto/check-host.ts';
 import type { Observation } from '../items/verdict.ts';
 import type { ValueThresholds } from '../types/thresholds.ts';
 import { type DiskRun, noProblem, type Storage } from './run.ts';
-import { type Group, groupBy, mustBeMeasured, type Selection } from './selection.ts';
+import { type Group, groupsOf, mustBeMeasured, type Selection } from './selection.ts';
 import { fullestLimit, observeSpace, type Space } from './space.ts';
 
 /** Btrfs reserves metadata space for the worst case of each change, and so refuses writes while about this much is free. */
@@ -39,7 +39,7 @@ export async function observeBtrfs(
   }
   const room = space && (await metadataSpace(run, btrfs, space));
   const metadata = room ? observeSpace(`Btrfs metadata of ${path}`, room, thresholds, 'metadata') : noProblem;
-  const subvolumes = groupBy(mounts, subvolumeOf);
+  const subvolumes = groupsOf(mounts, subvolumeOf);
   return {
     aspects: { devices: await observeDevices(run, btrfs, path), metadata: space ? metadata : unknown },
     quotas: await Promise.all(subvolumes.map((each) => observeQuota(run, btrfs, each))),

@@ -3,7 +3,7 @@ import { ItemRecords } from '../items/records.ts';
 import { innermost } from '../mount-points.ts';
 import type { CheckResult, ItemResult } from '../types/check-type.ts';
 import type { DiskRun, Storage } from './run.ts';
-import { groupBy, type Selection } from './selection.ts';
+import { groupsOf, type Selection } from './selection.ts';
 
 /** A storage that failed in the previous run, and the name under which it was reported. */
 interface Failure extends Pick<Storage, 'kind' | 'id' | 'holds'> {
@@ -56,7 +56,7 @@ export function judgeAsItems(
   const items: ItemResult[] = [];
   const unmeasured: string[] = [];
   // A file system and a quota can have the same mount point, and are then one item.
-  for (const group of groupBy(judged, ({ name }) => name)) {
+  for (const group of groupsOf(judged, ({ name }) => name)) {
     const [{ name, kind, aspects }] = group;
     const result = combine(group.flatMap(({ results }) => results));
     if (result.status !== 'passing' || before.some((failure) => failure.name === name))
@@ -149,7 +149,7 @@ function combine(results: readonly CheckResult[]): CheckResult {
     results.filter(({ status }) => status === worst),
   );
   const outputs = (failing.length > 0 ? failing : results).map(({ output }) => output).filter(Boolean);
-  const metrics = groupBy(
+  const metrics = groupsOf(
     results.flatMap((result) => result.metrics ?? []),
     ({ name }) => name,
   ).map(([first]) => first);

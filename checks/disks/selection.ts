@@ -1,5 +1,6 @@
 /** Decides which mounts a `disk` check examines, and which of them belong to the same file system. */
 import type { FstabEntry, HostMount, MountTable } from '../../proto/check-host.ts';
+import { groupBy } from '../../proto/group-by.ts';
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
 import { innermost } from '../mount-points.ts';
 import { selectorOf } from '../types/items.ts';
@@ -79,7 +80,7 @@ export function selectByPattern(table: MountTable, pattern: ItemPattern): Select
     table,
     named: null,
     ...byFileSystem(mounts),
-    unmounted: groupBy(missing, (entry) => sourceOf(entry, missing)),
+    unmounted: groupsOf(missing, (entry) => sourceOf(entry, missing)),
     selects: (name) => !isLxc && isSelected(name),
     excludes: (name) => !isAllowed(name),
   };
@@ -105,7 +106,7 @@ function isDisk({ path, type }: Pick<HostMount, 'path' | 'type'>): boolean {
 }
 
 function byFileSystem(mounts: readonly HostMount[]): Pick<Selection, 'fileSystems' | 'datasets'> {
-  const groups = groupBy(mounts, ({ device }) => device);
+  const groups = groupsOf(mounts, ({ device }) => device);
   return {
     fileSystems: groups.filter(([mount]) => !isDataset(mount)),
     datasets: groups.filter(([mount]) => isDataset(mount)),
@@ -121,16 +122,9 @@ function sourceOf(entry: FstabEntry, missing: readonly FstabEntry[]): string {
 }
 
 /** Groups the members that have the same key, and keeps their order. */
-export function groupBy<Member>(
+export function groupsOf<Member>(
   members: readonly Member[],
   keyOf: (member: Member) => string,
 ): Group<Member>[] {
-  const groups = new Map<string, [Member, ...Member[]]>();
-  for (const member of members) {
-    const key = keyOf(member);
-    const group = groups.get(key);
-    if (group) group.push(member);
-    else groups.set(key, [member]);
-  }
-  return [...groups.values()];
+  return [...groupBy(members, keyOf).values()];
 }

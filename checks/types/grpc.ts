@@ -5,6 +5,7 @@
 import { type Http2Client, type Http2Response, NetworkError } from '../../proto/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatAddress } from '../../proto/text/address.ts';
+import { percentDecoded } from '../../proto/text/percent-decoded.ts';
 import { type CheckResult, type CheckType, critical, passing } from './check-type.ts';
 import { networkFailure } from './network-failure.ts';
 
@@ -106,12 +107,4 @@ function decodeStatus(frame: Uint8Array): string | null {
   if (message.length !== bytes.readUInt32BE(1)) return null;
   if (message.length === 0) return servingStatuses[0];
   return message[0] === 0x08 ? (servingStatuses[message[1] ?? 0] ?? null) : null;
-}
-
-function percentDecoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
 }

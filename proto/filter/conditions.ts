@@ -3,6 +3,7 @@
  * a list, the comparison is true when any element matches.
  */
 import { isExpected } from '../errors.ts';
+import { isRecord } from '../type-guards.ts';
 import type { FoundField, Operator } from './fields.ts';
 import { valuesAt } from './fields.ts';
 import { compileRegex, type RegexEffort } from './regex.ts';
@@ -48,7 +49,7 @@ function compileTest(
     case 'in':
       if (isText) return (it) => typeof it === 'string' && it.includes(value);
       if (kind === 'strings') return (it) => Array.isArray(it) && it.includes(value);
-      return kind === 'map' ? (it) => isObject(it) && Object.hasOwn(it, value) : wrong;
+      return kind === 'map' ? (it) => isRecord(it) && Object.hasOwn(it, value) : wrong;
     case 'matches':
       return isText ? regexTest(value, effort) : wrong;
     default:
@@ -79,9 +80,5 @@ function regexTest(pattern: string, effort: RegexEffort): Test | string {
 
 function isEmpty(value: unknown): boolean {
   if (Array.isArray(value)) return value.length === 0;
-  return !isObject(value) || Object.keys(value).length === 0;
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+  return !isRecord(value) || Object.keys(value).length === 0;
 }

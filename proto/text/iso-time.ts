@@ -9,3 +9,8 @@ const latestMs = Date.parse('9999-12-31T23:59:59.999Z');
 export function isoTime(unixMs: number | null): string {
   return unixMs === null ? '' : new Date(Math.min(unixMs, latestMs)).toISOString();
 }
+
+/** Formats Unix milliseconds for a message, without the fraction of a second: `2026-12-21T03:12:00Z`. */
+export function timeText(unixMs: number): string {
+  return new Date(unixMs).toISOString().replace(/\.\d+Z$/, 'Z');
+}

@@ -7,11 +7,11 @@ const wordLengthMax = 64;
 /** The most similar known word, if at most a third of its letters differ; else undefined. */
 export function suggest(word: string, known: Iterable<string>): string | undefined {
   if (word.length > wordLengthMax) return undefined;
-  const wanted = plain(word);
+  const wanted = normalizeKey(word);
   let best: string | undefined;
   let bestDistance = Math.floor(wanted.length / 3) + 1;
   for (const candidate of known) {
-    const edits = isSwap(wanted, plain(candidate)) ? 1 : distance(wanted, plain(candidate));
+    const edits = isSwap(wanted, normalizeKey(candidate)) ? 1 : distance(wanted, normalizeKey(candidate));
     if (edits < bestDistance) {
       best = candidate;
       bestDistance = edits;
@@ -35,7 +35,7 @@ function isSwap(one: string, other: string): boolean {
   return swapped === other;
 }
 
-/** Normalizes a word for comparison: lower case, without underscores. */
-function plain(word: string): string {
-  return word.toLowerCase().replaceAll('_', '');
+/** Makes the spellings of a key equal, such as `CheckID` and `check_id`. */
+export function normalizeKey(key: string): string {
+  return key.toLowerCase().replaceAll('_', '');
 }

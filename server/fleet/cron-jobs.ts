@@ -11,7 +11,7 @@ import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import { every } from '../../proto/tasks.ts';
 import { parseCron } from '../../proto/text/cron.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
-import { isoTime } from '../../proto/text/iso-time.ts';
+import { isoTime, timeText } from '../../proto/text/iso-time.ts';
 import {
   type CronDeadline,
   type CronPing,
@@ -286,10 +286,6 @@ function lateText({ started, expectedWallMs, lastEnd }: CronRun, { graceMs }: Cr
       ? `The job was due at ${timeText(expectedWallMs!)}, and has reported no success within its grace time of ${formatDuration(graceMs)}.`
       : unfinished(start);
   return `${what} ${lastEnd === null ? 'It has never reported the end of a run.' : `Its last reported run ended at ${timeText(lastEnd.atWallMs)}.`}`;
-}
-
-function timeText(wallMs: number): string {
-  return new Date(wallMs).toISOString().replace(/\.\d+Z/, 'Z');
 }
 
 function wholeSeconds(ms: number): string {

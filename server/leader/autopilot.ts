@@ -15,6 +15,7 @@ import { every, onAbort } from '../../proto/tasks.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import type { KnownServer } from '../fsm/core-state.ts';
 import { type GossipMember, type GossipView, memberWithId } from '../gossip-view.ts';
+import { sameIds } from '../raft/membership.ts';
 import type { MembershipTarget } from '../raft/raft.ts';
 import type { RaftStatus } from '../raft/ready.ts';
 import { JoinCandidates, type JoinCandidatesPorts } from './join-candidates.ts';
@@ -429,8 +430,4 @@ function keepSince(since: Map<ServerId, number>, ids: readonly ServerId[], nowMs
 
 function isOver(sinceMs: number | undefined, durationMs: number, nowMs: number): boolean {
   return sinceMs !== undefined && nowMs - sinceMs >= durationMs;
-}
-
-function sameIds(a: readonly ServerId[], b: readonly ServerId[]): boolean {
-  return a.length === b.length && a.every((id) => b.includes(id));
 }

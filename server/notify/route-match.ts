@@ -1,6 +1,7 @@
 /** Decides whether the `match` block of a notification route applies to a problem. */
 import { builtInChecks } from '../../proto/schema/built-in-checks.ts';
 import type { RouteMatch, Severity } from '../../proto/schema/notify/settings.ts';
+import type { ProblemSubject } from '../../proto/schema/rpc/problems.ts';
 import { patternsMatcher } from '../../proto/text/glob.ts';
 import { checkPattern, namesForPatterns } from '../../proto/text/plain-words.ts';
 
@@ -8,22 +9,7 @@ import { checkPattern, namesForPatterns } from '../../proto/text/plain-words.ts'
  * The properties by which a route can select a node, a check or a whole service. Properties that do not apply are '' or
  * empty.
  */
-export interface Subject {
-  readonly node: string;
-  /** Id of the service. */
-  readonly service: string;
-  readonly serviceName: string;
-  /** Id of the check; '' for a node or a whole service. */
-  readonly check: string;
-  readonly checkName: string;
-  readonly tags: readonly string[];
-  readonly datacenter: string;
-  readonly labels: Readonly<Record<string, string>>;
-  /** Merged metadata of the node and the service. If both have a key, the service's value wins. */
-  readonly meta: Readonly<Record<string, string>>;
-  /** For a whole service, the names of the nodes that run its instances, if they are known. */
-  readonly nodes?: readonly string[] | undefined;
-}
+export type Subject = ProblemSubject;
 
 type Condition = (subject: Subject, severity: Severity) => boolean;
 

@@ -140,7 +140,8 @@ export class MembershipHistory {
   }
 }
 
-function sameIds(a: readonly ServerId[], b: readonly ServerId[]): boolean {
+/** Whether both lists have the same servers, in any order. */
+export function sameIds(a: readonly ServerId[], b: readonly ServerId[]): boolean {
   return a.length === b.length && a.every((id) => b.includes(id));
 }
 

@@ -10,6 +10,7 @@ import { assert } from '../../proto/assert.ts';
 import { decode, encode } from '../../proto/codec.ts';
 import type { Entry, EntryKind, HardState } from '../../proto/raft.ts';
 import type { LogRecord } from '../../proto/store/record.ts';
+import { asBuffer } from '../../proto/store/segment-files.ts';
 
 export const recordType = { entry: 1, cut: 2, hardState: 3, reset: 4 } as const;
 
@@ -63,7 +64,7 @@ export function entryRecord(entry: Entry): RaftRecord {
 
 /** Parses an entry record. The entry's data is a view into the record, not a copy. */
 export function parseEntry(record: LogRecord): Entry {
-  const body = bufferOf(record.body);
+  const body = asBuffer(record.body);
   const kind = kinds[body[12] ?? -1];
   assert(kind !== undefined, 'an entry record has a known entry kind');
   return {
@@ -81,7 +82,7 @@ export function truncateRecord(from: number): LogRecord {
 }
 
 export function parseTruncate(record: LogRecord): number {
-  return bufferOf(record.body).readUIntLE(0, 6);
+  return asBuffer(record.body).readUIntLE(0, 6);
 }
 
 export function hardStateRecord(hardState: HardState): LogRecord {
@@ -100,7 +101,7 @@ export function resetRecord({ index, term }: { readonly index: number; readonly 
 }
 
 export function parseReset(record: LogRecord): { index: number; term: number } {
-  const body = bufferOf(record.body);
+  const body = asBuffer(record.body);
   return { index: body.readUIntLE(0, 6), term: body.readUIntLE(6, 6) };
 }
 
@@ -111,8 +112,4 @@ export function encodeHead(head: SegmentHead): Uint8Array {
 /** Parses the state at the start of a segment. Returns undefined for the first segment of a log, which has none. */
 export function parseHead(head: Uint8Array): SegmentHead | undefined {
   return head.length === 0 ? undefined : (decode(head) as SegmentHead);
-}
-
-function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

@@ -116,5 +116,5 @@ test(`a running gossip core handles ${inputs} hostile inputs, seed ${seed}`, {
   for (const node of sim.nodes) node.start();
   for (const node of sim.nodes.slice(1)) node.join(sim.nodes[0]!);
   sim.runFor(10_000);
-  for (const node of sim.nodes) expect(node.gossip.aliveCount).toBe(3);
+  for (const node of sim.nodes) expect(node.gossip.stats().members_alive).toBe(3);
 });

@@ -69,7 +69,7 @@ test.each<[string, (gossip: Gossip) => void, string]>([
   expect(gossip.stats()[counter]).toBe(before + 1);
   expect(gossip.stats()).toMatchObject({ members: 3, members_alive: 3 });
   sim.runFor(20_000);
-  for (const node of sim.nodes) expect(node.gossip.aliveCount).toBe(3);
+  for (const node of sim.nodes) expect(node.gossip.stats().members_alive).toBe(3);
 });
 
 function largeEvent(bytes: number): Uint8Array {

@@ -3,7 +3,7 @@
  * are validated. A definition that uses none of them is not changed, and `${…}` in it is plain text.
  */
 import { intervalKeys } from '../../../proto/schema/definitions/unused-keys.ts';
-import { suggest } from '../../../proto/text/suggest.ts';
+import { normalizeKey, suggest } from '../../../proto/text/suggest.ts';
 import type { Problems } from '../problems.ts';
 import {
   list,
@@ -184,9 +184,9 @@ class Expansion {
   #withDefaults(check: SourceObject): SourceObject {
     const defaults = valueAt(this.#tree, ['defaults', 'check']);
     if (defaults?.kind !== 'map') return check;
-    const own = new Set([...check.entries.keys()].map(plain));
-    const skipped = new Set([...own, ...unusedDefaults(own).map(plain)]);
-    const missing = [...defaults.entries].filter(([key]) => !skipped.has(plain(key)));
+    const own = new Set([...check.entries.keys()].map(normalizeKey));
+    const skipped = new Set([...own, ...unusedDefaults(own).map(normalizeKey)]);
+    const missing = [...defaults.entries].filter(([key]) => !skipped.has(normalizeKey(key)));
     const named = missing.map(([key, entry]) => {
       const at = { ...entry.value.at, path: ['defaults', 'check', key] };
       return [key, { ...entry, value: { ...entry.value, at } }] as const;
@@ -202,9 +202,9 @@ class Expansion {
     const entries = new Map(service.entries);
     for (const [key, entry] of service.entries) {
       const inner = [...path, key];
-      if (plain(key) === 'checks') {
+      if (normalizeKey(key) === 'checks') {
         entries.set(key, { ...entry, value: this.list(entry.value, 'check', inner) });
-      } else if (plain(key) === 'check' && entry.value.kind === 'map') {
+      } else if (normalizeKey(key) === 'check' && entry.value.kind === 'map') {
         entries.set(key, { ...entry, value: this.#definition(entry.value, 'check', inner) });
       }
     }
@@ -221,11 +221,6 @@ function unusedDefaults(own: ReadonlySet<string>): readonly string[] {
   if (own.has('ttl') || isLocalAlias) return ['interval', 'stale_after', ...intervalKeys];
   if (own.has('cron')) return ['interval', ...intervalKeys];
   return own.has('aliasnode') ? ['interval'] : [];
-}
-
-/** Normalizes a key for comparison, because definitions written for the HTTP API use CamelCase keys. */
-function plain(key: string): string {
-  return key.toLowerCase().replaceAll('_', '');
 }
 
 function withoutKeys(located: SourceObject, keys: readonly string[]): SourceObject {

@@ -78,7 +78,6 @@ export type ApiLocalService = JsonOf<typeof localService>;
 export const instance = z
   .object({ ...serviceFields, Meta: texts.nullable(), Proxy: proxy, Connect: z.object({}), ...indexes })
   .meta({ id: 'Service' });
-export type ApiInstance = JsonOf<typeof instance>;
 
 export const catalogService = z
   .object({

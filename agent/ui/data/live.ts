@@ -5,6 +5,7 @@
  */
 import { computed, signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
+import { messageOf } from '../../../proto/errors.ts';
 import type { ListedNode, ListPage } from '../../../proto/schema/lists.ts';
 import type { ApiFoundEvents } from '../../http/events/event-routes-schemas.ts';
 import { deniesByDefault, isTokenUnknown, needsToken, request, requestInTurn } from './api.ts';
@@ -161,8 +162,4 @@ async function noticeEvents(): Promise<void> {
 
 function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

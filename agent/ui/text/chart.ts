@@ -13,7 +13,6 @@ export interface Chart {
   /** SVG path of the band between the lowest and the highest value in each time interval. */
   readonly area: string;
   readonly top: number;
-  readonly bottom: number;
   readonly fromWallMs: number;
   readonly toWallMs: number;
   /** The warning and critical thresholds that lie within the chart, with their y coordinates. */
@@ -54,7 +53,6 @@ export function drawChart(
       })
       .join(''),
     top,
-    bottom: lowest,
     fromWallMs: first[0] * 1_000,
     toWallMs: endAt * 1_000,
     limits: near.map(({ tone, value }) => ({ tone, value, y: y(value) })),

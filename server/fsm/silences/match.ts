@@ -1,6 +1,7 @@
 /** Which silence applies to an alert at a given time. */
 
 import { clockSetMs, serfHealth } from '../../../proto/schema/constants.ts';
+import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import type { Silence, SilenceMatch, SilenceStatus } from '../../../proto/schema/rpc/silences.ts';
 import { type NextTime, parseCron } from '../../../proto/text/cron.ts';
 import { matchesGlob } from '../../../proto/text/glob.ts';
@@ -8,17 +9,7 @@ import { checkPattern, namesForPatterns } from '../../../proto/text/plain-words.
 import { ownValue } from '../../../proto/type-guards.ts';
 
 /** The properties of a node or check against which a silence's patterns are matched. Names that do not apply are ''. */
-export interface Subject {
-  readonly node: string;
-  /** Service id. */
-  readonly service: string;
-  readonly serviceName: string;
-  /** Check id. */
-  readonly check: string;
-  readonly checkName: string;
-  readonly tags: readonly string[];
-  readonly labels: Readonly<Record<string, string>>;
-}
+export type Subject = Omit<ProblemSubject, 'datacenter' | 'meta' | 'nodes'>;
 
 /** Whether the silence is for this subject, at whatever time. */
 export function covers({ host, match }: Silence, subject: Subject): boolean {

@@ -72,10 +72,6 @@ export class IncidentIndex {
   readonly #byKey = new MultiMap<Membership>();
   #order = 0;
 
-  constructor(incidents: Iterable<Incident> = []) {
-    for (const incident of incidents) this.put(incident, true, () => {});
-  }
-
   values(): Iterable<IndexedIncident> {
     return this.#byName.values();
   }

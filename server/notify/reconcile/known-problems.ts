@@ -34,10 +34,6 @@ export class KnownProblems {
   /** The problems of nodes. */
   readonly ofNodes = new Set<StoredProblem>();
 
-  constructor(problems: Iterable<StoredProblem> = []) {
-    for (const problem of problems) this.set(problem);
-  }
-
   get(id: string): StoredProblem | undefined {
     return this.#byId.get(id)?.stored;
   }

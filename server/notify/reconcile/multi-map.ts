@@ -1,16 +1,5 @@
 /** Helpers for maps that have several values for each key. */
-
-/** Replaces `Map.groupBy`, which needs Node.js 21. */
-export function groupBy<T, Key>(items: Iterable<T>, keyOf: (item: T) => Key): Map<Key, T[]> {
-  const groups = new Map<Key, T[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [item]);
-    else group.push(item);
-  }
-  return groups;
-}
+export { groupBy } from '../../../proto/group-by.ts';
 
 /**
  * Maps each key to a set of values, in the order in which they were added. Keys without values take no memory. Most keys have one value,

@@ -14,6 +14,7 @@
  * evaluated. A change that arrives while the notifications are created is left to the next pass.
  */
 
+import { runAtOnce } from '../../../proto/slices/scheduler.ts';
 import { isSameData } from '../../fsm/plain-data.ts';
 import type { ProblemChanges } from '../../fsm/problems/change-feed.ts';
 import { inputKinds } from '../../fsm/problems/change-feed.ts';
@@ -36,7 +37,7 @@ import { isFailedStart, isRow, KnownProblems, type StoredProblem, subjectOf } fr
 import { groupBy } from './multi-map.ts';
 import { NewsQueue } from './news-queue.ts';
 import { Pass } from './pass.ts';
-import { costOfKey, costPerStep, recordCost, runAtOnce, StepBudget, type Steps } from './steps.ts';
+import { costOfKey, costPerStep, recordCost, StepBudget, type Steps } from './steps.ts';
 import type {
   Notified,
   Progress,

@@ -43,11 +43,3 @@ export class StepBudget {
     return isFull;
   }
 }
-
-/** Runs all steps without a pause, and returns the result. */
-export function runAtOnce<Result>(steps: Steps<Result>): Result {
-  for (;;) {
-    const step = steps.next();
-    if (step.done) return step.value;
-  }
-}

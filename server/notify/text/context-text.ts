@@ -5,6 +5,7 @@
 
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { durationText } from '../../../proto/text/duration.ts';
+import { joinNames } from '../../../proto/text/join-names.ts';
 import { shutdownText } from '../../../proto/text/shutdown-text.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import { metaPair } from '../../catalog/lookups.ts';
@@ -30,7 +31,6 @@ interface Causes {
   readonly meta: readonly string[];
 }
 
-const namesMax = 5;
 /** A notification mentions the age of the check output if the output is at least this old. */
 const oldOutputMs = 30_000;
 /**
@@ -45,9 +45,9 @@ export function causeLines({ failures, meta }: Causes): string[] {
   const causes = explainingParents(failures, ({ isCause }) => isCause);
   const awaited = explainingParents(failures, () => true);
   const lines: string[] = [];
-  if (causes.length > 0) lines.push(`Cause: ${listOf(causes)}`);
-  else if (awaited.length > 0) lines.push(`Waited for ${listOf(awaited)}, which was down too`);
-  if (meta.length > 0) lines.push(`The nodes have in common: ${listOf(meta)}`);
+  if (causes.length > 0) lines.push(`Cause: ${joinNames(causes)}`);
+  else if (awaited.length > 0) lines.push(`Waited for ${joinNames(awaited)}, which was down too`);
+  if (meta.length > 0) lines.push(`The nodes have in common: ${joinNames(meta)}`);
   return lines;
 }
 
@@ -98,7 +98,7 @@ export function problemLines(state: Readonly<State>, problem: Problem, wallMs: n
         service.severityOffset >= problem.severityOffset
       );
     });
-    if (names.length > 0) lines.push(`Services that fail because of it: ${listOf(names)}`);
+    if (names.length > 0) lines.push(`Services that fail because of it: ${joinNames(names)}`);
   }
   // The output may be old, because agents send it to the servers only when the status changes.
   const row = problem.paused === '' ? catalog.check(problem.node, problem.check) : undefined;
@@ -135,10 +135,5 @@ export function commonMeta(catalog: Catalog, nodes: ReadonlySet<string>): string
 }
 
 export function stillFailingText(alerts: readonly Alert[]): string {
-  return `Still failing: ${listOf(alerts.map(subjectOf))}`;
-}
-
-function listOf(names: readonly string[]): string {
-  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : '';
-  return `${names.slice(0, namesMax).join(', ')}${more}`;
+  return `Still failing: ${joinNames(alerts.map(subjectOf))}`;
 }

@@ -232,7 +232,7 @@ test('a key rotation does not fail any member', () => {
     primaryKeys: { [Buffer.from(next).toString('base64')]: 6 },
   });
   expect(Object.keys((step('remove', next) as { failures: object }).failures)).toHaveLength(6);
-  for (const node of sim.nodes) expect(node.gossip.aliveCount).toBe(6);
+  for (const node of sim.nodes) expect(node.gossip.stats().members_alive).toBe(6);
 });
 
 test('clusters with different labels do not merge', () => {
@@ -305,5 +305,5 @@ test('agents that were stopped for ten seconds suspect no member afterwards', ()
   expect([awake, laterFailures]).toEqual([[], []]);
   const stalls = sim.reported.filter(({ event }) => event.kind === 'stall').map(({ node }) => node);
   expect([...new Set(stalls)].sort()).toEqual(sleepers.map(({ name }) => name).sort());
-  for (const node of sim.nodes) expect(node.gossip.aliveCount).toBe(20);
+  for (const node of sim.nodes) expect(node.gossip.stats().members_alive).toBe(20);
 });

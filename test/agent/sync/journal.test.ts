@@ -179,7 +179,6 @@ describe('disks', () => {
     journal.acknowledge(2);
     expect(show(journal.pending(10))).toEqual(['3 c']);
     expect(faults).toMatchObject([{ code: 'CANNOT_WRITE' }]);
-    expect(journal.fault).toBe(faults[0]);
   });
 
   test('servers with more records than the file: new records are sent in a new journal, old ones are not sent again', async () => {

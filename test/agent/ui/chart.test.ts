@@ -14,7 +14,7 @@ test('the line breaks where values are missing, and only near thresholds are dra
     60,
   )!;
   expect(chart.line.match(/M/g)).toHaveLength(2);
-  expect(chart).toMatchObject({ top: 100, bottom: 0, fromWallMs: 0, toWallMs: 660_000 });
+  expect(chart).toMatchObject({ top: 100, fromWallMs: 0, toWallMs: 660_000 });
   expect(chart.limits).toEqual([{ tone: 'warn', value: 80, y: 32 }]);
   expect(drawChart(value, [], 60)).toBeNull();
 });

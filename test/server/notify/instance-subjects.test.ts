@@ -58,7 +58,8 @@ test('the instances are matched again after a change of labels, but not after a 
   const run = failBoth({ receiver: 'ops', match: { kind, labels: { team: 'new' } } });
   run.seconds(10);
   const { fsm } = run.fsm;
-  const problems = new KnownProblems(allRows(fsm.state));
+  const problems = new KnownProblems();
+  for (const row of allRows(fsm.state)) problems.set(row);
   const problem = problemAt(fsm.state, fsm.state.problems.get('')!.get('shop')!, run.fsm);
   const before = problems.routedInstances([], fsm.state, problem);
   const report = (team: string) =>

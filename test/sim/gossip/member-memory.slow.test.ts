@@ -35,7 +35,7 @@ function bytesOfCores(members: number): number {
   });
   const bytes = bytesInUse() - before;
   // Keeps the objects referenced until here.
-  expect(distances.length + sim.nodes[0]!.gossip.aliveCount).toBe(cores + members);
+  expect(distances.length + sim.nodes[0]!.gossip.stats().members_alive!).toBe(cores + members);
   return bytes;
 }
 

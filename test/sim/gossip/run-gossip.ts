@@ -191,7 +191,7 @@ class GossipRun {
   #retryJoin(): void {
     this.#cluster.clock.after(rejoinIntervalMs, () => {
       for (const node of this.#cluster.nodes)
-        if (node.running && node.gossip.aliveCount <= 1) this.#joinOthers(node);
+        if (node.running && node.gossip.stats().members_alive! <= 1) this.#joinOthers(node);
       this.#retryJoin();
     });
   }

@@ -30,7 +30,7 @@ test('two partitions merge again after all members have failed each other', () =
   expect(nodes[0]!.stateOf('n7')).toBe('failed');
   sim.network.heal();
   sim.runFor(60_000);
-  for (const node of nodes) expect(node.gossip.aliveCount).toBe(8);
+  for (const node of nodes) expect(node.gossip.stats().members_alive).toBe(8);
 });
 
 test('a member that does not leave after a leave intent becomes alive again', () => {

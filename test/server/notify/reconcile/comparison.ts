@@ -5,11 +5,11 @@
 import assert from 'node:assert/strict';
 import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
 import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import { runAtOnce } from '../../../../proto/slices/scheduler.ts';
 import type { CommandBody } from '../../../../server/fsm/command.ts';
 import { ChangeFeed, noChanges } from '../../../../server/fsm/problems/change-feed.ts';
 import { dueCommand } from '../../../../server/fsm/problems/deadlines.ts';
 import { Reconciler } from '../../../../server/notify/reconcile/reconcile.ts';
-import { runAtOnce } from '../../../../server/notify/reconcile/steps.ts';
 import {
   notifiedOf,
   type ReceiverInput,
