@@ -14,6 +14,8 @@ export const proxySecrets = [proxyPassword, encodeURIComponent(proxyPassword), c
 export class HttpProxy extends SimProxy {
   /** The password that the proxy demands. */
   password = proxyPassword;
+  /** Called when a tunnel that the proxy has closed still delivers data of an agent. */
+  onLateDelivery = () => {};
   readonly #uplink: Uplink;
 
   constructor(host: SimHost, internet: Internet, uplink: Uplink) {
@@ -36,6 +38,7 @@ export class HttpProxy extends SimProxy {
       const server = await this.internet.connect(owner, this.#uplink, address);
       // A request that has waited for the link must not get through a proxy that refuses all requests by now.
       if (this.status !== null) server.destroy();
+      server.onLateDelivery = () => this.onLateDelivery();
       respond(client, 200);
       this.pipe(owner, client, server, address);
     } catch {

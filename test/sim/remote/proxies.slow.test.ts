@@ -6,6 +6,7 @@ import { refusalHeader } from '../../../proto/remote/upgrade.ts';
 import { type RemoteCluster, siteOf } from './cluster.ts';
 import { proxySecrets } from './http-proxy.ts';
 import { between, minuteMs, started } from './scenario.ts';
+import { RemoteTruth } from './truth.ts';
 
 /** What the doctor of a running agent says about its connection. Its other examinations are of the real host. */
 async function findings(cluster: RemoteCluster, name: string): Promise<string[]> {
@@ -75,6 +76,29 @@ test('21: a site works through an HTTP proxy that restarts, and is one problem w
   proxy.password = password;
   await run(2 * minuteMs);
   expect(observer.told().sort()).toEqual(['firing lisbon', 'firing lisbon-1/shop', 'resolved lisbon']);
+});
+
+test('22: data that a closed tunnel delivers late counts as contact, for the servers and for the checker', async () => {
+  const { cluster, system, observer, run } = await started({
+    servers: 1,
+    hosts: { r1: { usesHttpProxy: true }, r2: {} },
+  });
+  const truth = new RemoteTruth(cluster, true);
+  truth.start();
+  const proxy = cluster.httpProxies.get('r1')!;
+  cluster.link('r1').isUp = false;
+  await run(25_000);
+  proxy.status = 403;
+  proxy.reload();
+  cluster.link('r1').isUp = true;
+  const repairedMs = system.clock.nowMs();
+  await run(55_000);
+  expect(observer.told()).toEqual([]);
+
+  const { fromMs } = truth.hostsOf('r1')[0]!.silent.list.at(-1)!;
+  expect(fromMs).toBeGreaterThan(repairedMs);
+  await run(fromMs + 65_000 - system.clock.nowMs());
+  expect(observer.told()).toEqual(['firing r1']);
 });
 
 test.each([

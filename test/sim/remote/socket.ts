@@ -33,6 +33,8 @@ export class Socket implements ByteStream {
   readonly isRemote = true;
   /** What the other end has presented in the inner TLS handshake. */
   peerCertificate: PeerCertificate | null = null;
+  /** Called when the kernel gets data through that was still unsent when this end was closed. */
+  onLateDelivery = () => {};
   readonly #clock: Clock;
   readonly #owner: Owner;
   readonly #route: Route;
@@ -131,6 +133,7 @@ export class Socket implements ByteStream {
     if (fate === 'arrives' && this.#peer.#owner.host.powered) {
       const wasFull = this.bufferedBytes > 0;
       const segments = this.#unsent.splice(0);
+      if (!this.#canWrite && bytesOf(segments) > 0) this.onLateDelivery();
       this.#lastArrivalMs = Math.max(this.#lastArrivalMs + 0.001, this.#clock.nowMs() + delayMs);
       this.#clock.after(this.#lastArrivalMs - this.#clock.nowMs(), () => this.#peer.#take(segments));
       if (wasFull) this.#owner.process.after(0, () => this.#events?.onDrain());

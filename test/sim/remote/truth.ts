@@ -2,6 +2,7 @@
 import { Periods } from '../checkers/periods.ts';
 import type { SystemHost } from '../system/host.ts';
 import type { RemoteCluster } from './cluster.ts';
+import type { HttpProxy } from './http-proxy.ts';
 
 const sampleMs = 250;
 
@@ -41,6 +42,7 @@ export class RemoteTruth {
       silent: new Periods(),
       undisturbed: new Periods(),
     }));
+    for (const proxy of cluster.httpProxies.values()) proxy.onLateDelivery = () => this.#noteContact(proxy);
   }
 
   get sites(): string[] {
@@ -88,6 +90,13 @@ export class RemoteTruth {
       living.set(canSend && reachesMajority, nowMs);
       undisturbed.set(canSend && isCalm && !isHidden && link.lossShare === 0, nowMs);
     }
+  }
+
+  /** TCP retransmits the data of a closed tunnel, so the servers can hear a host although its proxy refuses it by now. */
+  #noteContact(proxy: HttpProxy): void {
+    const { httpProxies, system } = this.#cluster;
+    for (const { host, name, silent } of this.hosts)
+      if (runs(host) && httpProxies.get(name) === proxy) silent.set(false, system.clock.nowMs());
   }
 }
 
