@@ -1,7 +1,10 @@
 /**
- * An operator follows the upgrade guide while the cluster is under load: from the previous release to this version, back, up again, and
- * the finalization. The operator then follows the guide to hosts behind NAT, which needs that finalization. A client agent stays on the
- * previous release. At the end all servers are lost, and the remote agents return to a restored server.
+ * An operator follows the upgrade guide while the cluster is under load: from the previous release to this version, back, and up again.
+ * The operator then follows the guide to hosts behind NAT. A client agent and a remote agent stay on the previous release. At the end all
+ * servers are lost, and the remote agents return to a restored server.
+ *
+ * Both versions have the same command level, so there is nothing to finalize. `test/server/leader/finalize-upgrade.slow.test.ts` tests
+ * an upgrade that raises the level.
  */
 import { copyFile } from 'node:fs/promises';
 import { afterAll, expect } from 'vitest';
@@ -48,7 +51,6 @@ const upgradeGuide = 'docs/how-to/upgrade.md';
 const natGuide = 'docs/how-to/add-hosts-behind-nat.md';
 const remotePort = 8443;
 const asAdmin = { user: 'admin' } as const;
-const finalizeFirst = { exitCode: 1, output: expect.stringContaining('rollcall operator finalize-upgrade') };
 let remoteToken: string;
 let load: Load | undefined;
 afterAll(() => load?.stop());
@@ -64,47 +66,41 @@ step('the previous release makes a cluster', async () => {
   load = new Load([...servers, web]);
 });
 
-step('while a new server leads old ones, the upgrade cannot be finalized', async () => {
+step('while a new server leads old ones, `members` and `doctor` list the versions', async () => {
   await follow(server1, upgradeGuide, 'Prepare');
   await installOnServer(server1, current, 'Upgrade the servers');
   await lead(server2);
-  expect(await createRemoteToken()).toMatchObject(finalizeFirst);
   expect(await server1.run('rollcall status')).toMatch(/^Hosts /m);
   await lead(server1);
 
   const versions = `${previous.version} on server-2, server-3, web-1; ${current.version} on server-1`;
   const members = await byGuide(server1, 'Upgrade the client agents', /^sudo rollcall members/);
   expect(members.output).toContain(versions);
-  expect(members.output).toContain('The upgrade is not finalized');
   const { Findings }: Diagnosis = JSON.parse((await put(server3, '/v1/agent/doctor')).output);
   expect(Findings.filter(({ Subject }) => Subject === 'versions')).toMatchObject([
     { Status: 'warning', Message: expect.stringContaining(versions) },
-    { Status: 'warning', Message: expect.stringContaining('not finalized') },
   ]);
-  expect(await finalize()).toMatchObject({
-    exitCode: 1,
-    output: expect.stringContaining(`server-2 runs rollcall ${previous.version}, server-3 runs`),
-  });
 });
 
 step('all hosts are upgraded', async () => {
   for (const server of [server2, server3]) await installOnServer(server, current, 'Upgrade the servers');
   await installByGuide(web, current, 'Upgrade the servers');
   await waitUntilHealthy(servers, [web]);
-  await expect.poll(() => get(server1, '/v1/status/upgrade')).toHaveProperty('FinalizesInMs');
+  await expect.poll(() => get(server1, '/v1/status/upgrade')).toEqual({ Finalized: true });
 });
 
 step('all hosts go back', async () => {
   await installByGuide(web, previous, 'Go back');
   for (const server of servers) await installOnServer(server, previous, 'Go back');
   await waitUntilHealthy(servers, [web]);
-  await expect.poll(() => get(server1, '/v1/status/upgrade')).toEqual({ Finalized: true });
 });
 
-step('the servers are upgraded again, and the upgrade is finalized', async () => {
+step('the servers are upgraded again, and there is nothing to finalize', async () => {
   for (const server of servers) await installOnServer(server, current, 'Upgrade the servers');
-  expect(await createRemoteToken()).toMatchObject(finalizeFirst);
-  expect(await finalize()).toMatchObject({ exitCode: 0, output: expect.stringContaining('is finalized') });
+  expect(await byGuide(server2, 'Finalize', /^sudo rollcall operator/)).toMatchObject({
+    exitCode: 0,
+    output: expect.stringContaining('nothing to finalize'),
+  });
   await waitUntilHealthy(servers, [web]);
 });
 
@@ -119,8 +115,9 @@ step('a host behind NAT joins by the guide, and opens no port to the network', a
   await waitUntilHealthy(servers, [web]);
   const doctor = documentedCommand(natGuide, 'Test the remote port', /^sudo rollcall doctor/);
   expect(await server1.run(doctor, asAdmin)).toContain(`rollcall.example.com:${remotePort}`);
-  remoteToken = /rollcall1-\S+/.exec((await createRemoteToken()).stdout)![0];
-  await addRemoteHost(till1);
+  const output = await server1.run(documentedBlock(natGuide, 'Create a join token', 'sh'), asAdmin);
+  remoteToken = /rollcall1-\S+/.exec(output)![0];
+  await addRemoteHost(till1, current);
 
   const command = documentedCommand(natGuide, 'See that the host has joined', /^sudo rollcall members/);
   expect(await server1.run(command, asAdmin)).toMatch(/^till-1 .*alive +remote .*lisbon/m);
@@ -154,7 +151,7 @@ step(
       expect(output, command).not.toMatch(/undefined|NaN|Error|internal error/);
     }
     for (const node of ['lisbon', 'till-1'])
-      expect((await web.attempt(`rollcall why ${node}`)).output).toContain(`got no answer from ${node}.`);
+      expect((await web.attempt(`rollcall why ${node}`)).output).toContain('No server hears');
 
     await till1.boot();
     await expect.poll(() => webhook.heard).toEqual(['firing lisbon', 'resolved lisbon']);
@@ -165,7 +162,7 @@ step(
   'after a restore behind the same URL, the remote agents return, also one that the backup lacks',
   async () => {
     await server1.run('rollcall backup /root/rollcall.backup');
-    await Promise.all([addRemoteHost(till2), install(newServer)]);
+    await Promise.all([addRemoteHost(till2, previous), install(newServer)]);
     await copyFile(`${server1.disk}/root/rollcall.backup`, `${newServer.disk}/root/rollcall.backup`);
     const pids = await Promise.all([till1, till2].map(agentPid));
     await Promise.all(servers.map((server) => server.powerOff()));
@@ -190,13 +187,9 @@ step(
   },
 );
 
-function createRemoteToken(): Promise<Outcome> {
-  return server1.attempt(documentedBlock(natGuide, 'Create a join token', 'sh'), asAdmin);
-}
-
 /** Installs and enrolls a host as the guide says, and waits until the checks of its package are in the catalog. */
-async function addRemoteHost(host: Host): Promise<void> {
-  await install(host);
+async function addRemoteHost(host: Host, release: Release): Promise<void> {
+  await install(host, 'deb', release);
   // The default of 60 s would make the scenario slow.
   await host.write('/etc/rollcall.d/timing.yaml', 'remote: {failed_after: 20s}\n');
   await host.run(documentedBlock(natGuide, 'Enroll the host', 'sh').replace('TOKEN', remoteToken), asAdmin);
@@ -225,10 +218,6 @@ async function installOnServer(server: Host, release: Release, heading: string):
     return output.match(/leader|follower|Warning/g)?.sort();
   };
   await expect.poll(states).toEqual(['follower', 'follower', 'leader']);
-}
-
-function finalize(): Promise<Outcome> {
-  return byGuide(server2, 'Finalize', /^sudo rollcall operator/);
 }
 
 async function lead(server: Host): Promise<void> {
