@@ -5,6 +5,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { workersMax } from './test/ports.ts';
 
 const slow = 'test/**/*.slow.test.ts';
+const simulations = 'test/sim/**/*.slow.test.ts';
 const realProcesses = 'test/{e2e,interop,torture}/**/*.test.ts';
 const release = 'test/**/*.release.test.ts';
 
@@ -14,12 +15,13 @@ const inSharedWorkers = { isolate: false, setupFiles: ['test/setup.ts'] };
 const workers = (perCore: number) => Math.min(perCore * availableParallelism(), workersMax);
 
 /**
- * Starts the simulations first. They take longest, although their files are short, and would otherwise leave a core idle at the end. In
- * CI they then also run while the machine is busiest, which does not matter in virtual time.
+ * Starts the simulations and the failovers of other programs first. They take longest, although their files are short, and would
+ * otherwise leave a core idle at the end.
  */
-class SimulationsFirst extends BaseSequencer {
+class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = ({ moduleId }: TestSpecification) => Number(!/\/test\/(sim|mutants)\//.test(moduleId));
+    const rank = ({ moduleId }: TestSpecification) =>
+      Number(!/\/test\/(sim|mutants|interop\/failover)\//.test(moduleId));
     return (await super.sort(files)).sort(
       (a, b) => a.project.name.localeCompare(b.project.name) || rank(a) - rank(b),
     );
@@ -36,7 +38,7 @@ export default defineConfig({
     experimental: { viteModuleRunner: false, nodeLoader: false },
     execArgv: ['--import', new URL('test/strip-types.js', import.meta.url).href],
     maxWorkers: workers(1),
-    sequence: { sequencer: SimulationsFirst },
+    sequence: { sequencer: LongestFirst },
     // Real processes take their time on a busy machine; what hangs is found all the same.
     testTimeout: 300_000,
     hookTimeout: 240_000,
@@ -54,8 +56,9 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { name: 'slow', include: [slow], exclude: [realProcesses], ...inSharedWorkers },
+        test: { name: 'slow', include: [slow], exclude: [realProcesses, simulations], ...inSharedWorkers },
       },
+      { extends: true, test: { name: 'simulations', include: [simulations], ...inSharedWorkers } },
       {
         extends: true,
         test: {
@@ -75,8 +78,6 @@ export default defineConfig({
           name: 'release',
           include: [release],
           env: { ROLLCALL_REQUIRE_PEERS: '1' },
-          // The tests of failovers print times, and wait for programs with their default timing.
-          fileParallelism: false,
           sequence: { groupOrder: 2 },
           testTimeout: 400_000,
           hookTimeout: 400_000,

@@ -42,6 +42,16 @@ on_oldest_node() {
   PATH=$(node_folder "$oldest_node"):$PATH "$@"
 }
 
+# in_idle_time COMMAND…: runs the command with a low priority. That suits tests in virtual time, which a busy machine cannot disturb.
+in_idle_time() {
+  nice -n 10 "$@"
+}
+
+# vitest_in_idle_time OPTION…: a test with a low priority can wait long for the CPU, so it gets half an hour.
+vitest_in_idle_time() {
+  in_idle_time npx vitest run --testTimeout 1800000 "$@"
+}
+
 # install_debian PACKAGE…
 install_debian() {
   local missing=() sudo=()

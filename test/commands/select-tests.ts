@@ -33,7 +33,7 @@ export function selectTests(
   const selected = new Set(changed.filter((path) => projects.has(path) && projects.get(path) !== 'release'));
   for (const test of affected) {
     const project = projects.get(test);
-    if (project === 'slow' && isNamedAfter(test)) selected.add(test);
+    if ((project === 'slow' || project === 'simulations') && isNamedAfter(test)) selected.add(test);
     if (project === 'quick' && (rankOf(test) <= 1 || selected.size < filesMax)) selected.add(test);
   }
   return {

@@ -1,3 +1,4 @@
+import { deepStrictEqual } from 'node:assert';
 import { createRequire } from 'node:module';
 import fc from 'fast-check';
 import * as codecPackage from 'msgpackr/pack';
@@ -120,7 +121,8 @@ test.each([0, 13, 58, 59, 61, 62, 63, 300, 70_000])(
     for (const marks of ['\ufeff', '\ufeff\ufeff']) {
       const text = marks + 'x'.repeat(length);
       const value = { list: [text, null], [text]: encode(text) };
-      expect(decode(encode(value))).toEqual(value);
+      // `toEqual` takes seconds to compare large buffers.
+      deepStrictEqual(decode(encode(value)), value);
     }
   },
 );

@@ -1,8 +1,8 @@
-/** One seed of each simulation. `seeds.slow.test.ts` runs more. */
+/** One seed of the quick simulations. `seeds.slow.test.ts` runs more. */
 import { test } from 'vitest';
 import { simulations } from './simulations.ts';
 
-test.each(simulations.filter(({ isLong }) => !isLong))(
+test.each(simulations.filter(({ isQuick }) => isQuick))(
   '$name: the first seed violates no rule',
   async ({ run }) => {
     await run(1);

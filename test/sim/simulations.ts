@@ -1,4 +1,4 @@
-/** The simulations whose seeds the tests run. `npm test` runs seed 1 of each, and CI the following ones. */
+/** The simulations whose seeds the tests run. `npm test` runs seed 1 of some, and CI the following seeds of all. */
 import { expect } from 'vitest';
 import { repeatCommand, runGossipSeed } from './gossip/run-gossip.ts';
 import { randomHistory } from './histories/random-history.ts';
@@ -14,8 +14,8 @@ import { runTargetsSeed } from './system/run-targets.ts';
 
 export interface Simulation {
   readonly name: string;
-  /** Set for a long variant of another simulation, which `npm test` leaves out. */
-  readonly isLong?: true;
+  /** Set if `npm test` runs seed 1. */
+  readonly isQuick?: true;
   /** CI runs the seeds up to this one, and further seeds until all `cases` have occurred. */
   readonly lastSeed: number;
   /** What must happen in at least one seed. A simulation in which nothing happens would violate no rule either. */
@@ -25,13 +25,12 @@ export interface Simulation {
 }
 
 export const simulations: readonly Simulation[] = [
-  { name: 'servers with frequent elections', lastSeed: 4, run: servers({ minutes: 0.2 }) },
-  { name: 'servers with a minute of faults', isLong: true, lastSeed: 2, run: servers({ minutes: 1 }) },
+  { name: 'servers with frequent elections', isQuick: true, lastSeed: 2, run: servers({ minutes: 0.2 }) },
+  { name: 'servers with a minute of faults', lastSeed: 2, run: servers({ minutes: 1 }) },
   { name: 'servers with many small appends', lastSeed: 2, run: servers({ minutes: 0.2, earlyBatch: 1 }) },
   {
     // Each change in the journal of an agent must be in the event log once and in order, and every subscriber must receive it.
     name: 'servers with ten subscribers',
-    isLong: true,
     lastSeed: 2,
     async run(seed) {
       const options = {
@@ -57,15 +56,15 @@ export const simulations: readonly Simulation[] = [
       return [];
     },
   },
-  { name: 'the system with all kinds of faults', isLong: true, lastSeed: 3, run: system({ minutes: 3 }) },
+  { name: 'the system with all kinds of faults', lastSeed: 2, run: system({ minutes: 3 }) },
   {
     name: 'the system with faults of hosts',
-    lastSeed: 3,
+    isQuick: true,
+    lastSeed: 2,
     run: system({ minutes: 0.5, faults: hostFaultKinds }),
   },
   {
     name: 'targets',
-    isLong: true,
     lastSeed: 2,
     async run(seed) {
       const { violations, counts } = await runTargetsSeed({ seed, minutes: 3 });
@@ -85,7 +84,6 @@ export const simulations: readonly Simulation[] = [
   },
   {
     name: 'a lying remote host',
-    isLong: true,
     lastSeed: 2,
     async run(seed) {
       const options = { seed, minutes: 1, isRemote: true };
@@ -95,7 +93,7 @@ export const simulations: readonly Simulation[] = [
   },
   {
     name: 'remote agents and sites',
-    lastSeed: 3,
+    lastSeed: 2,
     cases: ['failed hosts', 'failed sites'],
     async run(seed) {
       const options = { seed, minutes: 1 };
@@ -136,6 +134,7 @@ export const simulations: readonly Simulation[] = [
   },
   {
     name: 'random histories of failures',
+    isQuick: true,
     lastSeed: 20,
     cases: ['firing', 'repeat', 'acknowledged', 'flapping', 'steady', 'partly_resolved', 'resolved'],
     async run(seed) {

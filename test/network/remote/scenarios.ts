@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as pause } from 'node:timers/promises';
 import { until } from '../../bench/support/program.ts';
+import { isLongRun } from '../../long-run.ts';
 import { type Installation, publicName } from './installation.ts';
 import { type Nat, runIn } from './nat.ts';
 import {
@@ -311,7 +312,7 @@ async function squid(it: Installation): Promise<void> {
 
 /** With the default `failed_after`. */
 async function crowd(it: Installation): Promise<void> {
-  const count = 2_000;
+  const count = isLongRun ? 2_000 : 500;
   const script = (name: string) => [
     process.execPath,
     ...process.execArgv,

@@ -8,4 +8,4 @@ test('400 members agree soon after a mass join, and learn of 20 simultaneous fai
   expect(times.agreedMs).toBeLessThan(20_000);
   expect(Math.max(...times.allKnowMs)).toBeLessThan(25_000);
   expect(times.falselyFailed).toBe(0);
-}, 300_000);
+});
