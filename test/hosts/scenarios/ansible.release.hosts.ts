@@ -61,7 +61,7 @@ step(
 
     // These lines show that the sampling works.
     expect(commandLines).toContain('ansible-playbook');
-    expect(commandLines).toContain('main.js enroll');
+    expect(commandLines).toMatch(/main\.c?js enroll/);
     const operatorTokens = await Promise.all(
       servers.map((host) => host.run('cat /etc/rollcall.d/operator.token')),
     );

@@ -89,14 +89,15 @@ step('all hosts are upgraded', async () => {
   await expect.poll(() => get(server1, '/v1/status/upgrade')).toEqual({ Finalized: true });
 });
 
-step('all hosts go back', async () => {
+step('a client agent and a server go back, and that server leads', async () => {
   await installByGuide(web, previous, 'Go back');
-  for (const server of servers) await installOnServer(server, previous, 'Go back');
+  await installOnServer(server1, previous, 'Go back');
+  await lead(server1);
   await waitUntilHealthy(servers, [web]);
 });
 
-step('the servers are upgraded again, and there is nothing to finalize', async () => {
-  for (const server of servers) await installOnServer(server, current, 'Upgrade the servers');
+step('the server is upgraded again, and there is nothing to finalize', async () => {
+  await installOnServer(server1, current, 'Upgrade the servers');
   expect(await byGuide(server2, 'Finalize', /^sudo rollcall operator/)).toMatchObject({
     exitCode: 0,
     output: expect.stringContaining('nothing to finalize'),

@@ -4,6 +4,7 @@ Arguments: the names of the devices. Each line of input sets the delay of one di
 lost packets. The program answers each line with an empty one.
 """
 import collections
+import errno
 import fcntl
 import os
 import random
@@ -37,4 +38,9 @@ while True:
         elif random.random() >= loss:
             packets.append((time.monotonic() + delay, other if source == one else one, data))
     while packets and packets[0][0] <= time.monotonic():
-        os.write(*packets.popleft()[1:])
+        try:
+            os.write(*packets.popleft()[1:])
+        except OSError as error:
+            # The device at the other end is not up yet, so the packet is lost.
+            if error.errno != errno.EIO:
+                raise
