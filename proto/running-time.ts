@@ -49,21 +49,21 @@ export function afterRunning(clock: Pick<Clock, 'nowMs' | 'after'>, delayMs: num
  * A monotonic clock that stands still while this process is paused. A server measures with it how long others have been silent, because
  * the server cannot read their messages during its own pause and must not blame them for that time.
  *
- * The clock has no timer. Its owner reads it regularly, and a gap between two readings counts as at most `gapMsMax`. For example, with a
+ * The clock has no timer. Its owner reads it regularly, and the time between two readings counts as at most `intervalMsMax`. For example, with a
  * limit of 1 s, a pause of an hour advances the clock by 1 s. So the clock may be slower than real time, but never faster. Do not use it
  * for a promise that must end in real time, such as Raft's lease.
  */
 export class RunningClock {
   readonly #clock: Pick<Clock, 'nowMs'>;
-  readonly #gapMsMax: number;
+  readonly #intervalMsMax: number;
   #lastReadMs: number;
   #totalMs = 0;
   #lapMs = 0;
 
-  /** `gapMsMax` is the longest time between two readings that the owner expects without a pause. */
-  constructor(clock: Pick<Clock, 'nowMs'>, gapMsMax: number) {
+  /** `intervalMsMax` is the longest time between two readings that the owner expects without a pause. */
+  constructor(clock: Pick<Clock, 'nowMs'>, intervalMsMax: number) {
     this.#clock = clock;
-    this.#gapMsMax = gapMsMax;
+    this.#intervalMsMax = intervalMsMax;
     this.#lastReadMs = clock.nowMs();
   }
 
@@ -83,7 +83,7 @@ export class RunningClock {
 
   #advance(): void {
     const readMs = this.#clock.nowMs();
-    const passedMs = Math.min(readMs - this.#lastReadMs, this.#gapMsMax);
+    const passedMs = Math.min(readMs - this.#lastReadMs, this.#intervalMsMax);
     this.#lastReadMs = readMs;
     this.#totalMs += passedMs;
     this.#lapMs += passedMs;

@@ -15,11 +15,11 @@ import { type NodeLimits, nodeLimitsDefault } from '../proto/schema/node-limits.
 import { retryUntilDone } from '../proto/tasks.ts';
 import type { Consensus } from './consensus/consensus.ts';
 import { transferLeadership } from './consensus/transfer-leadership.ts';
-import { watchCronJobs } from './fleet/cron-jobs.ts';
+import { monitorCronJobs } from './fleet/cron-jobs.ts';
 import type { SizeLimit } from './fsm/catalog/size-limit.ts';
-import { AgentWatch } from './leader/agent-watch.ts';
+import { AgentMonitor } from './leader/agent-monitor.ts';
 import { Autopilot, type AutopilotLimits } from './leader/autopilot.ts';
-import { watchClock } from './leader/clock-watch.ts';
+import { monitorClock } from './leader/clock-monitor.ts';
 import type { EnrollmentConfig, LeaderContext, LeaderTask, RetentionLimits } from './leader/context.ts';
 import { CursorLeases } from './leader/cursor-leases.ts';
 import { expireMaintenance } from './leader/expire-maintenance.ts';
@@ -29,7 +29,7 @@ import { writeInitialEnrollment } from './leader/initial-enrollment.ts';
 import { createInitialToken } from './leader/initial-token.ts';
 import { createLinkKey } from './leader/link-key.ts';
 import { LostHistory } from './leader/lost-history.ts';
-import { watchOutages } from './leader/outage-watch.ts';
+import { monitorOutages } from './leader/outage-monitor.ts';
 import { RateLimits } from './leader/rate-limits.ts';
 import { trimEvents } from './leader/retention.ts';
 import { SessionExpiry } from './leader/session-expiry.ts';
@@ -95,7 +95,7 @@ const tasks: readonly LeaderTask[] = [
   finalizeAfterWait,
   trimEvents,
   createLinkKey,
-  watchOutages,
+  monitorOutages,
   expireProblems,
   expireMaintenance,
   createInitialToken,
@@ -107,7 +107,7 @@ const tasks: readonly LeaderTask[] = [
  * are exposed as public fields.
  */
 export class LeaderTasks {
-  readonly agentWatch: AgentWatch;
+  readonly agentMonitor: AgentMonitor;
   /** Also runs on a follower. Null unless the cluster is enrolled. */
   readonly confirmedLeaves: ConfirmedLeaves | null;
   readonly autopilot: Autopilot;
@@ -200,7 +200,7 @@ export class LeaderTasks {
       ? new ConfirmedLeaves({ ...options, ...leader, hasLeader })
       : null;
     const inGossip = gossipPresence(this.#livenessContext);
-    this.agentWatch = new AgentWatch(leader, (row) => (row.remote && this.#remote) ?? inGossip);
+    this.agentMonitor = new AgentMonitor(leader, (row) => (row.remote && this.#remote) ?? inGossip);
     this.autopilot = new Autopilot(
       {
         ...leader,
@@ -223,12 +223,12 @@ export class LeaderTasks {
     this.cursors = new CursorLeases(leader);
     this.lostHistory = new LostHistory({
       ...leader,
-      reportUnsignedIndex: (node) => this.agentWatch.reportUnsignedIndex(node),
+      reportUnsignedIndex: (node) => this.agentMonitor.reportUnsignedIndex(node),
     });
     this.notify = new NotifyTask(
       {
         ...leader,
-        hasComparedAll: (node) => this.agentWatch.hasComparedAll(node),
+        hasComparedAll: (node) => this.agentMonitor.hasComparedAll(node),
         onSuppressionChange: (node) => this.rateLimits.countSuppression(node),
       },
       options.notify,
@@ -341,8 +341,8 @@ export class LeaderTasks {
       if (this.#leader.enrollment) this.#remote = new RemoteLiveness(this.#livenessContext, signal);
       this.targets = new TargetMonitor(this.#leader, signal);
       this.sessions = new SessionExpiry(this.#leader, signal);
-      const { agentWatch, autopilot, cursors, notify } = this;
-      for (const task of [agentWatch, autopilot, cursors, this.rateLimits]) task.start(signal);
+      const { agentMonitor, autopilot, cursors, notify } = this;
+      for (const task of [agentMonitor, autopilot, cursors, this.rateLimits]) task.start(signal);
       // The first command after a boot records the unconfirmed stop. Without that record, a wrong clock would end silences.
       const { isAfterBoot } = wallClock;
       if (isAfterBoot) await this.#logElection(term, lostWallMs, signal);
@@ -350,8 +350,8 @@ export class LeaderTasks {
       this.monitor = startLeaderMonitor(this.#leader, notify, cursors, signal);
       notify.start(signal, this.monitor.delivery);
       for (const task of tasks) void task(this.#leader, signal);
-      void watchCronJobs(this.#leader, signal, (row) => this.#remote?.heardAgoMs(row) ?? 0);
-      void watchClock(this.#leader, this.#options.consensus, signal);
+      void monitorCronJobs(this.#leader, signal, (row) => this.#remote?.heardAgoMs(row) ?? 0);
+      void monitorClock(this.#leader, this.#options.consensus, signal);
       if (!isAfterBoot) await this.#logElection(term, lostWallMs, signal);
     } catch (error) {
       if (!isExpected(error)) throw error;

@@ -14,12 +14,12 @@ import {
 } from '../address/choose-address.ts';
 import { hostNetwork } from '../address/host-network.ts';
 import { savedAddressPath } from '../address/saved-address.ts';
-import { watchChosenAddress, watchConfiguredAddress } from '../address/watch-address.ts';
+import { monitorChosenAddress, monitorConfiguredAddress } from '../address/address-monitor.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { AgentHost } from '../start/context.ts';
 
 /**
- * Watches the network for a change of this host's address. Resolves with the new choice when the agent must restart
+ * Monitors the network for a change of this host's address. Resolves with the new choice when the agent must restart
  * with another address, or with null if it never will. `current` returns the configuration after the last reload.
  */
 export async function followAddress(
@@ -33,7 +33,7 @@ export async function followAddress(
   const ports = { clock, logger, signal, network: hostNetwork() };
   if (addressChoice === null) {
     logger.info(`this host advertises ${advertise.host}, as configured`);
-    await watchConfiguredAddress(advertise.host, ports);
+    await monitorConfiguredAddress(advertise.host, ports);
     return null;
   }
   logger.info(
@@ -46,7 +46,7 @@ export async function followAddress(
     );
   };
   const servers = () => serverHostsOf([...current().retryJoin, ...current().startJoin]);
-  return watchChosenAddress(addressChoice, { ...ports, servers, save });
+  return monitorChosenAddress(addressChoice, { ...ports, servers, save });
 }
 
 /** Returns the configuration with its advertised and bind addresses set from `addressChoice`. */

@@ -3,7 +3,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { assert } from '../../proto/assert.ts';
 import { type Acknowledgement, Outbox } from './flow-control.ts';
 import { GossipHost } from './gossip-host.ts';
-import { watchMainThread } from './main-thread-watchdog.ts';
+import { monitorMainThread } from './main-thread-watchdog.ts';
 import type { FromThread, GossipSettings, ThreadChannel, ToThread } from './thread-messages.ts';
 
 const { settings, heartbeats } = workerData as { settings: GossipSettings; heartbeats: Int32Array };
@@ -24,5 +24,5 @@ const channel: ThreadChannel<FromThread, ToThread> = {
 // No top-level `await`, because this file is bundled as CommonJS, which starts faster.
 void GossipHost.start(channel, settings).then((host) => {
   if (host === null) port.close();
-  else watchMainThread({ heartbeats, gossip: host.gossip, channel, name: settings.name });
+  else monitorMainThread({ heartbeats, gossip: host.gossip, channel, name: settings.name });
 });

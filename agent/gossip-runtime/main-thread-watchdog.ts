@@ -37,10 +37,10 @@ export function startHeartbeat(heartbeats: Int32Array): () => void {
 }
 
 /**
- * Starts watching the main thread's heartbeat counter, and returns a function that stops watching. Call it in the
+ * Starts monitoring the main thread's heartbeat counter, and returns a function that stops monitoring. Call it in the
  * gossip thread.
  */
-export function watchMainThread(options: {
+export function monitorMainThread(options: {
   heartbeats: Int32Array;
   gossip: Pick<Gossip, 'fireEvent'>;
   channel: Pick<ThreadChannel<FromThread, ToThread>, 'post'>;

@@ -165,7 +165,7 @@ export function wireGossip(options: GossipOptions) {
     ...core,
     memberUpdates,
     failureConfirmation,
-    onNoDirectAnswer: ({ name }) => directPings.watch(name),
+    onNoDirectAnswer: ({ name }) => directPings.monitor(name),
     onDirectAck: ({ number }, rttMs, payload) => coordinates.update(number, rttMs, payload),
     onReaped: (reaped) => {
       for (const node of reaped) {

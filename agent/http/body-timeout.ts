@@ -14,7 +14,7 @@ import { rejectRequest } from './response.ts';
 export const bodyTimeoutMs = 60_000;
 
 /** Rejects the request with status 408 if its body is late, and closes the connection. */
-export function watchBody(
+export function monitorBody(
   request: IncomingMessage,
   response: Pick<ServerResponse, 'headersSent'>,
   streams: boolean,

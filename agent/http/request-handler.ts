@@ -30,7 +30,7 @@ import {
   discardBody,
   readBody,
 } from './body.ts';
-import { watchBody } from './body-timeout.ts';
+import { monitorBody } from './body-timeout.ts';
 import { ConnectionBurst } from './connection-burst.ts';
 import { publicReportRoutes, wrongReportPathText } from './fleet/cron-jobs.ts';
 import { openApiRoutes } from './openapi/routes.ts';
@@ -203,7 +203,7 @@ export class RequestHandler {
     const report = takesReports ? pingRouter.find(path) : undefined;
     const { methods, param = '' } = report ?? this.#router.find(path) ?? {};
     const route = methods?.get(method);
-    watchBody(request, response, route?.streams ?? false);
+    monitorBody(request, response, route?.streams ?? false);
     if (request.rawHeaders.length > 2 * headersMax) return text(431, `more than ${headersMax} headers`);
     // Other unknown paths get no text, as in Consul.
     const hint = methods ? null : wrongReportPathText(path, takesReports || !this.#isPublic);

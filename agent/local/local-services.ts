@@ -122,7 +122,7 @@ export class LocalServices {
         this.deregisterService(serviceId);
       },
     });
-    ports.state.watchChecks((id, check) => this.#aliases.receive(id, check));
+    ports.state.subscribeToChecks((id, check) => this.#aliases.receive(id, check));
   }
 
   /** Restores what API clients registered before the restart, then applies the configuration and the fleet checks. */

@@ -170,7 +170,7 @@ export class LocalState {
   }
 
   /** Calls `listener` once for every existing check, and then whenever a check changes. */
-  watchChecks(listener: CheckListener): void {
+  subscribeToChecks(listener: CheckListener): void {
     this.#checkListeners.add(listener);
     for (const [id, check] of this.#checks) listener(id, check);
   }

@@ -16,7 +16,7 @@ export interface PausePorts {
 const intervalMs = 1_000;
 
 /** Returns a function that looks for a pause at once, so that a report can include a pause that has only just ended. */
-export function watchPauses({ clock, suspendedMs, onPause }: PausePorts, signal: AbortSignal): () => void {
+export function monitorPauses({ clock, suspendedMs, onPause }: PausePorts, signal: AbortSignal): () => void {
   let last = { ms: clock.nowMs(), suspendedMs: suspendedMs() };
   const look = () => {
     const before = last;

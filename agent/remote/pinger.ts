@@ -33,7 +33,7 @@ export class Pinger {
   #health: Health = 'good';
   #answersWithoutLeader = 0;
   #pingTimer: Timer | undefined;
-  #silenceTimer: Timer | undefined;
+  #contactTimer: Timer | undefined;
   #stopped = false;
 
   /** `answer` is the answer to the first ping, which has just arrived. */
@@ -56,7 +56,7 @@ export class Pinger {
   stop(): void {
     this.#stopped = true;
     this.#pingTimer?.cancel();
-    this.#silenceTimer?.cancel();
+    this.#contactTimer?.cancel();
   }
 
   /** Other data does not delay a ping: it shows neither that the server hears this agent, nor that the server has a leader. */
@@ -87,15 +87,15 @@ export class Pinger {
     if (!hasLeader && this.#answersWithoutLeader <= quickPingsMax)
       this.#pingIn(Math.max(electionMs, Math.min(intervalMs, spreadMs / quickPingsPerSpread)));
     this.#set(isLost ? 'noLeader' : 'good');
-    this.#watchSilence();
+    this.#monitorContact();
   }
 
-  #watchSilence(): void {
+  #monitorContact(): void {
     const { clock, intervalMs, receivedMs } = this.#ports;
     const leftMs = receivedMs() + 2 * intervalMs - clock.nowMs();
-    this.#silenceTimer?.cancel();
+    this.#contactTimer?.cancel();
     if (leftMs < 1) this.#set('silent');
-    else this.#silenceTimer = clock.after(leftMs, () => this.#watchSilence());
+    else this.#contactTimer = clock.after(leftMs, () => this.#monitorContact());
   }
 
   #set(health: Health): void {

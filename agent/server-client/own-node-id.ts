@@ -101,7 +101,7 @@ export class OwnNodeId {
    * Asks the servers at intervals whether another agent has this node id, and also soon after gossip shows another
    * member with the id. `pool` is null on a server.
    */
-  watch(membership: Membership, pool: ServerPool | null, onCopy: () => void): void {
+  monitor(membership: Membership, pool: ServerPool | null, onCopy: () => void): void {
     const { config, folder, random } = this.#ports;
     this.#membership = membership;
     this.#copyListener = onCopy;

@@ -1,14 +1,14 @@
 /**
- * The agent's record of the gaps in which it did not run: it was stopped, killed or paused, or its host was off. Only the agent can
- * tell such a gap from a broken network. The leader asks for the record to say why a returning host was gone, and the agent reports
- * each long gap, because the event log lacks an absence that happened while the servers had no leader.
+ * The agent's record of its downtimes: it was stopped, killed or paused, or its host was off. Only the agent can
+ * tell such a downtime from a broken network. The leader asks for the record to say why a returning host was gone, and the agent reports
+ * each long downtime, because the event log lacks an absence that happened while the servers had no leader.
  */
 import type { Clock } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
 import type { ResultOf, Rpc } from '../../proto/rpc.ts';
 import type { AbsenceReason, ProcessKill } from '../../proto/schema/absence.ts';
 import { clockSetMs } from '../../proto/schema/constants.ts';
-import type { RunGap, RunReport } from '../../proto/schema/rpc/liveness.ts';
+import type { Downtime, RunReport } from '../../proto/schema/rpc/liveness.ts';
 import { Backoff, every } from '../../proto/tasks.ts';
 import type { RunFile } from './run-file.ts';
 
@@ -30,7 +30,7 @@ export interface SavedRun {
   /** Null while the agent runs, and therefore also after a crash. */
   readonly end: RunEnd | null;
   readonly recordedForMs: number;
-  readonly gaps: ReadonlyArray<RunGap & { readonly isUnsent: boolean }>;
+  readonly gaps: ReadonlyArray<Downtime & { readonly isUnsent: boolean }>;
 }
 
 export interface RunHistoryOptions {
@@ -45,26 +45,26 @@ export interface RunHistoryOptions {
   readonly previousKill: ProcessKill | null;
 }
 
-interface Gap extends Omit<RunGap, 'fromAgoMs' | 'untilAgoMs' | 'ranForMs' | 'isStartKnown'> {
+interface OwnDowntime extends Omit<Downtime, 'fromAgoMs' | 'untilAgoMs' | 'ranForMs' | 'isStartKnown'> {
   fromMs: number;
   untilMs: number;
   isStartKnown: boolean;
-  /** True until a leader has accepted the gap. Always false for a gap that is too short to report. */
+  /** True until a leader has accepted the downtime. Always false for a downtime that is too short to report. */
   isUnsent: boolean;
 }
 
 /** How often the agent saves that it still runs. A crash is dated by the last save, so too early by up to 5 s and the time of one save. */
 const saveIntervalMs = 5_000;
 /**
- * The shortest gaps that are reported if the host has not booted. A killed agent that systemd restarts after 2 s has a gap of up to 7 s,
+ * The shortest downtimes that are reported if the host has not booted. A killed agent that systemd restarts after 2 s has a downtime of up to 7 s,
  * and is not reported. A pause of 20 s may be measured as 19 s.
  */
 const reportedMsMin = { left: 5_000, failed: 8_000, paused: 19_000 } as const;
 /** Shorter pauses are common on a busy host, and are too short to make the servers log a failure. */
 const pauseMsMin = 2_000;
-/** How long after its end a gap is reported. By then the leader has logged the absence if the leader noticed the absence itself. */
+/** How long after its end a downtime is reported. By then the leader has logged the absence if the leader noticed the absence itself. */
 const reportDelayMs = 10_000;
-const gapsMax = 32;
+const downtimesMax = 32;
 /**
  * The smallest jump of the wall clock, measured against the monotonic clock, that counts as setting the
  * clock. Smaller differences are normal drift.
@@ -81,8 +81,8 @@ export class RunHistory {
   readonly #options: RunHistoryOptions;
   readonly #stopping = new AbortController();
   /** Oldest first. */
-  #gaps: Gap[] = [];
-  /** `#gaps` has every gap since this time. */
+  #downtimes: OwnDowntime[] = [];
+  /** `#downtimes` has every downtime since this time. */
   #recordedSinceMs: number;
   /** The wall clock minus the monotonic clock at the last save. */
   #savedOffsetMs = 0;
@@ -96,11 +96,11 @@ export class RunHistory {
   #ending: Promise<void> | null = null;
   /**
    * The time between the previous run of the agent and this run, if it had to be measured with the wall
-   * clock; otherwise null. `run` is the last save of the previous run. Kept until the gap has been
+   * clock; otherwise null. `run` is the last save of the previous run. Kept until the downtime has been
    * measured on a clock of the servers that NTP will no longer correct.
    */
-  #bootGap: { readonly gap: Gap; readonly run: SavedRun; readonly isOutdated: boolean } | null = null;
-  /** True once the clock of the servers has dated `#bootGap`. The clock of the host then no longer matters. */
+  #bootDowntime: { readonly downtime: OwnDowntime; readonly run: SavedRun; readonly isOutdated: boolean } | null = null;
+  /** True once the clock of the servers has dated `#bootDowntime`. The clock of the host then no longer matters. */
   #isDatedByServers = false;
 
   /** Begins a run. Create the history when the cluster can notice the agent. */
@@ -116,7 +116,7 @@ export class RunHistory {
     void every({ clock, signal, intervalMs: stepCheckMs }, () => this.#saveAfterClockStep());
   }
 
-  /** Reports long gaps until the run ends. A gap stays in the file, and is sent again, until a leader has accepted it. */
+  /** Reports long downtimes until the run ends. A downtime stays in the file, and is sent again, until a leader has accepted it. */
   startReports(rpc: Pick<Rpc, 'call'>): void {
     const { clock } = this.#options;
     const { signal } = this.#stopping;
@@ -150,7 +150,7 @@ export class RunHistory {
   report(): RunReport {
     this.#followClockStep();
     const recordedForMs = Math.round(this.#options.clock.nowMs() - this.#recordedSinceMs);
-    return { recordedForMs, gaps: this.#gaps.map((gap) => this.#withAges(gap)) };
+    return { recordedForMs, gaps: this.#downtimes.map((downtime) => this.#withAges(downtime)) };
   }
 
   /** Ends the run, and resolves when that is on disk or could not be written. Only the first call counts. */
@@ -162,15 +162,15 @@ export class RunHistory {
 
   /** Everything before a suspend is longer ago than the monotonic clock says. */
   #noteSuspend(suspendedMs: number): void {
-    for (const gap of this.#gaps) {
-      gap.fromMs -= suspendedMs;
-      gap.untilMs -= suspendedMs;
+    for (const downtime of this.#downtimes) {
+      downtime.fromMs -= suspendedMs;
+      downtime.untilMs -= suspendedMs;
     }
     this.#recordedSinceMs -= suspendedMs;
     this.#serversClock &&= { ...this.#serversClock, offsetMs: this.#serversClock.offsetMs + suspendedMs };
   }
 
-  /** Takes over the gaps of the previous run, and adds the gap between that run and this run. */
+  /** Takes over the downtimes of the previous run, and adds the downtime between that run and this run. */
   #continue({ run, isOutdated }: NonNullable<RunFile<SavedRun>['found']>): void {
     const { clock, bootId, bootedMs = 0, previousKill } = this.#options;
     const nowMs = clock.nowMs();
@@ -179,18 +179,18 @@ export class RunHistory {
     const elapsedMs = hasBooted === false ? nowMs - run.savedMs : clock.wallMs() - run.savedWallMs;
     const fromMs = nowMs - Math.max(0, elapsedMs);
     this.#recordedSinceMs = fromMs - run.recordedForMs;
-    // If the clock was set back, the time since the last save is unknown. The saved gaps are dated relative
+    // If the clock was set back, the time since the last save is unknown. The saved downtimes are dated relative
     // to that save, so drop them and start the history now.
     if (elapsedMs < 0) this.#recordedSinceMs = nowMs;
     else
-      this.#gaps = run.gaps.map(({ fromAgoMs, untilAgoMs, ranForMs: _, ...gap }) => ({
-        ...gap,
+      this.#downtimes = run.gaps.map(({ fromAgoMs, untilAgoMs, ranForMs: _, ...downtime }) => ({
+        ...downtime,
         fromMs: fromMs - fromAgoMs,
         untilMs: fromMs - untilAgoMs,
       }));
     const state = run.end === 'left' ? 'left' : 'failed';
     const reason = isOutdated || hasBooted === null ? null : reasonOf(run.end, hasBooted);
-    const gap: Gap = {
+    const downtime: OwnDowntime = {
       fromMs,
       untilMs: nowMs,
       state,
@@ -200,8 +200,8 @@ export class RunHistory {
       ...(hasBooted === true && { hasBooted, uptimeMs: Math.max(0, Math.round(nowMs - bootedMs)) }),
       isUnsent: hasBooted === true || elapsedMs >= reportedMsMin[state],
     };
-    this.#add(gap);
-    if (hasBooted === true) this.#bootGap = { gap, run, isOutdated };
+    this.#add(downtime);
+    if (hasBooted === true) this.#bootDowntime = { downtime, run, isOutdated };
   }
 
   /**
@@ -210,14 +210,14 @@ export class RunHistory {
    */
   #followClockStep(): void {
     const { clock } = this.#options;
-    if (this.#bootGap === null || this.#isDatedByServers) return;
-    if (clock.nowMs() - this.#bootGap.gap.untilMs <= clockSetMs)
-      this.#dateBootGap(clock.wallMs() - this.#bootGap.run.savedWallMs);
+    if (this.#bootDowntime === null || this.#isDatedByServers) return;
+    if (clock.nowMs() - this.#bootDowntime.downtime.untilMs <= clockSetMs)
+      this.#dateBootDowntime(clock.wallMs() - this.#bootDowntime.run.savedWallMs);
   }
 
   /**
-   * Takes the time of the servers, and measures the gap before this run on their clock, because the clock of the host may have been
-   * wrong at either end of the gap. The leader recognizes a logged gap by its time, so a wrong time would log earlier gaps twice.
+   * Takes the time of the servers, and measures the downtime before this run on their clock, because the clock of the host may have been
+   * wrong at either end of the downtime. The leader recognizes a logged downtime by its time, so a wrong time would log earlier downtimes twice.
    *
    * The clock of the servers can be wrong too. While it is unconfirmed, it counts only if the host agrees with it. After that, it counts
    * if the host has agreed with it since the boot, or if it was not set since the previous run.
@@ -230,50 +230,50 @@ export class RunHistory {
     this.#serversClock = agreesNow || !isUnconfirmed ? { offsetMs: time.wallMs - nowMs, time } : null;
     // While the clocks differ, that of the servers may be about to be corrected.
     this.#askTimeMs = nowMs + (agreesNow && !isUnconfirmed ? askTimeMsMax : this.#askTimeBackoff.nextMs());
-    if (this.#bootGap === null || this.#serversClock === null) return;
-    const { gap, run } = this.#bootGap;
+    if (this.#bootDowntime === null || this.#serversClock === null) return;
+    const { downtime, run } = this.#bootDowntime;
     const hasAgreed = agreesNow || agrees(nowMs + this.#startOffsetMs);
     if (!hasAgreed && run.serversTime?.steps !== time.steps) return;
     const fromAgoMs = time.wallMs - (run.serversTime?.wallMs ?? run.savedWallMs);
-    this.#dateBootGap(fromAgoMs);
-    // If the servers have booted too, their measure of the gap is no better than that of the host.
+    this.#dateBootDowntime(fromAgoMs);
+    // If the servers have booted too, their measure of the downtime is no better than that of the host.
     const differs = !hasAgreed && Math.abs(clock.wallMs() - run.savedWallMs - fromAgoMs) >= stepMsMin;
-    if (differs && run.serversTime?.bootedWallMs !== time.bootedWallMs) gap.isStartKnown = false;
+    if (differs && run.serversTime?.bootedWallMs !== time.bootedWallMs) downtime.isStartKnown = false;
     this.#isDatedByServers = true;
-    if (!isUnconfirmed) this.#bootGap = null;
+    if (!isUnconfirmed) this.#bootDowntime = null;
   }
 
-  /** Moves the start of the gap before this run to `fromAgoMs` before now, and all earlier gaps by as much. */
-  #dateBootGap(fromAgoMs: number): void {
-    const { gap, isOutdated } = this.#bootGap!;
-    const stepMs = fromAgoMs - (this.#options.clock.nowMs() - gap.fromMs);
+  /** Moves the start of the downtime before this run to `fromAgoMs` before now, and all earlier downtimes by as much. */
+  #dateBootDowntime(fromAgoMs: number): void {
+    const { downtime, isOutdated } = this.#bootDowntime!;
+    const stepMs = fromAgoMs - (this.#options.clock.nowMs() - downtime.fromMs);
     if (Math.abs(stepMs) < stepMsMin) return;
-    // A clock by which the host booted before it went off says nothing about the gap.
-    if (gap.fromMs - stepMs > gap.untilMs) return;
-    for (const earlier of this.#gaps.slice(0, Math.max(0, this.#gaps.indexOf(gap)))) {
+    // A clock by which the host booted before it went off says nothing about the downtime.
+    if (downtime.fromMs - stepMs > downtime.untilMs) return;
+    for (const earlier of this.#downtimes.slice(0, Math.max(0, this.#downtimes.indexOf(downtime)))) {
       earlier.fromMs -= stepMs;
       earlier.untilMs -= stepMs;
     }
-    if (this.#recordedSinceMs <= gap.fromMs) this.#recordedSinceMs -= stepMs;
-    gap.fromMs -= stepMs;
-    gap.isStartKnown = !isOutdated;
+    if (this.#recordedSinceMs <= downtime.fromMs) this.#recordedSinceMs -= stepMs;
+    downtime.fromMs -= stepMs;
+    downtime.isStartKnown = !isOutdated;
   }
 
-  #add(gap: Gap): void {
-    this.#gaps.push(gap);
-    if (this.#gaps.length <= gapsMax) return;
-    // Many short pauses must not push out a gap that no leader has seen yet.
-    const oldestSent = this.#gaps.findIndex(({ isUnsent }) => !isUnsent);
-    const [dropped] = this.#gaps.splice(Math.max(0, oldestSent), 1);
+  #add(downtime: OwnDowntime): void {
+    this.#downtimes.push(downtime);
+    if (this.#downtimes.length <= downtimesMax) return;
+    // Many short pauses must not push out a downtime that no leader has seen yet.
+    const oldestSent = this.#downtimes.findIndex(({ isUnsent }) => !isUnsent);
+    const [dropped] = this.#downtimes.splice(Math.max(0, oldestSent), 1);
     this.#recordedSinceMs = Math.max(this.#recordedSinceMs, dropped!.untilMs);
   }
 
-  #withAges(own: Gap): RunGap {
-    const { fromMs, untilMs, isUnsent: _, ...gap } = own;
+  #withAges(own: OwnDowntime): Downtime {
+    const { fromMs, untilMs, isUnsent: _, ...downtime } = own;
     const nowMs = this.#options.clock.nowMs();
-    const nextMs = this.#gaps[this.#gaps.indexOf(own) + 1]?.fromMs ?? nowMs;
+    const nextMs = this.#downtimes[this.#downtimes.indexOf(own) + 1]?.fromMs ?? nowMs;
     return {
-      ...gap,
+      ...downtime,
       fromAgoMs: Math.round(nowMs - fromMs),
       untilAgoMs: Math.round(nowMs - untilMs),
       ranForMs: Math.max(0, Math.round(nextMs - untilMs)),
@@ -281,7 +281,7 @@ export class RunHistory {
   }
 
   /**
-   * After a boot, the gap is measured from the saved wall time, which is wrong once the clock has been set. For example, a power cut
+   * After a boot, the downtime is measured from the saved wall time, which is wrong once the clock has been set. For example, a power cut
    * of 2 s just after the clock was set forward by 60 s would be reported as 62 s.
    */
   #saveAfterClockStep(): void {
@@ -321,13 +321,13 @@ export class RunHistory {
       }),
       end,
       recordedForMs: clock.nowMs() - this.#recordedSinceMs,
-      gaps: this.#gaps.map((gap) => ({ ...this.#withAges(gap), isUnsent: gap.isUnsent })),
+      gaps: this.#downtimes.map((downtime) => ({ ...this.#withAges(downtime), isUnsent: downtime.isUnsent })),
     });
   }
 
   async #send(rpc: Pick<Rpc, 'call'>): Promise<void> {
     const { clock, node, nodeId } = this.#options;
-    const due = this.#gaps.filter(
+    const due = this.#downtimes.filter(
       ({ isUnsent, untilMs }) => isUnsent && clock.nowMs() - untilMs >= reportDelayMs,
     );
     if (due.length === 0 && clock.nowMs() < this.#askTimeMs) return;
@@ -340,11 +340,11 @@ export class RunHistory {
     // Without the time of the servers in the file, a run that ends before its next save could not be dated on their clock.
     if (isFirstTime && this.#serversClock !== null && this.#ending === null) void this.#save(null);
     // If the host and the servers have all just booted and disagree, nobody knows yet which clock is right.
-    if (due.length === 0 || (this.#bootGap !== null && this.#serversClock === null)) return;
+    if (due.length === 0 || (this.#bootDowntime !== null && this.#serversClock === null)) return;
     this.#followClockStep();
-    const gaps = due.map((gap) => this.#withAges(gap));
+    const gaps = due.map((downtime) => this.#withAges(downtime));
     await rpc.call('liveness.reportGaps', { node, nodeId, gaps, leaderWallMs: time.wallMs });
-    for (const gap of due) gap.isUnsent = false;
+    for (const downtime of due) downtime.isUnsent = false;
   }
 }
 

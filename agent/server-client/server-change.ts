@@ -20,10 +20,10 @@ const searchMsMin = 2_000;
 const searchMsMax = 16_000;
 /**
  * How often the agent asks its server whether the server still has a leader. The agent only asks while it is serving
- * reads, that is, until `watchMs` after the last read.
+ * reads, that is, until `monitorMs` after the last read.
  */
-const watchIntervalMs = 4_000;
-const watchMs = 10 * 60_000;
+const monitorIntervalMs = 4_000;
+const monitorMs = 10 * 60_000;
 /**
  * Delay before the agent checks whether it should move to the server that load balancing assigns to it. The delay is
  * multiplied by a random factor from 1 to 2, and doubles after each failed attempt to move.
@@ -77,8 +77,8 @@ export class ServerChange<Server> {
   #isSearching = false;
   #nextSearchMs = Number.NEGATIVE_INFINITY;
   readonly #searchBackoff = new Backoff({ firstMs: searchMsMin, maxMs: searchMsMax });
-  #watchTimer: Timer | undefined;
-  #watchEndMs = 0;
+  #monitorTimer: Timer | undefined;
+  #monitorEndMs = 0;
   #rebalanceTimer: Timer | undefined;
   readonly #rebalanceBackoff = new Backoff({ firstMs: rebalanceMsMin, maxMs: rebalanceMsMax });
 
@@ -106,9 +106,9 @@ export class ServerChange<Server> {
    * Keeps checking for a while that the current server has a leader. Call it after each read, so that the next read
    * does not get a stale answer from a server that has been cut off.
    */
-  watchLeader(): void {
-    this.#watchEndMs = this.#host.clock.nowMs() + watchMs;
-    if (this.#watchTimer === undefined && this.#host.current() !== undefined) this.#watch();
+  monitorLeader(): void {
+    this.#monitorEndMs = this.#host.clock.nowMs() + monitorMs;
+    if (this.#monitorTimer === undefined && this.#host.current() !== undefined) this.#monitor();
   }
 
   /** Resolves when no search for a server with a leader is in progress, after `waitMs`, or when `signal` aborts. */
@@ -133,7 +133,7 @@ export class ServerChange<Server> {
 
   stop(): void {
     this.#rebalanceTimer?.cancel();
-    this.#watchTimer?.cancel();
+    this.#monitorTimer?.cancel();
   }
 
   /** Returns the longest extra delay; see `spreadMsPerMember`. */
@@ -141,13 +141,13 @@ export class ServerChange<Server> {
     return Math.max(0, this.#host.memberCount() - smallCluster) * spreadMsPerMember[of];
   }
 
-  #watch(): void {
+  #monitor(): void {
     const { clock, current } = this.#host;
-    this.#watchTimer = clock.after(watchIntervalMs, () => {
-      this.#watchTimer = undefined;
+    this.#monitorTimer = clock.after(monitorIntervalMs, () => {
+      this.#monitorTimer = undefined;
       const connection = current();
       if (connection !== undefined) this.search(connection, 'suspected');
-      if (clock.nowMs() < this.#watchEndMs) this.#watch();
+      if (clock.nowMs() < this.#monitorEndMs) this.#monitor();
     });
   }
 

@@ -216,12 +216,12 @@ export class ServerPool implements ServerLink {
     const calledMs = clock.nowMs();
     const current = () => paramsAfter(method, params, clock.nowMs() - calledMs);
     const connection = await this.#acquire();
-    const isWatched = this.#slowCall === undefined;
-    if (isWatched) this.#searchWhileSlow(connection);
+    const isMonitored = this.#slowCall === undefined;
+    if (isMonitored) this.#searchWhileSlow(connection);
     try {
       const answer = await connection.call(method, current(), options);
       if (isReadAnswer(answer)) {
-        this.#change.watchLeader();
+        this.#change.monitorLeader();
         if (!answer.knownLeader && answer.lastContactMs >= electionMs)
           this.#change.search(connection, 'suspected');
       }
@@ -232,7 +232,7 @@ export class ServerPool implements ServerLink {
       if (next === connection && !isInterruptedRelay(error)) throw error;
       return next.call(method, current(), options);
     } finally {
-      if (isWatched) {
+      if (isMonitored) {
         this.#slowCall?.cancel();
         this.#slowCall = undefined;
       }

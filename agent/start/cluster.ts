@@ -31,7 +31,7 @@ export interface Cluster {
   /** Returns the shortest time between two comparisons of this agent's services and checks with the catalog, in milliseconds. */
   compareIntervalMs(): number;
   /** Starts to look for other agents with this node id. `onCopy` is called when one has run. */
-  watchNodeId(onCopy: () => void): void;
+  monitorNodeId(onCopy: () => void): void;
   /** Starts the tasks that find the cluster, and find it again after a long absence. Call it when the agent has started. */
   startJoining(): void;
   /** Applies a reloaded configuration. */

@@ -36,7 +36,7 @@ export async function startGossipCluster(context: AgentContext, local: LocalPart
     gossip: httpGossip(context, local, parts, rpc),
     nodeId: nodeId.check,
     compareIntervalMs: () => compareIntervalMs * scaleFactor(clusterSize()),
-    watchNodeId: (onCopy) => nodeId.watch(gossip, pool, onCopy),
+    monitorNodeId: (onCopy) => nodeId.monitor(gossip, pool, onCopy),
     startJoining: () => {
       startRetryJoin(context, parts);
       startRejoin(context, parts, pool);

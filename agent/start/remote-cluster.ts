@@ -11,7 +11,7 @@ import { nameConflictAdvice } from '../enrollment/advice.ts';
 import { reportSecondAgent } from '../local/name-conflict.ts';
 import { connectRemote, isRefusal } from '../remote/connect.ts';
 import { LinkHistory } from '../remote/link-history.ts';
-import { watchPauses } from '../remote/pauses.ts';
+import { monitorPauses } from '../remote/pauses.ts';
 import { RemoteLink } from '../remote/remote-link.ts';
 import { ServerUrls } from '../remote/server-urls.ts';
 import { makeAgentRpcHandlers } from '../server-client/callbacks.ts';
@@ -117,7 +117,7 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
     local.services.runner.restartStartPeriods();
     link.doubt();
   };
-  const lookForPause = watchPauses(
+  const lookForPause = monitorPauses(
     { clock, suspendedMs: host.suspendedMs ?? (() => 0), onPause },
     stopping.signal,
   );
@@ -133,7 +133,7 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
     slowLink: { reportMs: link.pingMs, lastOutageMs: () => link.lastOutageMs() },
     serversWallMs: () => runHistory.serversWallMs() ?? clock.wallMs(),
     compareIntervalMs: () => remoteCompareIntervalMs,
-    watchNodeId: (onCopy) => {
+    monitorNodeId: (onCopy) => {
       copyListener = onCopy;
       idCheck.repeat(
         () => idCheck.ask(link),

@@ -18,7 +18,7 @@ export interface ServerConnection {
 export function useServers(
   { config, host: { clock, random }, identity, logger, running }: AgentContext,
   { local, agentTokens, savedRights, fleet }: LocalParts,
-  { rpc, link, server, compareIntervalMs, watchNodeId }: Cluster,
+  { rpc, link, server, compareIntervalMs, monitorNodeId }: Cluster,
 ): ServerConnection {
   link?.onConnected(() => fleet.onConnected());
   const sync = new AntiEntropy({
@@ -37,7 +37,7 @@ export function useServers(
   sync.start();
   // If another agent has run with this agent's node id (from a copied data directory), it may have replaced this
   // agent's services and checks in the catalog. Sync with the catalog again in that case.
-  watchNodeId(() => sync.compareSoon());
+  monitorNodeId(() => sync.compareSoon());
   // Trigger the first catalog sync now in two cases. A server never connects to another server, so no connection event
   // would trigger its sync. And a custom `missing_after` must reach the servers even if the agent is shut down soon
   // after its start.

@@ -113,7 +113,7 @@ export class AntiEntropy {
    * The journal revision that the catalog must reach before the servers accept the next batch of changes. Only set
    * while the catalog lacks earlier changes, which the agent then makes up for by sending all services and checks.
    */
-  #gapBefore: number | null = null;
+  #resyncBefore: number | null = null;
   /**
    * Size of the next batch. The servers may apply only the start of a large node's batch, but charge its rate limit for
    * the whole batch, so the size follows what they have applied.
@@ -237,7 +237,7 @@ export class AntiEntropy {
   async #deliver(records: readonly JournalRecord[]): Promise<void> {
     const { journal, logger } = this.#ports;
     const before = revisionBefore(records[0]!);
-    if (this.#gapBefore === before) return this.#closeGap(before);
+    if (this.#resyncBefore === before) return this.#resyncUpTo(before);
     const { revision, refused } = await this.#sender.send(records);
     if (this.#stopped) return;
     if (refused.length > 0) {
@@ -256,7 +256,7 @@ export class AntiEntropy {
       logger.warn(
         `the servers have lost changes of this agent (they confirmed change ${before} earlier, but now have only ${revision}): sending all services and checks again`,
       );
-      return this.#closeGap(before);
+      return this.#resyncUpTo(before);
     }
     throw notAccepted(revision);
   }
@@ -266,10 +266,10 @@ export class AntiEntropy {
    * catalog lacks earlier changes, because the servers then reject all later changes. If this request fails, only this
    * request is retried: also resending the rejected changes on every attempt would use up the node's rate limit.
    */
-  async #closeGap(before: number): Promise<void> {
-    this.#gapBefore = before;
+  async #resyncUpTo(before: number): Promise<void> {
+    this.#resyncBefore = before;
     const revision = await this.#compare(before);
-    this.#gapBefore = null;
+    this.#resyncBefore = null;
     if (revision < before) throw notAccepted(revision);
   }
 

@@ -9,7 +9,7 @@ import type { Observation } from '../items/verdict.ts';
 import { loopWindowMs, restartsInLoopMin } from '../types/restart-history.ts';
 import type { ContainerState, Engine, SwarmService } from './engine.ts';
 import { isUnhealthy } from './health.ts';
-import { startMsMax } from './watched-container.ts';
+import { startMsMax } from './tracked-container.ts';
 
 /** How often the check asks whether the host has become a manager. Docker starts several programs for each answer. */
 const roleIntervalMs = 300_000;
@@ -22,7 +22,7 @@ export interface Task {
   readonly details?: ContainerState;
 }
 
-export class WatchedSwarm {
+export class TrackedSwarm {
   readonly #clock: Clock;
   #role: { isManager: boolean; hasTasks: boolean; readAtMs: number } | null = null;
   /** Since when each service has been missing replicas, by its name. */

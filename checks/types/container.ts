@@ -7,7 +7,7 @@ import type { Clock } from '../../proto/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { Engine } from '../containers/engine.ts';
 import type { ShowProperties } from '../containers/engine-service.ts';
-import { type Findings, WatchedEngine } from '../containers/watched-engine.ts';
+import { type Findings, TrackedEngine } from '../containers/tracked-engine.ts';
 import { ItemRecords } from '../items/records.ts';
 import { truncateOutput } from '../output-buffer.ts';
 import {
@@ -41,11 +41,11 @@ export function containerCheck(
   defaultSockets: readonly string[],
   show: ShowProperties,
 ): CheckType<SpecOf<'container'>> {
-  const watchedEngines = new WeakMap<SpecOf<'container'>, WatchedEngine>();
+  const trackedEngines = new WeakMap<SpecOf<'container'>, TrackedEngine>();
   return {
     async run(spec, context) {
-      const watched = watchedEngines.get(spec) ?? new WatchedEngine(spec, clock);
-      watchedEngines.set(spec, watched);
+      const tracked = trackedEngines.get(spec) ?? new TrackedEngine(spec, clock);
+      trackedEngines.set(spec, tracked);
       const memory: CheckMemory = context.memory ?? new Map();
       const records = new ItemRecords('container', context);
       const firstRunWallMs = Math.min(clock.wallMs(), Number(memory.get(firstRunKey) ?? clock.wallMs()));
@@ -62,7 +62,7 @@ export function containerCheck(
       for (let index = 0; ; index++) {
         const engine = new Engine({ http, clock, show }, paths[index]!, context);
         try {
-          const findings = await watched.judge({ engine, memory, firstRunWallMs, isNamed }, records);
+          const findings = await tracked.judge({ engine, memory, firstRunWallMs, isNamed }, records);
           memory.set(socketKey, engine.socketPath);
           return shortened(resultOf(spec, findings, engine), context);
         } catch (error) {

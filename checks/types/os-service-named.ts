@@ -14,7 +14,7 @@ import { isJob, runsOnDemand, timerNamesOf } from '../units/purpose.ts';
 import { showWithRelated } from '../units/read-units.ts';
 import { describeStall } from '../units/stalled-timer.ts';
 import { UnitMemory } from '../units/unit-memory.ts';
-import { WatchedUnit } from '../units/watched-unit.ts';
+import { TrackedUnit } from '../units/tracked-unit.ts';
 import type { CheckType, RunContext } from './check-type.ts';
 import { restartsInLoopMin } from './restart-history.ts';
 import { namesIn, restartsOf, type ShownUnit, show, waitsForRestart } from './systemctl.ts';
@@ -27,7 +27,7 @@ export function osServiceNamedCheck(
   sandbox: Sandbox,
   clock: Pick<Clock, 'nowMs'>,
 ): CheckType<SpecOf<'os_service'>> {
-  const watchedOf = new WeakMap<SpecOf<'os_service'>, Map<string, WatchedUnit>>();
+  const trackedOf = new WeakMap<SpecOf<'os_service'>, Map<string, TrackedUnit>>();
   let bootId: string | undefined;
   return {
     async run(spec, context) {
@@ -45,20 +45,20 @@ export function osServiceNamedCheck(
 
       const { unit, parts, units } = read;
       bootId ??= units.find(({ Id }) => Id === bootTarget)?.InactiveExitTimestampMonotonic ?? '';
-      const before = watchedOf.get(spec);
-      const watched = new Map(
-        [unit, ...parts].map(({ Id }) => [Id, before?.get(Id) ?? new WatchedUnit(true)]),
+      const before = trackedOf.get(spec);
+      const tracked = new Map(
+        [unit, ...parts].map(({ Id }) => [Id, before?.get(Id) ?? new TrackedUnit(true)]),
       );
-      watchedOf.set(spec, watched);
+      trackedOf.set(spec, tracked);
       memory.keepOnly([spec.unit]);
       const timers = units.filter(({ Id }) => timerNamesOf(unit).includes(Id));
       const host = { nowMs: clock.nowMs(), bootId, timers, units, isNamed: true, isActive: () => false };
       const history = memory.of(spec.unit);
-      const own = asExpected(watched.get(unit.Id)!.observe(unit, host, history), unit, host, history);
+      const own = asExpected(tracked.get(unit.Id)!.observe(unit, host, history), unit, host, history);
       memory.remember(spec.unit, unit, own, host);
 
       const down = parts.flatMap((part) => {
-        const { state, output } = watched
+        const { state, output } = tracked
           .get(part.Id)!
           .observe(part, { ...host, timers: [] }, memory.of(part.Id));
         const isExcused = !context.belongsToService && (state === 'stopped' || part.Job !== '');

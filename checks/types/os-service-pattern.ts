@@ -6,7 +6,7 @@ import { requiredMounts } from '../disks/selection.ts';
 import { truncateOutput } from '../output-buffer.ts';
 import type { Sandbox } from '../script/sandbox.ts';
 import { showWithRelated } from '../units/read-units.ts';
-import { WatchedUnits } from '../units/watched-units.ts';
+import { TrackedUnits } from '../units/tracked-units.ts';
 import { type CheckResult, type CheckType, passing, type RunContext, warning } from './check-type.ts';
 import { foundItems } from './items.ts';
 import { listUnits, show, showWithoutPartsArguments } from './systemctl.ts';
@@ -16,25 +16,25 @@ export function osServicePatternCheck(
   clock: Pick<Clock, 'nowMs'>,
   facts: Pick<HostFacts, 'file' | 'mounts'>,
 ): CheckType<ItemPattern> {
-  const watchedOf = new WeakMap<ItemPattern, WatchedUnits>();
+  const trackedOf = new WeakMap<ItemPattern, TrackedUnits>();
   return {
     async run(pattern, context) {
       const list = await listUnits(sandbox, context);
       if (typeof list === 'string') return listingFailure(list, facts, context);
-      const watched = watchedOf.get(pattern) ?? new WatchedUnits(pattern, context);
-      watchedOf.set(pattern, watched);
-      watched.setList(list.table);
+      const tracked = trackedOf.get(pattern) ?? new TrackedUnits(pattern, context);
+      trackedOf.set(pattern, tracked);
+      tracked.setList(list.table);
       // The units that a shutdown stops look as if a person had stopped them.
-      if (watched.isShuttingDown) return passing('The host is shutting down', { isInconclusive: true });
+      if (tracked.isShuttingDown) return passing('The host is shutting down', { isInconclusive: true });
 
-      const units = await showWithRelated(watched.namesToRead(clock.nowMs()), (names) =>
+      const units = await showWithRelated(tracked.namesToRead(clock.nowMs()), (names) =>
         show(names, sandbox, context, showWithoutPartsArguments),
       );
       if (typeof units === 'string') return listingFailure(units, facts, context);
       // A missing file system is one problem, which the `disk` check reports, unless this pattern asks for mounts.
       const skipsMounts = !pattern.include.endsWith('.mount') && units.some(({ Where }) => Where !== '');
       const diskPaths = skipsMounts ? requiredMounts(await facts.mounts()).map(({ path }) => path) : [];
-      return foundItems('unit', watched.judge(units, diskPaths, clock.nowMs()));
+      return foundItems('unit', tracked.judge(units, diskPaths, clock.nowMs()));
     },
   };
 }

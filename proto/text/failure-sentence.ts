@@ -58,9 +58,9 @@ function remoteSentence({
 }: FailureEvidence): string {
   const contact = LastContact ? ` ${Server} last heard it at ${LastContact.replace(/\.\d+Z$/, 'Z')}.` : '';
   if (ReachedInSite === undefined) return `No server hears site ${Site}.${contact}`;
-  const silence = `No server hears the remote agent.${contact}`;
-  if (AllRemoteLost) return `${silence} ${serversLinkSentence}`;
-  if (Site === '') return silence;
+  const lostContact = `No server hears the remote agent.${contact}`;
+  if (AllRemoteLost) return `${lostContact} ${serversLinkSentence}`;
+  if (Site === '') return lostContact;
   const others = `${ReachedInSite || 'No'} other ${ReachedInSite > 1 ? 'hosts' : 'host'}`;
-  return `${silence} ${others} of site ${Site} answered when this host was declared failed.`;
+  return `${lostContact} ${others} of site ${Site} answered when this host was declared failed.`;
 }

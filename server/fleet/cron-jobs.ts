@@ -196,7 +196,7 @@ export function pingCommand(
  * Computes the next run of new and changed cron jobs, and marks jobs that have missed their deadline as critical. For `heardAgoMs`, see
  * `RemoteLiveness`.
  */
-export function watchCronJobs(
+export function monitorCronJobs(
   { clock, state, propose }: Pick<LeaderContext, 'clock' | 'state' | 'propose'>,
   signal: AbortSignal,
   heardAgoMs: (row: NodeRow) => number = () => 0,

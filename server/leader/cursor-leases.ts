@@ -26,7 +26,7 @@ export interface CursorLeasesPorts {
  * How long a subscriber may go without accepting or acknowledging pending events. After that, a waiting subscriber can
  * take over its cursor.
  */
-const silenceMs = 10_000;
+const idleMsMax = 10_000;
 /** Interval at which a waiting subscriber tries again to claim the cursor. */
 const retryMs = 500;
 /**
@@ -96,7 +96,7 @@ export class CursorLease {
   get isSilent(): boolean {
     const lastAcknowledgedMs = this.#acknowledged?.atMs ?? Number.NEGATIVE_INFINITY;
     const isOver = (sinceMs: number) =>
-      this.#clock.nowMs() - Math.max(sinceMs, lastAcknowledgedMs) >= silenceMs;
+      this.#clock.nowMs() - Math.max(sinceMs, lastAcknowledgedMs) >= idleMsMax;
     // Any acknowledgement counts as a sign of life. A subscriber that works on one event for a long time accepts
     // nothing new, but repeats its last acknowledgement.
     if (this.#deliveredMs !== null && isOver(this.#deliveredMs)) return true;

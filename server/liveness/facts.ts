@@ -11,7 +11,7 @@ import { isOwnLeave, saysGone, saysUp } from './observation.ts';
 import type { Verification } from './verify.ts';
 
 /** The facts that the leader collects only while it doubts that the catalog is right about a node. */
-export interface WatchFacts {
+export interface TrackedFacts {
   /**
    * What other members say about the node: reports of agents, answers to gossip queries, and the member lists of the servers. Reports
    * and answers expire after 30 s.
@@ -37,7 +37,7 @@ export interface WatchFacts {
   readonly callerId: string;
 }
 
-export interface Facts extends WatchFacts {
+export interface Facts extends TrackedFacts {
   readonly row: NodeRow | undefined;
   /** The entry of the node in the leader's own member list. */
   readonly member: GossipMember | undefined;

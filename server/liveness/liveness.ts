@@ -27,8 +27,8 @@ import { ClientReports } from './client-reports.ts';
 import { ClosedPorts } from './closed-ports.ts';
 import type { LivenessContext } from './context.ts';
 import { type Facts, lastCallMs, needsOwnAgent } from './facts.ts';
-import { absenceCommand, explainReturn } from './gaps.ts';
-import { NodeWatch } from './node-watch.ts';
+import { absenceCommand, explainReturn } from './downtimes.ts';
+import { NodeTracker } from './node-tracker.ts';
 import { isOwnLeave, observationOf } from './observation.ts';
 import { PingRounds } from './ping-rounds.ts';
 import { Reachability } from './reachability.ts';
@@ -61,7 +61,7 @@ export class Liveness {
   readonly #pingRounds: PingRounds;
   readonly #clientReports: ClientReports;
   /** The nodes whose state in the catalog may be wrong, by name. */
-  readonly #watches = new Map<string, NodeWatch>();
+  readonly #trackers = new Map<string, NodeTracker>();
   /** The names of the failed nodes for which this leader has logged the probe results of an agent. */
   readonly #withEvidence = new Set<string>();
   /** The names of the nodes that wait to be pinged, because `verificationsMax` nodes are being pinged already. */
@@ -78,7 +78,7 @@ export class Liveness {
     this.#closedPorts = new ClosedPorts(context, signal);
     this.#reachability = new Reachability(context, this.#closedPorts, signal);
     this.#pingRounds = new PingRounds(context, (node) => {
-      this.#watch(node).hasMissedPing = true;
+      this.#tracker(node).hasMissedPing = true;
       this.#consider(node);
     });
     if (context.enrollment) void this.#pingRounds.run(signal);
@@ -87,7 +87,7 @@ export class Liveness {
     onAbort(signal, () => {
       unsubscribe();
       void this.#handOverLeaves();
-      for (const [node, watch] of this.#watches) this.#forget(node, watch);
+      for (const [node, tracker] of this.#trackers) this.#forget(node, tracker);
     });
     void this.compare();
     const intervalMs = limits.compareIntervalMs ?? defaults.compareIntervalMs;
@@ -116,10 +116,10 @@ export class Liveness {
       throw new ExpectedError('BUSY', `the leader has not yet seen that ${node} is alive`);
     if (!mayStateDurations(state(), clock.wallMs()))
       throw new ExpectedError('BUSY', 'the servers have just booted, and their clock may still be corrected');
-    // The gaps are dated by their ages. After a delay or a step of the clock, a logged gap would not be recognized, and be logged again.
+    // The downtimes are dated by their ages. After a delay or a step of the clock, a logged downtime would not be recognized, and be logged again.
     if (leaderWallMs !== undefined && Math.abs(clock.wallMs() - leaderWallMs) > reportTransitMs)
       throw new ExpectedError('BUSY', 'the report of the agent has taken too long to reach the leader');
-    return gaps.flatMap((gap) => absenceCommand(state(), row, gap, clock.wallMs()) ?? []);
+    return gaps.flatMap((downtime) => absenceCommand(state(), row, downtime, clock.wallMs()) ?? []);
   }
 
   /**
@@ -135,10 +135,10 @@ export class Liveness {
     await admitName(this.#context, node, accessorId);
     const row = state().catalog.node(node);
     if (row?.id === nodeId && row.state === 'alive') return;
-    const watch = this.#watch(node);
-    watch.noteCall(nodeId);
+    const tracker = this.#tracker(node);
+    tracker.noteCall(nodeId);
     await new Promise<void>((resolve) => {
-      watch.onSettled.push(resolve);
+      tracker.onSettled.push(resolve);
       this.#consider(node);
     });
     // A delayed call of an agent that has already stopped would add the node as alive, and the node would then be logged as failed.
@@ -163,9 +163,9 @@ export class Liveness {
    */
   async #handOverLeaves(): Promise<void> {
     const { name, state, reportToLeader } = this.#context;
-    const leaves = [...this.#watches]
+    const leaves = [...this.#trackers]
       .filter(([node]) => node !== name && state().catalog.node(node)?.state === 'alive')
-      .flatMap(([, watch]) => watch.facts(name).observations.filter(isOwnLeave))
+      .flatMap(([, tracker]) => tracker.facts(name).observations.filter(isOwnLeave))
       .slice(0, observationsPerCall)
       .map((leave) => ({ ...leave, fromAgoMs: Math.round(leave.fromAgoMs) }));
     if (leaves.length === 0) return;
@@ -183,17 +183,17 @@ export class Liveness {
       this.#reachability.noteFailure(observer, node, this.#isRunning(node));
       return;
     }
-    this.#watch(node).noteObservation(observation);
+    this.#tracker(node).noteObservation(observation);
     this.#consider(node);
   }
 
   #onChange({ member, evidence }: GossipChange): void {
     const { clock, name } = this.#context;
-    const watch = this.#watch(member.name);
-    watch.noteMemberChange();
+    const tracker = this.#tracker(member.name);
+    tracker.noteMemberChange();
     // The tag with an exit reason speaks for the node itself, and would replace the report of an enrolled agent that it leaves.
     if (evidence !== null && !(this.#context.enrollment && member.exitReason !== undefined))
-      watch.noteObservation({ ...observationOf(member, name, clock.wallMs()), evidence });
+      tracker.noteObservation({ ...observationOf(member, name, clock.wallMs()), evidence });
     this.#consider(member.name);
   }
 
@@ -223,45 +223,45 @@ export class Liveness {
    */
   async #queryUnknown(): Promise<void> {
     const { gossip, state } = this.#context;
-    const inTurn = [...this.#watches]
+    const inTurn = [...this.#trackers]
       .filter(([node]) => gossip.member(node) === undefined && state().catalog.node(node)?.state === 'alive')
       .sort(([, a], [, b]) => a.queries - b.queries)
       .slice(0, nodesPerQuery);
     if (inTurn.length === 0) return;
-    for (const [, watch] of inTurn) watch.queries += 1;
+    for (const [, tracker] of inTurn) tracker.queries += 1;
     const observations = await gossip.ask(inTurn.map(([node]) => node));
-    for (const observation of observations) this.#watches.get(observation.node)?.noteObservation(observation);
+    for (const observation of observations) this.#trackers.get(observation.node)?.noteObservation(observation);
     for (const [node] of inTurn) this.#consider(node);
   }
 
   #consider(node: string): void {
     this.#closedPorts.consider(node);
-    const watch = this.#watch(node);
-    if (watch.isWriting) return;
-    watch.timer?.cancel();
-    const facts = this.#facts(node, watch);
+    const tracker = this.#tracker(node);
+    if (tracker.isWriting) return;
+    tracker.timer?.cancel();
+    const facts = this.#facts(node, tracker);
     const decision = decide(facts);
-    if (decision.action === 'none' || this.#signal.aborted) this.#forget(node, watch);
-    else if (decision.action === 'write') void this.#write(node, watch, decision.command, facts);
-    else if (decision.action === 'verify') void this.#verify(facts.row!, watch, decision.isUrgent);
+    if (decision.action === 'none' || this.#signal.aborted) this.#forget(node, tracker);
+    else if (decision.action === 'write') void this.#write(node, tracker, decision.command, facts);
+    else if (decision.action === 'verify') void this.#verify(facts.row!, tracker, decision.isUrgent);
     else {
-      watch.timer = this.#context.clock.after(Math.ceil(decision.waitMs), () => this.#consider(node));
-      if (!watch.isVerifying) settle(watch);
+      tracker.timer = this.#context.clock.after(Math.ceil(decision.waitMs), () => this.#consider(node));
+      if (!tracker.isVerifying) settle(tracker);
     }
   }
 
-  #facts(node: string, watch: NodeWatch): Facts {
+  #facts(node: string, tracker: NodeTracker): Facts {
     const { clock, gossip, state, name, hasAccessControl, enrollment, datacenter } = this.#context;
     const { catalog, revokedNames, absentNodes, enrolledNodes } = state();
     const wallMs = clock.wallMs();
     const row = catalog.node(node);
     const member = gossip.member(node);
-    const watched = watch.facts(name);
-    watch.isHardToReach ||= catalog.check(node, builtInChecks.reachability.id) !== undefined;
+    const tracked = tracker.facts(name);
+    tracker.isHardToReach ||= catalog.check(node, builtInChecks.reachability.id) !== undefined;
     const own = member === undefined ? [] : [observationOf(member, name, wallMs)];
     const rowAgoMs = wallMs - lastChangeWallMs(state(), catalog.check(node, serfHealth));
-    return withKeys(watched, {
-      observations: [...own, ...watched.observations],
+    return withKeys(tracked, {
+      observations: [...own, ...tracked.observations],
       row,
       member,
       idOwner: member && catalog.nodeById(member.id),
@@ -273,11 +273,11 @@ export class Liveness {
       isRevoked: revokedNames.has(node),
       isExpectedBack: absentNodes.get(node)?.hadJournal === true,
       hasEvidence: this.#withEvidence.has(node),
-      reachedAgoMs: Math.min(watched.reachedAgoMs, this.#pingRounds.answeredAgoMs(node)),
+      reachedAgoMs: Math.min(tracked.reachedAgoMs, this.#pingRounds.answeredAgoMs(node)),
       needsCallToJoin:
         Boolean(enrollment) && node !== name && (!enrollment?.allowGossipMembers || enrolledNodes.has(node)),
       isAfterRestart: this.#context.isAfterRestart(),
-      isHardToReach: watch.isHardToReach,
+      isHardToReach: tracker.isHardToReach,
       isSelf: node === name,
       hasAccessControl,
       datacenter,
@@ -296,50 +296,50 @@ export class Liveness {
 
   #isRunning(node: string): boolean {
     const { gossip, name } = this.#context;
-    const reachedAgoMs = this.#watches.get(node)?.facts(name).reachedAgoMs ?? runningMs;
+    const reachedAgoMs = this.#trackers.get(node)?.facts(name).reachedAgoMs ?? runningMs;
     return reachedAgoMs < runningMs || gossip.member(node)?.state === 'alive';
   }
 
-  async #verify(row: NodeRow, watch: NodeWatch, isUrgent: boolean): Promise<void> {
-    if (watch.isVerifying) return;
+  async #verify(row: NodeRow, tracker: NodeTracker, isUrgent: boolean): Promise<void> {
+    if (tracker.isVerifying) return;
     const { name: node, life, state } = row;
     if (this.#verifications >= verificationsMax) {
       this.#queued[isUrgent ? 'urgent' : 'other'].add(node);
       return;
     }
     this.#verifications += 1;
-    watch.isVerifying = true;
-    const end = watch.beginVerification();
+    tracker.isVerifying = true;
+    const end = tracker.beginVerification();
     const onAnswer = ({ server, result }: NodeProbe) => {
       if (result === 'answered') this.#reachability.noteSuccess(server, node);
       else this.#reachability.noteFailure(server, node, this.#isRunning(node));
     };
-    const verification = await verify(this.#context, row, onAnswer, this.#isAddressTaken(row, watch));
-    if (verification.outcome === 'reached' && state !== 'alive') await this.#callAgent(row, watch);
+    const verification = await verify(this.#context, row, onAnswer, this.#isAddressTaken(row, tracker));
+    if (verification.outcome === 'reached' && state !== 'alive') await this.#callAgent(row, tracker);
     this.#verifications -= 1;
-    watch.isVerifying = false;
+    tracker.isVerifying = false;
     const current = this.#context.state().catalog.node(node);
     if (current?.life === life && current.state === state) end(verification);
     this.#startQueued();
     this.#consider(node);
-    if (!watch.isWriting && !watch.isVerifying) settle(watch);
+    if (!tracker.isWriting && !tracker.isVerifying) settle(tracker);
   }
 
-  #isAddressTaken(row: NodeRow, watch: NodeWatch): boolean {
+  #isAddressTaken(row: NodeRow, tracker: NodeTracker): boolean {
     const { gossip, name } = this.#context;
     if (!isEnrolledAgent(row)) return false;
     const member = gossip.member(row.name);
-    return member?.host === row.address && isReplaced({ row, member, callerId: watch.facts(name).callerId });
+    return member?.host === row.address && isReplaced({ row, member, callerId: tracker.facts(name).callerId });
   }
 
   /**
    * Makes sure that the real agent is back. Any member can answer a ping in the name of an absent node, but only the node's agent can
    * answer on a connection that has shown its token.
    */
-  async #callAgent(row: NodeRow, watch: NodeWatch): Promise<void> {
+  async #callAgent(row: NodeRow, tracker: NodeTracker): Promise<void> {
     const { hasAccessControl, name } = this.#context;
-    if (!needsOwnAgent({ row, hasAccessControl }) || watch.facts(name).callerId === row.id) return;
-    if ((await this.#runHistory(row.name, row.id)) !== null) watch.noteCall(row.id);
+    if (!needsOwnAgent({ row, hasAccessControl }) || tracker.facts(name).callerId === row.id) return;
+    if ((await this.#runHistory(row.name, row.id)) !== null) tracker.noteCall(row.id);
   }
 
   /** Asks an agent for the times in which it did not run. Returns null if the agent does not answer, or sends an invalid answer. */
@@ -356,16 +356,16 @@ export class Liveness {
    * Asks a returning agent why it was gone, and adds the reason to the command that logs the return. Returns null if the agent has not
    * answered and should be asked again.
    */
-  async #withReason(command: Body<'node.alive'>, watch: NodeWatch): Promise<CommandBody | null> {
+  async #withReason(command: Body<'node.alive'>, tracker: NodeTracker): Promise<CommandBody | null> {
     const { clock, gossip, state, isElectionLogged } = this.#context;
     const { node, nodeId } = command.identity;
     // Agents of Consul and Serf cannot be asked.
     if (gossip.member(node)?.isRollcall === false && !isEnrolledAgent(state().catalog.node(node)))
       return command;
-    watch.askedWhyMs ??= clock.nowMs();
+    tracker.askedWhyMs ??= clock.nowMs();
     const report = await this.#runHistory(node, nodeId);
     if (report === null || !isElectionLogged())
-      return clock.nowMs() - (watch.askedWhyMs ?? 0) < reasonWaitMs ? null : command;
+      return clock.nowMs() - (tracker.askedWhyMs ?? 0) < reasonWaitMs ? null : command;
     const evidence = explainReturn(state(), node, report, clock.wallMs());
     return evidence === null ? command : { ...command, evidence: { ...evidence } };
   }
@@ -383,16 +383,16 @@ export class Liveness {
     }
   }
 
-  async #write(node: string, watch: NodeWatch, decided: CommandBody, { observations }: Facts): Promise<void> {
+  async #write(node: string, tracker: NodeTracker, decided: CommandBody, { observations }: Facts): Promise<void> {
     const { clock, logger, propose, state } = this.#context;
-    watch.isWriting = true;
-    const end = watch.beginWrite();
+    tracker.isWriting = true;
+    const end = tracker.beginWrite();
     const isReturn = decided.kind === 'node.alive' && state().nodeExits.get(node)?.current != null;
-    const command = isReturn ? await this.#withReason(decided, watch) : decided;
+    const command = isReturn ? await this.#withReason(decided, tracker) : decided;
     if (command === null || this.#signal.aborted) {
       // The rules decide again before the leader asks the agent once more why it was gone, because the node may be gone by then.
       await sleep(clock, reasonRetryMs, this.#signal);
-      watch.isWriting = false;
+      tracker.isWriting = false;
       return this.#consider(node);
     }
     try {
@@ -406,27 +406,27 @@ export class Liveness {
       if (!isExpected(error)) throw error;
       // A proposal is rejected, for example, during a leadership transfer. The transfer may fail, so this leader tries again.
       logger.debug(`cannot write the state of node ${node}: ${messageOf(error)}`, { command: command.kind });
-      settle(watch);
+      settle(tracker);
       await sleep(clock, retryMs, this.#signal);
     }
-    watch.isWriting = false;
-    if (command.kind === 'node.alive') settle(watch);
+    tracker.isWriting = false;
+    if (command.kind === 'node.alive') settle(tracker);
     this.#consider(node);
   }
 
-  #watch(node: string): NodeWatch {
-    const watch = this.#watches.get(node) ?? new NodeWatch(this.#context.clock);
-    this.#watches.set(node, watch);
-    return watch;
+  #tracker(node: string): NodeTracker {
+    const tracker = this.#trackers.get(node) ?? new NodeTracker(this.#context.clock);
+    this.#trackers.set(node, tracker);
+    return tracker;
   }
 
-  #forget(node: string, watch: NodeWatch): void {
-    watch.timer?.cancel();
-    this.#watches.delete(node);
-    settle(watch);
+  #forget(node: string, tracker: NodeTracker): void {
+    tracker.timer?.cancel();
+    this.#trackers.delete(node);
+    settle(tracker);
   }
 }
 
-function settle({ onSettled }: NodeWatch): void {
+function settle({ onSettled }: NodeTracker): void {
   for (const resolve of onSettled.splice(0)) resolve();
 }

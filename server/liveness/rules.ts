@@ -36,7 +36,7 @@ export type Decision =
   /** Have all servers ping the node. When many nodes are in doubt at once, the urgent ones are pinged first. */
   | { readonly action: 'verify'; readonly isUrgent: boolean }
   | { readonly action: 'wait'; readonly waitMs: number }
-  /** The catalog is right about the node, so the leader stops watching the node. */
+  /** The catalog is right about the node, so the leader stops tracking the node. */
   | { readonly action: 'none' };
 
 type Rule<Input> = readonly [

@@ -101,14 +101,14 @@ export class NotifyTask {
     if (this.#delivery === null) return;
     const run = new NotifyRun(this.#ports, config);
     this.#run = run;
-    void this.#watch(run, config, this.#delivery);
+    void this.#monitor(run, config, this.#delivery);
   }
 
   /**
    * Runs the notification loop, and restarts it after an error. A bug in the notification code must not crash the
    * server, because the next leader would hit the same bug and crash too.
    */
-  async #watch(run: NotifyRun, config: NotifyConfig, delivery: ReceiverSource): Promise<void> {
+  async #monitor(run: NotifyRun, config: NotifyConfig, delivery: ReceiverSource): Promise<void> {
     const { clock, logger } = this.#ports;
     try {
       const receivers = await Promise.all(config.receivers.map((each) => delivery.makeReceiver(each)));

@@ -101,11 +101,11 @@ export function indexesMethod<Query, Rows>(
       const { indexNotifier, raftNode } = request.consensus;
       // End the stream when this server has been without a leader for a while. It receives no changes then, but another
       // server might.
-      let stopWatching = () => {};
+      let stopListening = () => {};
       const removeReader = raftNode.addReader();
       try {
         const changes = untilStopped(context, signal, (ended) => {
-          stopWatching = onLeaderLost(raftNode, context.clock, holdMs, () => ended.abort());
+          stopListening = onLeaderLost(raftNode, context.clock, holdMs, () => ended.abort());
           const query = queryFor(read, given, caller.access());
           return indexNotifier.indexes(read, query, after, ended.signal);
         });
@@ -136,7 +136,7 @@ export function indexesMethod<Query, Rows>(
           if (index > last) yield nextItem(index);
         }
       } finally {
-        stopWatching();
+        stopListening();
         removeReader();
       }
       if (!signal.aborted) throw new ExpectedError('NO_LEADER');

@@ -198,8 +198,8 @@ const checks: readonly Mutant[] = [
   {
     name: 'stall-not-verified',
     bug: 'a gossip event writes a critical check',
-    test: 'test/server/leader/agent-watch.slow.test.ts',
-    file: 'server/leader/agent-watch.ts',
+    test: 'test/server/leader/agent-monitor.slow.test.ts',
+    file: 'server/leader/agent-monitor.ts',
     from: '!isStalled || ',
     to: '',
   },

@@ -98,9 +98,9 @@ export class Expectations {
 
   heartbeatStops(): Promise<void> {
     const { receivers } = this.#context;
-    const silenceMs = 4 * heartbeatIntervalMs;
-    const hasStopped = () => Date.now() - receivers.lastHeartbeatMs > silenceMs;
-    return this.#untilRollcall(`no heartbeat for ${silenceMs / 1_000} s`, hasStopped, dueMs + silenceMs);
+    const quietMs = 4 * heartbeatIntervalMs;
+    const hasStopped = () => Date.now() - receivers.lastHeartbeatMs > quietMs;
+    return this.#untilRollcall(`no heartbeat for ${quietMs / 1_000} s`, hasStopped, dueMs + quietMs);
   }
 
   /** Prints the output of a command, which must match the pattern. */

@@ -5,7 +5,7 @@ import type { Rotation } from '../../http/consul/keyring-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
-import { watchRotation } from '../watch-key-rotation.ts';
+import { followRotation } from '../follow-key-rotation.ts';
 
 interface RotateOptions extends SharedOptions {
   readonly to?: string;
@@ -85,7 +85,7 @@ async function rotate(options: RotateOptions, io: Io): Promise<void> {
   else if (options.resume) await api.put(rotationPath, { resume: '' });
   else await api.put(rotationPath, {}, JSON.stringify(options.to === undefined ? {} : { Key: options.to }));
   const end = await io.progress('Rotating the key', () =>
-    watchRotation(
+    followRotation(
       () => api.json(rotationPath),
       (line) => (options.format === 'json' ? Promise.resolve() : io.print(`${line}\n`)),
     ),

@@ -52,7 +52,7 @@ export class JobOutput {
   /** Returns the file descriptor that the job gets in place of `target`. */
   #connect(target: number): number {
     const pipe = isStorage(target) ? null : createPipe();
-    if (pipe === null) this.#ends.push(watchEnd(target));
+    if (pipe === null) this.#ends.push(monitorEnd(target));
     else this.#finishers.push(this.#copy(pipe, target));
     return pipe?.writer ?? target;
   }
@@ -119,7 +119,7 @@ function isStorage(descriptor: number): boolean {
 }
 
 /** Returns a function that reads the end of what is added to a file from now on. If that is not possible, its result says so. */
-function watchEnd(descriptor: number): () => Buffer {
+function monitorEnd(descriptor: number): () => Buffer {
   const before = fstatSync(descriptor);
   const unknown = Buffer.from(
     `rollcall: cannot read the standard ${descriptor === 1 ? 'output' : 'error'} of the job\n`,

@@ -9,7 +9,7 @@ export interface TableOptions {
   readonly optional?: readonly string[];
 }
 
-const gap = '  ';
+const separator = '  ';
 /** Minimum width to which a column is shortened, even if the lines are then too long for the terminal. */
 const cellWidthMin = 8;
 /** Matches the headers of columns that are never shortened, because people copy their values into other commands. */
@@ -50,13 +50,13 @@ export function formatTable(
       const painted = isStatus ? paintStatus(cell, text) : text;
       return isLast ? painted : painted + padded('', widths[at]! - widthOf(text));
     });
-    return cells.join(gap).trimEnd();
+    return cells.join(separator).trimEnd();
   });
   return `${lines.join('\n')}\n`;
 }
 
 function total(widths: readonly number[]): number {
-  return widths.reduce((sum, width) => sum + width, 0) + gap.length * (widths.length - 1);
+  return widths.reduce((sum, width) => sum + width, 0) + separator.length * (widths.length - 1);
 }
 
 /** Indexes of the columns that are shown. */

@@ -33,7 +33,7 @@ import { findUnreadFiles } from './unread-files.ts';
 
 const sharedKeys = ['defaults', 'templates'];
 /** Maximum number of skipped or empty files that are reported by name. */
-const gapsMax = 20;
+const omissionsMax = 20;
 
 export interface FleetFiles {
   /**
@@ -58,26 +58,26 @@ export async function readFleetFiles(paths: readonly string[], { prune = false }
   const problems = new Problems();
   const reading = new Problems();
   const read = await readConfigFiles(paths, reading);
-  const gaps = await findUnreadFiles(paths, read);
+  const omissions = await findUnreadFiles(paths, read);
   for (const { level, at, message } of reading.sorted([])) {
     // The only warning of `readConfigFiles` is about a folder without files to read.
-    if (level === 'warning') gaps.push({ path: at.file, message });
+    if (level === 'warning') omissions.push({ path: at.file, message });
     else problems.error(at, [], message);
   }
   const trees = read.flatMap(({ path, text }) => {
     const tree = parseConfigText(path, text, problems);
     if (tree?.entries.size === 0)
-      gaps.push({ path, message: 'is empty: delete it, or write `targets: []` if that is intended' });
+      omissions.push({ path, message: 'is empty: delete it, or write `targets: []` if that is intended' });
     return tree === undefined ? [] : [withValidKeys(tree, problems)];
   });
-  for (const { path, message } of gaps.slice(0, gapsMax)) {
+  for (const { path, message } of omissions.slice(0, omissionsMax)) {
     const at = { file: path, line: 0, column: 0 };
     if (prune) problems.error(at, [], `${message}. --prune would remove the definitions that are missing`);
     else problems.warning(at, [], message);
   }
-  if (gaps.length > gapsMax) {
+  if (omissions.length > omissionsMax) {
     const at = { file: paths[0]!, line: 0, column: 0 };
-    problems.warning(at, [], `${gaps.length - gapsMax} more files are skipped or empty`);
+    problems.warning(at, [], `${omissions.length - omissionsMax} more files are skipped or empty`);
   }
   const definitions: FleetFiles['definitions'] =
     trees.length === 0 ? {} : definitionsIn(expandDefinitions(mergeLayers(trees), problems), problems);

@@ -72,7 +72,7 @@ export class Awareness {
   }
 
   /** Time since the last packet or TCP ack from any member. */
-  silenceMs(nowMs: number): number {
+  sinceContactMs(nowMs: number): number {
     return nowMs - Math.max(this.#lastPacketMs, this.#lastTcpAckMs);
   }
 

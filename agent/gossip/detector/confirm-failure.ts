@@ -128,12 +128,12 @@ export class FailureConfirmation {
   #isDeaf({ maxMs, number, startedMs }: Suspicion): boolean {
     const { awareness, config, localNode, members, timers } = this.#options;
     const nowMs = timers.nowMs();
-    // Tolerate a longer silence if UDP is blocked. This node then hears only the answers to its own probes,
+    // Tolerate a longer time without contact if UDP is blocked. This node then hears only the answers to its own probes,
     // and it probes less often as its health score rises.
     const intervalMs = awareness.isUdpBlocked
       ? awareness.scaleTimeout(config.probeIntervalMs)
       : config.probeIntervalMs;
-    if (awareness.silenceMs(nowMs) < deafAfterProbes * intervalMs) return false;
+    if (awareness.sinceContactMs(nowMs) < deafAfterProbes * intervalMs) return false;
     if (nowMs - startedMs >= deafTimeouts * maxMs) return false;
     return members.order.some(
       (other) => other !== localNode.number && other !== number && members.state(other) === 'alive',

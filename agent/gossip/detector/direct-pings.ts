@@ -18,8 +18,8 @@ export const openMax = 208;
 /** Number of UDP packets sent for one ping, so that packet loss does not look like a failure. */
 const packets = 10;
 const timeoutMsMax = 6_000;
-const watchedMax = 4;
-const watchIntervalMs = 5_000;
+const monitoredMax = 4;
+const monitorIntervalMs = 5_000;
 
 /** The payloads with which a stopping enrolled agent answers pings. Other acks carry network coordinates, which begin with the byte 1. */
 const stopPayloads = { left: Uint8Array.of(0xfe), exiting: Uint8Array.of(0xff) };
@@ -45,8 +45,8 @@ export function ownPingResult({ config, localNode }: Pick<GossipCore, 'config' |
 export class DirectPings {
   readonly #core: GossipCore;
   /** Names of the members that are pinged until they answer. */
-  readonly #watched = new Set<string>();
-  #watchTimer: Timer | null = null;
+  readonly #monitored = new Set<string>();
+  #monitorTimer: Timer | null = null;
   #open = 0;
 
   constructor(core: GossipCore) {
@@ -102,23 +102,23 @@ export class DirectPings {
   }
 
   /** Keeps pinging a member at intervals until it answers. Called when a probe of the member got no direct answer. */
-  watch(name: string): void {
-    if (this.#watched.size < watchedMax) this.#watched.add(name);
-    this.#watchTimer ??= this.#core.timers.after(watchIntervalMs, this.#pingWatched);
+  monitor(name: string): void {
+    if (this.#monitored.size < monitoredMax) this.#monitored.add(name);
+    this.#monitorTimer ??= this.#core.timers.after(monitorIntervalMs, this.#pingMonitored);
   }
 
-  readonly #pingWatched = (): void => {
+  readonly #pingMonitored = (): void => {
     const { members, onEvent, records, timers } = this.#core;
-    for (const name of this.#watched) {
+    for (const name of this.#monitored) {
       const number = records.numberOf(name);
-      if (!members.has(number) || members.state(number) === 'left') this.#watched.delete(name);
+      if (!members.has(number) || members.state(number) === 'left') this.#monitored.delete(name);
       else if (members.isReachable(number)) {
         this.ping(name, members.record(number).endpoint, (result) => {
-          if (hasAnswered(result)) this.#watched.delete(name);
+          if (hasAnswered(result)) this.#monitored.delete(name);
           else onEvent({ kind: 'unreachable', name });
         });
       }
     }
-    this.#watchTimer = this.#watched.size === 0 ? null : timers.after(watchIntervalMs, this.#pingWatched);
+    this.#monitorTimer = this.#monitored.size === 0 ? null : timers.after(monitorIntervalMs, this.#pingMonitored);
   };
 }

@@ -42,7 +42,7 @@ export function drawChart(
   const endAt = last[0] + stepSeconds;
   const x = (at: number) => round(((at + stepSeconds / 2 - first[0]) / (endAt - first[0])) * width);
   const y = (value: number) => round(height - ((value - lowest) / (top - lowest)) * height);
-  const parts = splitAtGaps(points, stepSeconds).map((part) => widened(part, stepSeconds));
+  const parts = splitAtMissingPoints(points, stepSeconds).map((part) => widened(part, stepSeconds));
   return {
     line: parts.map((part) => path(part.map(([at, , mean]) => [x(at), y(mean)]))).join(''),
     area: parts
@@ -67,7 +67,7 @@ function endsOf(tone: 'warn' | 'bad', threshold: string) {
   return ends.filter(Number.isFinite).map((value) => ({ tone, value }));
 }
 
-function splitAtGaps(points: readonly Point[], stepSeconds: number): Point[][] {
+function splitAtMissingPoints(points: readonly Point[], stepSeconds: number): Point[][] {
   const parts: Point[][] = [];
   let before = Number.NEGATIVE_INFINITY;
   for (const point of points) {

@@ -36,11 +36,11 @@ const observation = z.object({
  */
 export type Observation = Readonly<z.infer<typeof observation>>;
 
-const runGap = z
+const downtime = z
   .object({
     fromAgoMs: count,
     untilAgoMs: count,
-    /** How long the agent ran after this gap: until the next gap, or until now. */
+    /** How long the agent ran after this downtime: until the next downtime, or until now. */
     ranForMs: count,
     /**
      * How the node should be logged for the time in which its agent was not running: `left` if the agent had
@@ -59,24 +59,24 @@ const runGap = z
         outOfMemory: z.boolean(),
       })
       .nullable(),
-    /** False if the gap may have begun at any time after `fromAgoMs`, because the agent could not write to its disk. */
+    /** False if the downtime may have begun at any time after `fromAgoMs`, because the agent could not write to its disk. */
     isStartKnown: z.boolean(),
-    /** True if the host is known to have booted during the gap. The agent can know that even without a `reason`. */
+    /** True if the host is known to have booted during the downtime. The agent can know that even without a `reason`. */
     hasBooted: z.boolean().optional(),
-    /** With `hasBooted`: how long the kernel had run when the gap ended. In a container, that can be longer than the gap. */
+    /** With `hasBooted`: how long the kernel had run when the downtime ended. In a container, that can be longer than the downtime. */
     uptimeMs: count.optional(),
   })
   .refine(({ fromAgoMs, untilAgoMs }) => fromAgoMs >= untilAgoMs, 'fromAgoMs must be at least untilAgoMs');
 /** A time in which an agent did not run, according to that agent. Times are ages in milliseconds. */
-export type RunGap = Readonly<z.infer<typeof runGap>>;
+export type Downtime = Readonly<z.infer<typeof downtime>>;
 
-const runGaps = z.array(runGap).max(100).readonly();
+const downtimes = z.array(downtime).max(100).readonly();
 
 export const runReport = z.object({
   /** The agent ran during this many of the last milliseconds, except for `gaps`. The agent knows nothing about the time before. */
   recordedForMs: count,
   /** Oldest first. */
-  gaps: runGaps,
+  gaps: downtimes,
 });
 export type RunReport = Readonly<z.infer<typeof runReport>>;
 
@@ -155,7 +155,7 @@ export const livenessRpc = {
     z.object({
       node: name,
       nodeId,
-      gaps: runGaps,
+      gaps: downtimes,
       /** What `leader.time` has returned just before. The leader rejects a report that was delayed since then with BUSY. */
       leaderWallMs: z.number().optional(),
     }),

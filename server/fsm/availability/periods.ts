@@ -2,7 +2,7 @@
  * Defines a period of the uptime history, which is a span of time with one status. Also computes totals from periods:
  * up and down time, incidents and recoveries. All lengths are in milliseconds.
  */
-import type { Gap } from './time.ts';
+import type { UnrecordedSpan } from './time.ts';
 
 /**
  * The statuses that a period can have. `failed` means down because the hosts are down. `flapping` marks a span that
@@ -97,26 +97,26 @@ export function joined(periods: readonly Period[]): Period[] {
 }
 
 /**
- * Marks the times in which no leader was recording uptime (`gaps`) as unknown. A period keeps its status
- * during a gap only if that status is certain:
+ * Marks the times in which no leader was recording uptime (`spans`) as unknown. A period keeps its status
+ * during an unrecorded span only if that status is certain:
  * - `failed`: the host had failed before and was not seen again. The result has `down` in place of `failed`.
- * - `down`, if an agent reported later that the failure began or ended during the gap.
+ * - `down`, if an agent reported later that the failure began or ended during the span.
  * - `maintenance` and `absent`.
  */
-export function withGaps(periods: readonly Period[], gaps: readonly Gap[]): Period[] {
+export function withUnrecordedSpans(periods: readonly Period[], spans: readonly UnrecordedSpan[]): Period[] {
   const result: Period[] = [];
   let first = 0;
   for (const { fromMs, untilMs, status } of joined(periods)) {
     let restMs = fromMs;
-    while (first < gaps.length && gaps[first]!.untilRecordedMs <= fromMs) first += 1;
+    while (first < spans.length && spans[first]!.untilRecordedMs <= fromMs) first += 1;
     const isKnown = status === 'failed' || status === 'absent' || status === 'maintenance';
-    for (let at = first; !isKnown && at < gaps.length && gaps[at]!.fromRecordedMs < untilMs; at++) {
-      const gap = gaps[at]!;
-      if (status === 'down' && (fromMs > gap.fromRecordedMs || untilMs < gap.untilRecordedMs)) continue;
-      const gapFromMs = Math.max(restMs, gap.fromRecordedMs);
-      result.push({ fromMs: restMs, untilMs: gapFromMs, status });
-      restMs = Math.min(untilMs, gap.untilRecordedMs);
-      result.push({ fromMs: gapFromMs, untilMs: restMs, status: 'unknown' });
+    for (let at = first; !isKnown && at < spans.length && spans[at]!.fromRecordedMs < untilMs; at++) {
+      const span = spans[at]!;
+      if (status === 'down' && (fromMs > span.fromRecordedMs || untilMs < span.untilRecordedMs)) continue;
+      const spanFromMs = Math.max(restMs, span.fromRecordedMs);
+      result.push({ fromMs: restMs, untilMs: spanFromMs, status });
+      restMs = Math.min(untilMs, span.untilRecordedMs);
+      result.push({ fromMs: spanFromMs, untilMs: restMs, status: 'unknown' });
     }
     result.push({ fromMs: restMs, untilMs, status: status === 'failed' ? 'down' : status });
   }

@@ -18,7 +18,7 @@ import type { Work } from '../../../proto/slices/scheduler.ts';
 import type { Status } from './periods.ts';
 import { type AvailabilityState, subjectKinds, trackOf } from './state.ts';
 import { Subject } from './subject.ts';
-import { advance, keptFromRecordedMs, type RecordTime, wallOf, withGap } from './time.ts';
+import { advance, keptFromRecordedMs, type RecordTime, wallOf, withUnrecordedSpan } from './time.ts';
 import { statusNow, type Track } from './track.ts';
 
 /** The time at which availability is read, according to this server's clocks. */
@@ -46,7 +46,7 @@ const apiStatuses: Readonly<Record<Status, string>> = {
 export function timeAt({ recordTime }: Pick<AvailabilityState, 'recordTime'>, now: Now): RecordTime {
   const time = advance(recordTime, now.wallMs, now.clusterMs);
   if (now.leaderlessSinceWallMs === null) return time;
-  return withGap(time, time.nowRecordedMs - Math.round(now.wallMs - now.leaderlessSinceWallMs));
+  return withUnrecordedSpan(time, time.nowRecordedMs - Math.round(now.wallMs - now.leaderlessSinceWallMs));
 }
 
 export function readAvailability(

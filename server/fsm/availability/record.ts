@@ -13,7 +13,7 @@ import { isAbsentInMaintenance } from '../silences/maintenance.ts';
 import { type AppliedTargets, affectedDependents, healthGivenParents } from './failed-parents.ts';
 import { type Health, healthOfParts, type PartHealth } from './health.ts';
 import { type AvailabilityState, type CountedNode, type Part, putTrack, trackOf } from './state.ts';
-import { advance, type RecordTime, withGap } from './time.ts';
+import { advance, type RecordTime, withUnrecordedSpan } from './time.ts';
 import { emptyTrack, type Move, withMinimum, withMove } from './track.ts';
 
 export type RecordChange = Change<
@@ -109,7 +109,7 @@ export function recordRemovals(change: RecordChange, names: Iterable<string>): v
  * now.
  */
 export function recordLeaderless(change: RecordChange, sinceWallMs: number): void {
-  change.state.recordTime = withGap(timeOf(change), recordedOf(change, sinceWallMs));
+  change.state.recordTime = withUnrecordedSpan(timeOf(change), recordedOf(change, sinceWallMs));
 }
 
 /**

@@ -17,7 +17,7 @@ import { statusNow, track } from './track.ts';
 
 type TableChange = Change<RecordChange['state'] & Pick<ClusterState, 'leaderless'>>;
 
-const gapBody = z.object({ ageMs: count });
+const unrecordedBody = z.object({ ageMs: count });
 
 export const availabilityTable = defineTable({
   name: 'availability',
@@ -78,8 +78,8 @@ export const availabilityTable = defineTable({
     'availability.gap': {
       level: 1,
       version: 1,
-      schema: gapBody,
-      apply(change: TableChange, { ageMs }: z.infer<typeof gapBody>) {
+      schema: unrecordedBody,
+      apply(change: TableChange, { ageMs }: z.infer<typeof unrecordedBody>) {
         recordLeaderless(change, change.wallMs - ageMs);
         return unchanged;
       },

@@ -9,22 +9,22 @@ import { availabilityDays } from '../../../proto/schema/constants.ts';
 export const dayMs = 86_400_000;
 /**
  * Jumps of the wall clock, and times without a leader, are ignored in the uptime history if they are shorter
- * than this. The clocks of two leaders always differ a little, and an ordinary election should not leave a
- * gap in the history.
+ * than this. The clocks of two leaders always differ a little, and an ordinary election should not leave an
+ * unrecorded span in the history.
  */
 const toleranceMs = 5_000;
 /**
- * Maximum number of stored gaps (spans of time in which no leader was recording uptime). Beyond that, the shortest gap
+ * Maximum number of unrecorded spans that are stored. Beyond that, the shortest span
  * is forgotten.
  */
-const gapsMax = 1_000;
+const spansMax = 1_000;
 
 /**
  * A span of time in which no leader was recording uptime. `isUndone` means that the span never existed: the wall clock
  * jumped over it and was later set back.
  */
-const gap = z.object({ fromRecordedMs: z.int(), untilRecordedMs: z.int(), isUndone: z.boolean() }).readonly();
-export type Gap = z.infer<typeof gap>;
+const span = z.object({ fromRecordedMs: z.int(), untilRecordedMs: z.int(), isUndone: z.boolean() }).readonly();
+export type UnrecordedSpan = z.infer<typeof span>;
 
 export const recordTime = z
   .object({
@@ -47,7 +47,7 @@ export const recordTime = z
     sinceRecordedMs: z.int(),
     ownSinceRecordedMs: z.int(),
     /** The spans of time in which no leader was recording uptime, oldest first and without overlaps. */
-    gaps: z.array(gap).readonly(),
+    gaps: z.array(span).readonly(),
   })
   .readonly();
 export type RecordTime = z.infer<typeof recordTime>;
@@ -80,14 +80,14 @@ export function advance(time: RecordTime | null, exactWallMs: number, clusterMs:
 
 /**
  * Handles a forward jump of the wall clock, which means that no server was running or that someone set the clock. The
- * skipped time is stored as a gap in the uptime history, except for the part that corrects an earlier backward jump.
+ * skipped time is stored as an unrecorded span in the uptime history, except for the part that corrects an earlier backward jump.
  */
 function jumpForward(time: RecordTime, jumpMs: number, wallMs: number): RecordTime {
   const setBackMs = time.aheadMs - undoneAfter(time.gaps, Number.NEGATIVE_INFINITY);
   const correctedMs = jumpMs >= setBackMs - toleranceMs ? setBackMs : 0;
   const aheadMs = time.aheadMs - correctedMs;
   const nowRecordedMs = Math.max(time.nowRecordedMs, wallMs + aheadMs);
-  return withGap(
+  return withUnrecordedSpan(
     { ...time, aheadMs, nowRecordedMs },
     Math.max(time.nowRecordedMs, nowRecordedMs - (jumpMs - correctedMs)),
   );
@@ -121,10 +121,10 @@ function jumpBack(time: RecordTime, backMs: number, wallMs: number): RecordTime 
 }
 
 /**
- * Marks the time from `sinceRecordedMs` until now as a gap in which no uptime was recorded, unless that time is shorter than
+ * Marks the time from `sinceRecordedMs` until now as a span in which no uptime was recorded, unless that time is shorter than
  * `toleranceMs`. `sinceRecordedMs` is on the clock of the uptime history.
  */
-export function withGap(time: RecordTime, sinceRecordedMs: number): RecordTime {
+export function withUnrecordedSpan(time: RecordTime, sinceRecordedMs: number): RecordTime {
   if (time.nowRecordedMs - sinceRecordedMs < toleranceMs) return time;
   const keptRecordedMs = keptFromRecordedMs(time);
   const gaps = time.gaps.filter(({ untilRecordedMs }) => untilRecordedMs > keptRecordedMs);
@@ -142,7 +142,7 @@ export function withGap(time: RecordTime, sinceRecordedMs: number): RecordTime {
     gaps.pop();
   }
   gaps.push({ fromRecordedMs, untilRecordedMs: time.nowRecordedMs, isUndone: false });
-  if (gaps.length > gapsMax) {
+  if (gaps.length > spansMax) {
     const lengths = gaps.map((each) => each.untilRecordedMs - each.fromRecordedMs);
     gaps.splice(lengths.indexOf(Math.min(...lengths)), 1);
   }
@@ -151,7 +151,7 @@ export function withGap(time: RecordTime, sinceRecordedMs: number): RecordTime {
 
 /**
  * Returns the start of the retention period on the clock of the uptime history. Data that ended earlier may be deleted.
- * Gaps in the recording do not count toward the retention, so a wall clock that jumps forward causes no data to be
+ * Unrecorded spans do not count toward the retention, so a wall clock that jumps forward causes no data to be
  * deleted.
  */
 export function keptFromRecordedMs({ nowRecordedMs, gaps }: RecordTime): number {
@@ -167,7 +167,7 @@ export function wallOf({ aheadMs, gaps }: RecordTime, atRecordedMs: number): num
   return aheadMs === 0 ? atRecordedMs : atRecordedMs - aheadMs + undoneAfter(gaps, atRecordedMs);
 }
 
-function undoneAfter(gaps: readonly Gap[], atRecordedMs: number): number {
+function undoneAfter(gaps: readonly UnrecordedSpan[], atRecordedMs: number): number {
   let totalMs = 0;
   for (let at = gaps.length - 1; at >= 0 && gaps[at]!.untilRecordedMs > atRecordedMs; at--) {
     const { fromRecordedMs, untilRecordedMs, isUndone } = gaps[at]!;

@@ -12,7 +12,7 @@ import { z } from 'zod';
 import { nodeRow } from '../../../proto/schema/catalog.ts';
 import { type Health, healths } from './health.ts';
 import { packedPast, withPeriods } from './past.ts';
-import { type Period, type Status, withGaps } from './periods.ts';
+import { type Period, type Status, withUnrecordedSpans } from './periods.ts';
 import type { RecordTime } from './time.ts';
 
 /**
@@ -104,7 +104,7 @@ export function statusNow({ recent }: Track): Status {
 
 /**
  * Converts rows of instance counts to periods with one status each. Time in which no leader was recording (`time.gaps`)
- * is marked as unknown, as `withGaps` describes.
+ * is marked as unknown, as `withUnrecordedSpans` describes.
  */
 export function recentPeriods(
   recent: readonly Counts[],
@@ -116,7 +116,7 @@ export function recentPeriods(
     untilMs: recent[at + 1]?.[0] ?? untilRecordedMs,
     status: statusOf(row),
   }));
-  return withGaps(periods, time.gaps);
+  return withUnrecordedSpans(periods, time.gaps);
 }
 
 function statusOf(row: Counts): Status {
@@ -181,14 +181,14 @@ function splitAt(recent: Counts[], atRecordedMs: number): number {
  */
 function countToMove(recent: Counts[], { nowRecordedMs, gaps }: RecordTime): number {
   if (recent.length <= oldMax) return 0;
-  const gap = gaps.at(-1);
+  const span = gaps.at(-1);
   const oldRecordedMs =
-    (gap !== undefined && nowRecordedMs - gap.untilRecordedMs < lateMs ? gap.fromRecordedMs : nowRecordedMs) -
+    (span !== undefined && nowRecordedMs - span.untilRecordedMs < lateMs ? span.fromRecordedMs : nowRecordedMs) -
     lateMs;
   if (recent[recent.length > recentMax ? 1 : oldMax]![0] < oldRecordedMs) {
     // Choose where to cut between the rows that move to `past` and the rows that stay. The cut must not
-    // divide a down period during a gap (a time without a leader). Both halves would then start or end inside
-    // the gap, which `withGaps` takes as proof that an agent saw the failure. The gap would count as down
+    // divide a down period during an unrecorded span (a time without a leader). Both halves would then start or end inside
+    // the span, which `withUnrecordedSpans` takes as proof that an agent saw the failure. The span would count as down
     // time instead of unknown time.
     const isSplit = (row: Counts, at: number) =>
       statusOf(row) === 'down' &&

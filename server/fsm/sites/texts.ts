@@ -20,14 +20,14 @@ export function siteFailureText(
   link: 'site' | 'servers',
 ): string {
   const names = listOf(hosts.map(({ name }) => name));
-  const [silence, cause] =
+  const [lostContact, cause] =
     hosts.length === 1
       ? [`Site ${site} does not answer.`, `Its link or its host ${names} has failed.`]
       : [
           `None of the ${hosts.length} hosts of site ${site} answers: ${names}.`,
           'Its link or its power may have failed.',
         ];
-  return `${silence} ${link === 'servers' ? serversLinkSentence : cause}`;
+  return `${lostContact} ${link === 'servers' ? serversLinkSentence : cause}`;
 }
 
 /**

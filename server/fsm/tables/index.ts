@@ -26,7 +26,7 @@ import { idempotencyTable } from './idempotency.ts';
 import { linkKeyTable } from './link-key.ts';
 import { notifyTable } from './notify.ts';
 import { outagesTable } from './outages.ts';
-import { remoteSilencesTable } from './remote-silences.ts';
+import { lostContactTable } from './lost-contact.ts';
 import { serverWarningsTable } from './server-warnings.ts';
 import { skippedIndexesTable } from './skipped-indexes.ts';
 
@@ -34,7 +34,7 @@ import { skippedIndexesTable } from './skipped-indexes.ts';
 export const tableList = [
   catalogTable,
   nodeExitsTable,
-  remoteSilencesTable,
+  lostContactTable,
   // This table adds and removes the rows of sites, so it comes before all other tables that follow the catalog.
   sitesTable,
   eventsTable,

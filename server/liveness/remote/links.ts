@@ -8,7 +8,7 @@ import { isExpectedToAnswer } from '../../catalog/site-counts.ts';
 import type { CommandBody } from '../../fsm/command.ts';
 import { missedRecovery } from '../../fsm/sites/state.ts';
 import type { State } from '../../fsm/state.ts';
-import { doubtAfterMs } from './remote-watch.ts';
+import { doubtAfterMs } from './remote-tracker.ts';
 import { allowedMs } from './rules.ts';
 
 /** What the leader knows about a remote host that is alive in the catalog. */
@@ -65,7 +65,7 @@ export function judge(view: LinkView, overdue: readonly RemoteRow[]): Verdict[] 
   const groups = () => once('groups', () => countGroups(view));
   const verdicts: Verdict[] = [];
   for (const row of [...overdue, ...notReturned(view)]) {
-    // A link has not caused the silence of an alive host if another host has used that link in the second half of the silence. That
+    // A link has not caused the loss of contact with an alive host if another host has used that link in the second half of the time without contact. That
     // half is long enough for the other hosts to replace connections that a NAT has forgotten.
     const windowMs = row.state === 'alive' ? row.remote.failedAfterMs / 2 : null;
     const answers = (host: AliveHost) => host.heardAgoMs < (windowMs ?? doubtAfterMs(host.row));

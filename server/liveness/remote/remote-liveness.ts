@@ -21,14 +21,14 @@ import { wallMsOf } from '../observation.ts';
 import { type Failure, failureCommands, stopCommand } from './commands.ts';
 import { LateReturns } from './late-returns.ts';
 import { judge, type LinkView, recoveryCommands } from './links.ts';
-import { doubtAfterMs, type RemoteWatch } from './remote-watch.ts';
+import { doubtAfterMs, type RemoteTracker } from './remote-tracker.ts';
 import { RemoteReturns } from './returns.ts';
 import { isOverdue, isWorthSaving, leaveOf, siteWindowMs } from './rules.ts';
 import { type Question, Survey } from './survey.ts';
-import { RemoteWatches } from './watches.ts';
+import { RemoteTrackers } from './trackers.ts';
 
 const tickMs = 1_000;
-/** A longer time between two ticks is a pause of the leader, and does not count as silence. */
+/** A longer time between two ticks is a pause of the leader, and does not count as time without contact. */
 const pauseMsMin = 3_000;
 /** How often the servers are asked about a host that has failed or left. Usually the agent calls the leader before that. */
 const absentMs = 5_000;
@@ -47,7 +47,7 @@ export class RemoteLiveness implements Presence {
   readonly #context: LivenessContext;
   readonly #signal: AbortSignal;
   readonly #running: RunningClock;
-  readonly #watches: RemoteWatches;
+  readonly #trackers: RemoteTrackers;
   readonly #survey: Survey;
   readonly #returns: RemoteReturns;
   readonly #lateReturns = new LateReturns();
@@ -65,7 +65,7 @@ export class RemoteLiveness implements Presence {
     this.#signal = signal;
     this.#running = new RunningClock(clock, pauseMsMin);
     this.#pausedMs = clock.nowMs();
-    this.#watches = new RemoteWatches(context.state, () => this.#nowMs());
+    this.#trackers = new RemoteTrackers(context.state, () => this.#nowMs());
     this.#survey = new Survey(context, () => this.#nowMs());
     this.#returns = new RemoteReturns(context, signal);
     // A round can take longer than `pauseMsMin`, so the running clock is read by a loop of its own.
@@ -79,7 +79,7 @@ export class RemoteLiveness implements Presence {
     const { clock, state } = this.#context;
     return runSliced(
       clock,
-      forEachSliced(state().catalog.names(), (node) => this.#watches.update(node)),
+      forEachSliced(state().catalog.names(), (node) => this.#trackers.update(node)),
     );
   }
 
@@ -96,7 +96,7 @@ export class RemoteLiveness implements Presence {
     if (!isCurrent && identityRefusal(state, { identity }) === null)
       await this.#returns.write(identity, row?.id === identity.nodeId ? this.#leftAgoMs(row) : Infinity);
     if (row?.failedWith === 'servers') this.#lateReturns.note(identity.node, this.#nowMs());
-    this.#watches.update(identity.node);
+    this.#trackers.update(identity.node);
   }
 
   /** Every remote host has a rollcall agent, and fails if that agent is not heard. */
@@ -105,14 +105,14 @@ export class RemoteLiveness implements Presence {
   }
 
   async isRunning(row: NodeRow): Promise<boolean> {
-    return this.#watches.get(row.name)?.isInDoubt === false;
+    return this.#trackers.get(row.name)?.isInDoubt === false;
   }
 
   /** For a remote host or a site: the time since the last known contact with it. 0 if it has no host that is alive in the catalog. */
   heardAgoMs(row: NodeRow): number {
     const nowMs = this.#nowMs();
-    const watches = isRemoteHost(row) ? [this.#watches.get(row.name)] : this.#watches.alive(row.name);
-    const agesMs = watches.flatMap((watch) => (watch?.row.state === 'alive' ? watch.heardAgoMs(nowMs) : []));
+    const trackers = isRemoteHost(row) ? [this.#trackers.get(row.name)] : this.#trackers.alive(row.name);
+    const agesMs = trackers.flatMap((tracker) => (tracker?.row.state === 'alive' ? tracker.heardAgoMs(nowMs) : []));
     return agesMs.length === 0 ? 0 : agesMs.reduce((a, b) => Math.min(a, b));
   }
 
@@ -126,11 +126,11 @@ export class RemoteLiveness implements Presence {
 
   /** See `allowedMs`. */
   #busyWith(nowMs: number): number {
-    return this.#lateReturns.areMany(nowMs) ? this.#watches.size : 0;
+    return this.#lateReturns.areMany(nowMs) ? this.#trackers.size : 0;
   }
 
   async #round(): Promise<void> {
-    if (this.#watches.size === 0) return;
+    if (this.#trackers.size === 0) return;
     const { clock } = this.#context;
     const askedMs = this.#nowMs();
     if (this.#lateReturns.areMany(askedMs) && askedMs - this.#repliedMs < busyRoundMs) return;
@@ -139,17 +139,17 @@ export class RemoteLiveness implements Presence {
     const witnesses = new Set<string>();
     const { isEnough, blindUntilMs } = await this.#survey.ask([...asked.values()], {
       onContact: (server, { node, nodeId }, contact) => {
-        const watch = this.#watches.get(node);
-        if (watch?.row.id !== nodeId) return;
+        const tracker = this.#trackers.get(node);
+        if (tracker?.row.id !== nodeId) return;
         const nowMs = this.#nowMs();
         const contactMs = nowMs - (contact.contactAgoMs ?? 0);
-        const isLate = watch.isInDoubt && watch.silentMs(contactMs) >= watch.row.remote.failedAfterMs / 2;
-        watch.noteReply(server, contact, nowMs, clock.nowMs());
-        if (isLate && !watch.isInDoubt) this.#lateReturns.note(node, nowMs);
+        const isLate = tracker.isInDoubt && tracker.silentMs(contactMs) >= tracker.row.remote.failedAfterMs / 2;
+        tracker.noteReply(server, contact, nowMs, clock.nowMs());
+        if (isLate && !tracker.isInDoubt) this.#lateReturns.note(node, nowMs);
         replies.set(node, [...(replies.get(node) ?? []), contact]);
         witnesses.add(server);
       },
-      onLeaving: (node) => this.#watches.askSoon(node),
+      onLeaving: (node) => this.#trackers.askSoon(node),
     });
     if (!isEnough || this.#signal.aborted) return;
     const nowMs = this.#nowMs();
@@ -157,23 +157,23 @@ export class RemoteLiveness implements Presence {
     const busyWith = this.#busyWith(nowMs);
     const exits: CommandBody[] = [];
     const overdue: RemoteRow[] = [];
-    const current = [...asked.keys()].filter((watch) => this.#watches.update(watch.row.name) === watch);
-    for (const watch of current) {
-      const { row } = watch;
+    const current = [...asked.keys()].filter((tracker) => this.#trackers.update(tracker.row.name) === tracker);
+    for (const tracker of current) {
+      const { row } = tracker;
       if (row.state !== 'alive') {
-        this.#considerReturn(watch, nowMs);
+        this.#considerReturn(tracker, nowMs);
         continue;
       }
-      watch.noteAsked(nowMs, { serversMs: blindUntilMs, leaderMs: this.#resumedMs });
-      watch.askMs = nowMs + doubtAfterMs(row) - watch.heardAgoMs(nowMs);
+      tracker.noteAsked(nowMs, { serversMs: blindUntilMs, leaderMs: this.#resumedMs });
+      tracker.askMs = nowMs + doubtAfterMs(row) - tracker.heardAgoMs(nowMs);
       const leave = leaveOf(row, replies.get(row.name) ?? []);
-      watch.forgetLeaveMs = leave?.isOver ? askedMs : null;
+      tracker.forgetLeaveMs = leave?.isOver ? askedMs : null;
       if (leave?.isOver === false) {
-        watch.leftMs = nowMs - (leave.agoMs ?? Infinity);
+        tracker.leftMs = nowMs - (leave.agoMs ?? Infinity);
         exits.push(stopCommand(row, leave.agoMs, nowMs, clock.wallMs()));
       } else if (
-        watch.isInDoubt &&
-        isOverdue(row, watch.silentMs(nowMs), nowMs - this.#resumedMs, busyWith)
+        tracker.isInDoubt &&
+        isOverdue(row, tracker.silentMs(nowMs), nowMs - this.#resumedMs, busyWith)
       ) {
         if (row.remote.sleeps) exits.push(leaveCommand(row, 'leave'));
         else overdue.push(row);
@@ -181,7 +181,7 @@ export class RemoteLiveness implements Presence {
     }
     await this.#write([...exits, ...this.#saveCommands(current, nowMs)]);
     // The reply of a slow server may have arrived meanwhile.
-    const silent = overdue.filter(({ name }) => this.#watches.get(name)?.isInDoubt);
+    const silent = overdue.filter(({ name }) => this.#trackers.get(name)?.isInDoubt);
     await this.#write(this.#linkCommands(silent, witnesses));
   }
 
@@ -190,34 +190,34 @@ export class RemoteLiveness implements Presence {
    * they also ping the other hosts of its site, whose answers show that the link of the site works, and some hosts elsewhere, whose answers
    * show that the link of the servers works.
    */
-  #questions(nowMs: number): Map<RemoteWatch, Question> {
-    const asked = new Map<RemoteWatch, Question>();
-    const add = (watch: RemoteWatch, ping: boolean) => {
-      const { name: node, id: nodeId } = watch.row;
+  #questions(nowMs: number): Map<RemoteTracker, Question> {
+    const asked = new Map<RemoteTracker, Question>();
+    const add = (tracker: RemoteTracker, ping: boolean) => {
+      const { name: node, id: nodeId } = tracker.row;
       const forget =
-        watch.forgetLeaveMs === null ? {} : { forgetLeaveAgoMs: Math.ceil(nowMs - watch.forgetLeaveMs) };
-      asked.set(watch, { node, nodeId, ping, ...forget });
+        tracker.forgetLeaveMs === null ? {} : { forgetLeaveAgoMs: Math.ceil(nowMs - tracker.forgetLeaveMs) };
+      asked.set(tracker, { node, nodeId, ping, ...forget });
     };
     const sites = new Set<string>();
-    for (const watch of this.#watches.due()) {
-      const { failedAfterMs, site, sleeps } = watch.row.remote;
-      const silentMs = watch.isInDoubt ? watch.silentMs(nowMs) : 0;
-      add(watch, silentMs >= failedAfterMs / 2);
-      if (!sleeps && silentMs >= failedAfterMs - siteWindowMs(watch.row)) sites.add(site);
+    for (const tracker of this.#trackers.due()) {
+      const { failedAfterMs, site, sleeps } = tracker.row.remote;
+      const silentMs = tracker.isInDoubt ? tracker.silentMs(nowMs) : 0;
+      add(tracker, silentMs >= failedAfterMs / 2);
+      if (!sleeps && silentMs >= failedAfterMs - siteWindowMs(tracker.row)) sites.add(site);
     }
-    if (sites.size > 0) for (const watch of this.#watches.sample(sampleSize)) add(watch, true);
+    if (sites.size > 0) for (const tracker of this.#trackers.sample(sampleSize)) add(tracker, true);
     sites.delete('');
-    for (const site of sites) for (const watch of this.#watches.alive(site)) add(watch, true);
+    for (const site of sites) for (const tracker of this.#trackers.alive(site)) add(tracker, true);
     return asked;
   }
 
-  #saveCommands(watches: readonly RemoteWatch[], nowMs: number): CommandBody[] {
+  #saveCommands(trackers: readonly RemoteTracker[], nowMs: number): CommandBody[] {
     const { remoteSilentMs } = this.#context.state();
-    const hosts = watches.flatMap((watch) => {
-      const { name: node, life, state } = watch.row;
+    const hosts = trackers.flatMap((tracker) => {
+      const { name: node, life, state } = tracker.row;
       const savedMs = remoteSilentMs.get(node) ?? 0;
-      const silentMs = watch.isInDoubt ? Math.floor(watch.silentMs(nowMs)) : 0;
-      const isChanged = silentMs < savedMs || isWorthSaving(watch.row, silentMs, savedMs);
+      const silentMs = tracker.isInDoubt ? Math.floor(tracker.silentMs(nowMs)) : 0;
+      const isChanged = silentMs < savedMs || isWorthSaving(tracker.row, silentMs, savedMs);
       return state === 'alive' && isChanged ? [{ node, life, silentMs }] : [];
     });
     return inBatches(hosts).map((batch) => ({ kind: 'node.silent', v: 1, hosts: batch }));
@@ -233,17 +233,17 @@ export class RemoteLiveness implements Presence {
       leadingMs: nowMs - this.#resumedMs,
       busyWith: this.#busyWith(nowMs),
       alive: (site) =>
-        this.#watches.alive(site).map((watch) => ({
-          row: watch.row,
-          heardAgoMs: watch.heardAgoMs(nowMs),
-          silentMs: watch.isInDoubt ? watch.silentMs(nowMs) : 0,
+        this.#trackers.alive(site).map((tracker) => ({
+          row: tracker.row,
+          heardAgoMs: tracker.heardAgoMs(nowMs),
+          silentMs: tracker.isInDoubt ? tracker.silentMs(nowMs) : 0,
         })),
     };
     const recoveries = recoveryCommands(view);
     // A verdict needs the state after these commands, so it waits for the next round.
     if (recoveries.some(({ kind }) => kind === 'link.recovered')) return recoveries;
     const failures = judge(view, overdue).map((verdict): Failure => {
-      const { contact = null, isLastContactKnown = false } = this.#watches.get(verdict.row.name) ?? {};
+      const { contact = null, isLastContactKnown = false } = this.#trackers.get(verdict.row.name) ?? {};
       const wallMs = wallMsOf(clock.nowMs() - (contact?.atMs ?? 0), clock.wallMs());
       return { ...verdict, contact: contact && { server: contact.server, wallMs }, isLastContactKnown };
     });
@@ -251,12 +251,12 @@ export class RemoteLiveness implements Presence {
   }
 
   /** An agent calls the leader when it connects. This method is for an agent that has kept its connection, or cannot sync. */
-  #considerReturn(watch: RemoteWatch, nowMs: number): void {
+  #considerReturn(tracker: RemoteTracker, nowMs: number): void {
     const { logger, state } = this.#context;
-    const { name: node, id: nodeId, address, datacenter, taggedAddresses, meta } = watch.row;
-    watch.askMs = nowMs + absentMs;
-    const stoppedAgoMs = this.#goneAgoMs(watch.row) - (watch.row.state === 'left' ? exitMs : 0);
-    const isHeard = watch.heardAgoMs(nowMs) < Math.min(doubtAfterMs(watch.row), stoppedAgoMs);
+    const { name: node, id: nodeId, address, datacenter, taggedAddresses, meta } = tracker.row;
+    tracker.askMs = nowMs + absentMs;
+    const stoppedAgoMs = this.#goneAgoMs(tracker.row) - (tracker.row.state === 'left' ? exitMs : 0);
+    const isHeard = tracker.heardAgoMs(nowMs) < Math.min(doubtAfterMs(tracker.row), stoppedAgoMs);
     if (!isHeard || state().revokedNames.has(node)) return;
     this.ensureNode({
       node,
@@ -278,7 +278,7 @@ export class RemoteLiveness implements Presence {
 
   #leftAgoMs(row: NodeRow): number {
     if (row.state !== 'left') return Infinity;
-    const leftMs = this.#watches.get(row.name)?.leftMs ?? null;
+    const leftMs = this.#trackers.get(row.name)?.leftMs ?? null;
     return leftMs === null ? this.#goneAgoMs(row) : this.#nowMs() - leftMs;
   }
 

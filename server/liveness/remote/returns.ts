@@ -7,7 +7,7 @@ import type { RunReport } from '../../../proto/schema/rpc/liveness.ts';
 import { costOf } from '../../leader/rate-limits.ts';
 import type { LivenessContext } from '../context.ts';
 import { exitMs, lastCallMs } from '../facts.ts';
-import { explainReturn } from '../gaps.ts';
+import { explainReturn } from '../downtimes.ts';
 
 /** How long the leader delays a return until the agent has said why it was gone, and how often the leader asks. */
 const reasonWaitMs = 5_000;

@@ -48,7 +48,7 @@ export class Readers {
 }
 
 /** Detects which routes have entered or left their `hours`. */
-export class HoursWatch {
+export class HoursTracker {
   readonly #routes: readonly RouteConfig[];
   readonly #active: boolean[] = [];
 
@@ -69,7 +69,7 @@ export class HoursWatch {
 }
 
 /** Detects which silences have begun or ended. */
-export class SilenceWatch {
+export class SilenceTracker {
   #known: State['silences'] | null = null;
   #active = new Set<Silence>();
   #fromWallMs = 0;
@@ -111,7 +111,7 @@ export class SilenceWatch {
 }
 
 /** Detects which acknowledgements were added or forgotten. */
-export class AcknowledgementWatch {
+export class AcknowledgementTracker {
   #index = -1;
   #known = new Set<Acknowledgement>();
 

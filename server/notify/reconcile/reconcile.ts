@@ -32,7 +32,7 @@ import { type FoundNews, findNews, progressOf, receiversOf } from './due.ts';
 import { fire } from './fire.ts';
 import { currentMember, followUp, summaryOf } from './follow-up.ts';
 import { IncidentIndex, type IndexedIncident, type Membership, nameOf } from './incident-index.ts';
-import { AcknowledgementWatch, HoursWatch, inputOf, Readers, SilenceWatch } from './inputs.ts';
+import { AcknowledgementTracker, HoursTracker, inputOf, Readers, SilenceTracker } from './inputs.ts';
 import { isFailedStart, isRow, KnownProblems, type StoredProblem, subjectOf } from './known-problems.ts';
 import { groupBy } from './multi-map.ts';
 import { NewsQueue } from './news-queue.ts';
@@ -73,9 +73,9 @@ export class Reconciler {
   /** What each key has added to the queues of the receivers. */
   readonly #found = new Map<string, ReadonlyArray<readonly [NewsQueue, FoundNews]>>();
   readonly #readers = new Readers();
-  readonly #hours: HoursWatch;
-  readonly #silences = new SilenceWatch();
-  readonly #acknowledgements = new AcknowledgementWatch();
+  readonly #hours: HoursTracker;
+  readonly #silences = new SilenceTracker();
+  readonly #acknowledgements = new AcknowledgementTracker();
   #outagesIndex = -1;
   readonly #keyDeadlines = new Deadlines<string>();
   readonly #incidentDeadlines = new Deadlines<IndexedIncident>();
@@ -98,7 +98,7 @@ export class Reconciler {
   /** `config` and `receivers` must stay the same in all passes. Call `load` before the first pass. */
   constructor({ config, receivers }: Omit<Setup, 'state'>) {
     this.#receivers = new Map(receivers.map((each) => [each.name, { ...each, queue: new NewsQueue() }]));
-    this.#hours = new HoursWatch(config.routes);
+    this.#hours = new HoursTracker(config.routes);
   }
 
   /** Continues from what the receivers were told, and from the problems as they are in the first of these steps. */

@@ -168,7 +168,7 @@ async function* readWhileLed(
   ended: AbortController,
 ): AsyncGenerator<Read['item'], void, undefined> {
   let isLeft = false;
-  const stopWatching = onLeaderLost(consensus.raftNode, context.clock, holdMs, () => {
+  const stopListening = onLeaderLost(consensus.raftNode, context.clock, holdMs, () => {
     isLeft = true;
     ended.abort();
   });
@@ -180,7 +180,7 @@ async function* readWhileLed(
       yield record;
     }
   } finally {
-    stopWatching();
+    stopListening();
   }
   if (!isLeft) return;
   // Send the current offset before the error. It shows the agent that the stream had started, so that the agent keeps

@@ -84,7 +84,7 @@ export const journalMethods = defineMethods(journalRpc, {
         hasHostFields(row, hostFieldsOf(consensus.fsm.state, identity)) &&
         digest === (await digestOf(context, catalog, identity));
       if (same) {
-        context.leaderTasks()?.agentWatch.compared(identity.node);
+        context.leaderTasks()?.agentMonitor.compared(identity.node);
         const warning = catalog.check(identity.node, builtInChecks.reachability.id);
         return { same, index, ...(warning && { reachabilityWarning: warning.output }) };
       }
@@ -125,7 +125,7 @@ export const journalMethods = defineMethods(journalRpc, {
       const result = await proposeComparison(request, command, sentRows);
       // The state machine ignores a comparison that is older than the last change that it has from this agent.
       if (result.revision === params.revision && params.part?.isLast !== false)
-        context.leaderTasks()?.agentWatch.compared(identity.node);
+        context.leaderTasks()?.agentMonitor.compared(identity.node);
       else synced(context, identity);
       return { ...result, ...serviceRefusalOf(request, identity) };
     },
@@ -196,7 +196,7 @@ function serviceRefusalOf({ consensus }: MethodRequest, { node }: AgentIdentity)
 }
 
 function synced(context: MethodContext, { node }: AgentIdentity): void {
-  context.leaderTasks()?.agentWatch.synced(node);
+  context.leaderTasks()?.agentMonitor.synced(node);
 }
 
 /** Size of a node's rows up to which their digest is computed at once, so that the agent does not wait behind reads. */

@@ -51,10 +51,10 @@ export const livenessMethods = defineMethods(livenessRpc, {
     idempotency: 'idempotent',
     paramsForLeader: (params, waitedMs) => ({
       ...params,
-      gaps: params.gaps.map((gap) => ({
-        ...gap,
-        fromAgoMs: gap.fromAgoMs + waitedMs,
-        untilAgoMs: gap.untilAgoMs + waitedMs,
+      gaps: params.gaps.map((downtime) => ({
+        ...downtime,
+        fromAgoMs: downtime.fromAgoMs + waitedMs,
+        untilAgoMs: downtime.untilAgoMs + waitedMs,
       })),
     }),
     handle: async (params, request) => {

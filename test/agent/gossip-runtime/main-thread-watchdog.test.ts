@@ -4,7 +4,7 @@ import {
   resumedEvent,
   stalledEvent,
   startHeartbeat,
-  watchMainThread,
+  monitorMainThread,
 } from '../../../agent/gossip-runtime/main-thread-watchdog.ts';
 import type { FromThread } from '../../../agent/gossip-runtime/thread-messages.ts';
 
@@ -15,7 +15,7 @@ function make() {
   const heartbeats = new Int32Array(new SharedArrayBuffer(4));
   const events: string[] = [];
   const posted: FromThread[] = [];
-  const stopWatching = watchMainThread({
+  const stopWatching = monitorMainThread({
     heartbeats,
     gossip: { fireEvent: (name, payload) => events.push(`${name} ${Buffer.from(payload).toString()}`) },
     channel: { post: (message) => posted.push(message) },

@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import net from 'node:net';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { bodyTimeoutMs, watchBody } from '../../../agent/http/body-timeout.ts';
+import { bodyTimeoutMs, monitorBody } from '../../../agent/http/body-timeout.ts';
 import { startApi } from './harness.ts';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] }));
@@ -28,7 +28,7 @@ class FakeRequest extends EventEmitter {
 }
 
 async function watch(request: FakeRequest, streams: boolean): Promise<void> {
-  watchBody(request as unknown as IncomingMessage, { headersSent: false }, streams);
+  monitorBody(request as unknown as IncomingMessage, { headersSent: false }, streams);
   await new Promise((resolve) => setImmediate(resolve));
 }
 

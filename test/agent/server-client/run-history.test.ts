@@ -7,7 +7,7 @@ import {
 } from '../../../agent/server-client/run-history.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Rpc } from '../../../proto/rpc.ts';
-import type { RunGap } from '../../../proto/schema/rpc/liveness.ts';
+import type { Downtime } from '../../../proto/schema/rpc/liveness.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SimDisk } from '../../sim/machine/disk.ts';
 import { VirtualProcess } from '../../sim/machine/process.ts';
@@ -19,7 +19,7 @@ let process: VirtualProcess;
 let hasLeader: boolean;
 let leaderAheadMs: number;
 let leaderSteps: number;
-let sent: RunGap[];
+let sent: Downtime[];
 
 beforeEach(() => {
   clock = new VirtualClock();
@@ -41,7 +41,7 @@ async function start(options: Partial<RunHistoryOptions> = {}, wallAheadMs = 0):
     file: await openRunFile<SavedRun>(disk, 'local'),
     ...{ node: 'web', nodeId: 'id', bootId: 'first', previousKill: null, ...options },
   });
-  const call = async (_method: string, { gaps = [] }: { gaps?: RunGap[] }) => {
+  const call = async (_method: string, { gaps = [] }: { gaps?: Downtime[] }) => {
     if (!hasLeader) throw new ExpectedError('NO_LEADER');
     sent.push(...gaps);
     return { wallMs: clock.wallMs() + leaderAheadMs, steps: leaderSteps };
@@ -56,7 +56,7 @@ async function stayDown(durationMs: number): Promise<void> {
   await clock.settleFor(durationMs);
 }
 
-const summaryOf = (gap: RunGap) => `${gap.state} ${gap.reason} ${gap.fromAgoMs - gap.untilAgoMs}`;
+const summaryOf = (downtime: Downtime) => `${downtime.state} ${downtime.reason} ${downtime.fromAgoMs - downtime.untilAgoMs}`;
 
 test.each([
   [null, {}, 'failed agent_killed 62000'],
@@ -85,7 +85,7 @@ test('a quick restart is recorded with its signal, but not reported, even if the
 });
 
 test.each([
-  ['makes the start of the gap unknown if the clock of the servers was set too', 1, false],
+  ['makes the start of the downtime unknown if the clock of the servers was set too', 1, false],
   ['does not matter while the clock of the servers has run on', 0, true],
 ])('a clock that is behind after a boot %s', async (_, steps, isStartKnown) => {
   await start();
@@ -110,7 +110,7 @@ test('a stop that could not be saved is not taken for a kill, and the next stop 
   ]);
 });
 
-test('a gap is kept across restarts and many short pauses until a leader accepts it', async () => {
+test('a downtime is kept across restarts and many short pauses until a leader accepts it', async () => {
   hasLeader = false;
   const first = await start();
   first.notePause(20_000);

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { ParamsOf } from '../../../proto/rpc.ts';
 import { runAtOnce } from '../../../proto/slices/scheduler.ts';
-import { pingCommand, watchCronJobs } from '../../../server/fleet/cron-jobs.ts';
+import { pingCommand, monitorCronJobs } from '../../../server/fleet/cron-jobs.ts';
 import { effectsOf } from '../../../server/fleet/effects.ts';
 import { planApply } from '../../../server/fleet/plan.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
@@ -32,7 +32,7 @@ async function started(job: object = {}) {
   const stop = new AbortController();
   onTestFinished(() => stop.abort());
   const state = () => harness.fsm.state;
-  void watchCronJobs({ clock, state, propose: async (body) => commit(body) }, stop.signal);
+  void monitorCronJobs({ clock, state, propose: async (body) => commit(body) }, stop.signal);
   await virtual.settleFor(35_000);
   const secret = () => state().cronRuns.get('backup')!.secret;
   /** `time`: `DAY HH:MM:SS` in November, UTC. Returns the check at that time. */

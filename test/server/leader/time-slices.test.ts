@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { Clock } from '../../../proto/host.ts';
 import type { CommandBody } from '../../../server/fsm/command.ts';
-import { AgentWatch } from '../../../server/leader/agent-watch.ts';
+import { AgentMonitor } from '../../../server/leader/agent-monitor.ts';
 import type { LeaderContext } from '../../../server/leader/context.ts';
 import { SessionExpiry } from '../../../server/leader/session-expiry.ts';
 import { gossipPresence } from '../../../server/liveness/gossip-presence.ts';
@@ -74,7 +74,7 @@ test('a new leader compares the catalog with gossip in slices', async () => {
 
 test('the leader looks for agents that do not sync in slices', async () => {
   const { context, signal, readsPerTurn } = slowLeader();
-  new AgentWatch(context, () => gossipPresence(context)).start(signal);
+  new AgentMonitor(context, () => gossipPresence(context)).start(signal);
   expectSlices(await readsPerTurn(10_000));
 });
 

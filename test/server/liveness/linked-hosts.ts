@@ -98,7 +98,7 @@ export class LinkedHosts extends CoreHarness {
   async connect(...nodes: string[]): Promise<void> {
     for (const node of nodes) {
       const { atMs, isOff } = this.#silent.get(node)!;
-      const gap = {
+      const downtime = {
         state: 'failed',
         reason: 'host_crashed',
         kill: null,
@@ -108,7 +108,7 @@ export class LinkedHosts extends CoreHarness {
         isStartKnown: true,
         hasBooted: true,
       } as const;
-      this.#reports.set(node, { recordedForMs: 1e9, gaps: isOff ? [gap] : [] });
+      this.#reports.set(node, { recordedForMs: 1e9, gaps: isOff ? [downtime] : [] });
       this.#silent.delete(node);
       await this.#leader.ensureNode(this.#identityOf(node));
     }

@@ -106,17 +106,17 @@ export function wrongReasons(run: Run): string[] {
           ? during.every(({ cause }) => cause === 'pause')
           : absences.some((absence) => trueReason(absence) === Absence);
       // With several causes, or with a change of leader, the reason may be unknown.
-      const silences = run.truth
+      const outages = run.truth
         .hostsOf(name)[0]!
         .silent.list.filter((each) => overlapMs(each, fromMs, timeOf(event)) > 0);
       const isSimple =
-        silences.length === 1 &&
+        outages.length === 1 &&
         absences.every(
           (absence) =>
-            Math.abs(absence.fromMs - silences[0]!.fromMs) < 500 &&
-            absence.untilMs >= silences[0]!.untilMs - 500,
+            Math.abs(absence.fromMs - outages[0]!.fromMs) < 500 &&
+            absence.untilMs >= outages[0]!.untilMs - 500,
         ) &&
-        run.truth.calm.covers(silences[0]!.fromMs, timeOf(event));
+        run.truth.calm.covers(outages[0]!.fromMs, timeOf(event));
       return isTrue || (Absence === undefined && !isSimple)
         ? []
         : `event ${event.Offset} says ${JSON.stringify(event.Evidence)} about ${name}, but its absences were ${JSON.stringify(absences)}`;

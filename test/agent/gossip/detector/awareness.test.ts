@@ -44,5 +44,5 @@ test('a longer stall raises the health score more, and the longest is reported f
 test('the time since the last packet is known', () => {
   const awareness = new Awareness(8);
   awareness.onPacketReceived(1_000);
-  expect(awareness.silenceMs(4_500)).toBe(3_500);
+  expect(awareness.sinceContactMs(4_500)).toBe(3_500);
 });

@@ -31,7 +31,7 @@ const eventsBefore = 1_000;
 /** Maximum number of node names that the `outage.started` event lists. */
 const membersMax = 100;
 
-export function watchOutages(leader: LeaderContext, signal: AbortSignal): Promise<void> {
+export function monitorOutages(leader: LeaderContext, signal: AbortSignal): Promise<void> {
   const { clock, events, notify, state } = leader;
   /** Offset of the last event that was counted. */
   let position = Math.max(0, events.last - eventsBefore);

@@ -42,7 +42,7 @@ export interface ContainerRun extends ExitContext {
   readonly isNamed: boolean;
 }
 
-export class WatchedContainer {
+export class TrackedContainer {
   readonly #clock: Clock;
   readonly #firstSeenMs: number;
   readonly #history = new RestartHistory();

@@ -1,12 +1,12 @@
-/** Keeps one `RemoteWatch` for each remote host in the catalog, and finds the hosts of a site. */
+/** Keeps one `RemoteTracker` for each remote host in the catalog, and finds the hosts of a site. */
 import { isRemoteHost } from '../../../proto/schema/catalog.ts';
 import type { LivenessContext } from '../context.ts';
-import { RemoteWatch } from './remote-watch.ts';
+import { RemoteTracker } from './remote-tracker.ts';
 
-export class RemoteWatches {
+export class RemoteTrackers {
   readonly #state: LivenessContext['state'];
   readonly #nowMs: () => number;
-  readonly #byNode = new Map<string, RemoteWatch>();
+  readonly #byNode = new Map<string, RemoteTracker>();
   /** The node names by site. */
   readonly #bySite = new Map<string, Set<string>>();
 
@@ -19,12 +19,12 @@ export class RemoteWatches {
     return this.#byNode.size;
   }
 
-  get(node: string): RemoteWatch | undefined {
+  get(node: string): RemoteTracker | undefined {
     return this.#byNode.get(node);
   }
 
-  /** Reads the node's row again, and returns its watch. A node that has failed, left or returned gets a new watch. */
-  update(node: string): RemoteWatch | undefined {
+  /** Reads the node's row again, and returns its tracker. A node that has failed, left or returned gets a new tracker. */
+  update(node: string): RemoteTracker | undefined {
     const { catalog, remoteSilentMs } = this.#state();
     const row = catalog.node(node);
     const known = this.#byNode.get(node);
@@ -32,26 +32,26 @@ export class RemoteWatches {
     if (known !== undefined) this.#remove(known);
     if (!isRemoteHost(row)) return undefined;
     const isSameLife = known?.row.id === row.id && known.row.life === row.life;
-    const watch =
+    const tracker =
       isSameLife && known.row.state === row.state
         ? known
-        : new RemoteWatch(row, this.#nowMs(), remoteSilentMs.get(node));
-    if (isSameLife) watch.leftMs = known.leftMs;
+        : new RemoteTracker(row, this.#nowMs(), remoteSilentMs.get(node));
+    if (isSameLife) tracker.leftMs = known.leftMs;
     // The agent may have shortened its `remote.failed_after`.
-    if (watch.row.remote.failedAfterMs !== row.remote.failedAfterMs) watch.askMs = this.#nowMs();
-    watch.row = row;
-    this.#byNode.set(node, watch);
+    if (tracker.row.remote.failedAfterMs !== row.remote.failedAfterMs) tracker.askMs = this.#nowMs();
+    tracker.row = row;
+    this.#byNode.set(node, tracker);
     this.#bySite.set(row.remote.site, (this.#bySite.get(row.remote.site) ?? new Set<string>()).add(node));
-    return watch;
+    return tracker;
   }
 
   askSoon(node: string): void {
-    const watch = this.update(node);
-    if (watch !== undefined) watch.askMs = this.#nowMs();
+    const tracker = this.update(node);
+    if (tracker !== undefined) tracker.askMs = this.#nowMs();
   }
 
   /** The hosts about which the servers must be asked now. */
-  due(): RemoteWatch[] {
+  due(): RemoteTracker[] {
     const nowMs = this.#nowMs();
     const due: string[] = [];
     for (const [node, { askMs }] of this.#byNode) if (askMs <= nowMs) due.push(node);
@@ -59,7 +59,7 @@ export class RemoteWatches {
   }
 
   /** The hosts that are alive in the catalog: all, or those of one site. */
-  alive(site?: string): RemoteWatch[] {
+  alive(site?: string): RemoteTracker[] {
     const names = site === undefined ? this.#byNode.keys() : (this.#bySite.get(site) ?? []);
     return [...names]
       .flatMap((node) => this.update(node) ?? [])
@@ -67,21 +67,21 @@ export class RemoteWatches {
   }
 
   /** Returns up to `size` alive hosts that are not in doubt, with at most two of each site. */
-  sample(size: number): RemoteWatch[] {
-    const found: RemoteWatch[] = [];
+  sample(size: number): RemoteTracker[] {
+    const found: RemoteTracker[] = [];
     for (const [site, names] of this.#bySite) {
       const limit = site === '' ? size : Math.min(size, found.length + 2);
       for (const name of names) {
         if (found.length >= limit) break;
-        const watch = this.#byNode.get(name)!;
-        if (watch.row.state === 'alive' && !watch.isInDoubt) found.push(watch);
+        const tracker = this.#byNode.get(name)!;
+        if (tracker.row.state === 'alive' && !tracker.isInDoubt) found.push(tracker);
       }
       if (found.length >= size) break;
     }
     return found;
   }
 
-  #remove({ row: { name, remote } }: RemoteWatch): void {
+  #remove({ row: { name, remote } }: RemoteTracker): void {
     this.#byNode.delete(name);
     const ofSite = this.#bySite.get(remote.site);
     if (ofSite?.delete(name) && ofSite.size === 0) this.#bySite.delete(remote.site);

@@ -8,7 +8,7 @@ import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { commandList, count, defineTable, sortedEntries } from '../table.ts';
 
-export interface RemoteSilencesState {
+export interface LostContactState {
   /** Milliseconds by node name. Time without a leader is not included. */
   readonly remoteSilentMs: Map<string, number>;
 }
@@ -18,9 +18,9 @@ const body = z.object({ hosts: commandList(z.object({ node: boundedName, life: c
 
 const endingKinds: ReadonlySet<string> = new Set(['node.failed', 'node.left', 'node.reaped']);
 
-export const remoteSilencesTable = defineTable({
+export const lostContactTable = defineTable({
   name: 'remoteSilences',
-  empty: (): RemoteSilencesState => ({ remoteSilentMs: new Map() }),
+  empty: (): LostContactState => ({ remoteSilentMs: new Map() }),
   records: {
     remoteSilence: {
       schema: z.tuple([z.string(), count]),
@@ -30,12 +30,12 @@ export const remoteSilencesTable = defineTable({
   },
   restore: null,
   commands: { 'node.silent': { level: 2, version: 1, schema: body, apply: applySilent } },
-  onEvent: ({ state }: Change<RemoteSilencesState>, { Kind, Node }) =>
+  onEvent: ({ state }: Change<LostContactState>, { Kind, Node }) =>
     endingKinds.has(Kind) && state.remoteSilentMs.delete(Node),
 });
 
 function applySilent(
-  { state, catalog }: Change<RemoteSilencesState>,
+  { state, catalog }: Change<LostContactState>,
   { hosts }: z.infer<typeof body>,
 ): ApplyResult {
   for (const { node, life, silentMs } of hosts) {

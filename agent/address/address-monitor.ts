@@ -8,14 +8,14 @@ import { type AddressChoice, chooseAddress, type SavedAddress } from './choose-a
 import type { HostNetwork } from './host-network.ts';
 import { addressToSave } from './saved-address.ts';
 
-export interface WatchPorts {
+export interface MonitorPorts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly network: HostNetwork;
   readonly signal: AbortSignal;
 }
 
-export interface ChoicePorts extends WatchPorts {
+export interface ChoicePorts extends MonitorPorts {
   /** The hosts of `retry_join` and `start_join`, which a reload may change. */
   servers(): readonly string[];
   /** Saves the chosen address in the data directory. It must not reject. */
@@ -42,7 +42,7 @@ const substituteAfterMs = 60_000;
  * with the new choice once the same new address has been chosen twice in a row, so that an interface that is still
  * being configured causes no change. Resolves with null when the AbortSignal fires.
  */
-export async function watchChosenAddress(
+export async function monitorChosenAddress(
   first: AddressChoice,
   { clock, logger, network, signal, servers, save }: ChoicePorts,
 ): Promise<AddressChoice | null> {
@@ -88,11 +88,11 @@ export async function watchChosenAddress(
 }
 
 /**
- * Watches an explicitly configured address, and logs advice if the host loses it. Resolves when the AbortSignal fires.
+ * Monitors an explicitly configured address, and logs advice if the host loses it. Resolves when the AbortSignal fires.
  */
-export async function watchConfiguredAddress(
+export async function monitorConfiguredAddress(
   address: string,
-  { clock, logger, network, signal }: WatchPorts,
+  { clock, logger, network, signal }: MonitorPorts,
 ): Promise<void> {
   if (isLoopback(address)) return;
   // Only warn about an address that the host had before. An address that it never had may be forwarded to it, like the

@@ -20,8 +20,8 @@ export interface BlindTimes {
   readonly leaderMs: number;
 }
 
-export class RemoteWatch {
-  /** The row at the last look. Its id, life and state are the same for as long as this watch is used. */
+export class RemoteTracker {
+  /** The row at the last look. Its id, life and state are the same for as long as this tracker is used. */
   row: RemoteRow;
   /** When the leader next asks the servers about the host. */
   askMs = never;
@@ -35,7 +35,7 @@ export class RemoteWatch {
   forgetLeaveMs: number | null = null;
   readonly #createdMs: number;
   #heardMs = never;
-  /** The earliest time from which the silence counts; null while the host is not in doubt. */
+  /** The earliest time from which the time without contact counts; null while the host is not in doubt. */
   #countFromMs: number | null;
 
   /** `silentMs` is what earlier leaders have counted. */

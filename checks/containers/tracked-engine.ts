@@ -10,8 +10,8 @@ import type { Engine, ListedContainer } from './engine.ts';
 import { EventRecorder, forgetEventsExcept } from './event-recorder.ts';
 import { forgetExitsExcept } from './exits.ts';
 import { currentOf, type Membership, membershipOf } from './services.ts';
-import { type Task, WatchedSwarm } from './swarm.ts';
-import { type ContainerRun, WatchedContainer } from './watched-container.ts';
+import { type Task, TrackedSwarm } from './swarm.ts';
+import { type ContainerRun, TrackedContainer } from './tracked-container.ts';
 
 const concurrentRequestsMax = 8;
 
@@ -26,19 +26,19 @@ export interface Findings {
   readonly notes: string[];
 }
 
-export class WatchedEngine {
+export class TrackedEngine {
   readonly #spec: SpecOf<'container'>;
   readonly #clock: Clock;
-  readonly #swarm: WatchedSwarm;
+  readonly #swarm: TrackedSwarm;
   readonly #recorder: EventRecorder;
   readonly #isSelected: (...names: string[]) => boolean;
   /** By container id. A new container with an old name therefore starts without a history of restarts. */
-  #containers = new Map<string, WatchedContainer>();
+  #containers = new Map<string, TrackedContainer>();
 
   constructor(spec: SpecOf<'container'>, clock: Clock) {
     this.#spec = spec;
     this.#clock = clock;
-    this.#swarm = new WatchedSwarm(clock);
+    this.#swarm = new TrackedSwarm(clock);
     this.#isSelected = spec.pattern ? selectorOf(spec.pattern) : (...names) => names.includes(spec.name);
     this.#recorder = new EventRecorder(clock, (event) => {
       const { name, item } = membershipOf(event);
@@ -84,17 +84,17 @@ export class WatchedEngine {
   /** Leaves out the containers that are removed meanwhile, and temporary containers that have ended. */
   async #read(members: readonly Member[], run: ContainerRun): Promise<Reading[]> {
     const { engine } = run;
-    const watched = new Map(
-      members.map(({ id }) => [id, this.#containers.get(id) ?? new WatchedContainer(this.#clock)]),
+    const tracked = new Map(
+      members.map(({ id }) => [id, this.#containers.get(id) ?? new TrackedContainer(this.#clock)]),
     );
-    this.#containers = watched;
+    this.#containers = tracked;
     const readings: Reading[] = [];
     const waiting = members.values();
     const work = async () => {
       for (const member of waiting) {
         try {
           const container = await engine.inspect(member.id);
-          const seen = container && (await watched.get(member.id)!.observe(container, run));
+          const seen = container && (await tracked.get(member.id)!.observe(container, run));
           if (!container || !seen) continue;
           const output = `Container ${member.name} ${seen.output}`;
           readings.push({ ...member, details: container.State, observation: { ...seen, output } });

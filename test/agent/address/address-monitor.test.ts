@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { chooseAddress, type SavedAddress } from '../../../agent/address/choose-address.ts';
 import type { HostNetwork } from '../../../agent/address/host-network.ts';
-import { watchChosenAddress, watchConfiguredAddress } from '../../../agent/address/watch-address.ts';
+import { monitorChosenAddress, monitorConfiguredAddress } from '../../../agent/address/address-monitor.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { fakeNetwork } from './fake-network.ts';
 
@@ -34,7 +34,7 @@ async function agentWith(first: HostNetwork, servers: string[], saved: SavedAddr
   const save = async (address: SavedAddress) => {
     agent.saved = address;
   };
-  void watchChosenAddress(choice!, { ...host.ports, servers: () => servers, save }).then((next) => {
+  void monitorChosenAddress(choice!, { ...host.ports, servers: () => servers, save }).then((next) => {
     agent.movedTo = next?.address;
   });
   await host.changeTo(first, 10_000);
@@ -99,7 +99,7 @@ test.each([
   ['203.0.113.10', []],
 ])('the loss of the configured address %s is logged if the host had it', async (address, expected) => {
   const host = hostWith(lan());
-  void watchConfiguredAddress(address, host.ports);
+  void monitorConfiguredAddress(address, host.ports);
   await host.changeTo(lan(), 10_000);
   await host.changeTo(lan('10.0.0.6'), 60_000);
   expect(host.warnings).toEqual(expected);

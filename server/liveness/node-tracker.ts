@@ -4,7 +4,7 @@
  */
 import type { Clock, Timer } from '../../proto/host.ts';
 import type { Observation } from '../../proto/rpc.ts';
-import type { WatchFacts } from './facts.ts';
+import type { TrackedFacts } from './facts.ts';
 import { aged, isOwnLeave } from './observation.ts';
 import type { Verification } from './verify.ts';
 
@@ -18,7 +18,7 @@ const keptMs = 30_000;
 const callMs = 3_000;
 const never = Number.NEGATIVE_INFINITY;
 
-export class NodeWatch {
+export class NodeTracker {
   timer: Timer | null = null;
   isVerifying = false;
   isWriting = false;
@@ -105,7 +105,7 @@ export class NodeWatch {
    * Returns what is known about the node now, as input for `rules.ts`. `leader` is the name of this server. What this server's member
    * list said during the last pings is left out, because the caller adds the current entry of that list.
    */
-  facts(leader: string): WatchFacts {
+  facts(leader: string): TrackedFacts {
     const nowMs = this.#clock.nowMs();
     const verifiedAgoMs = nowMs - this.#verifiedMs;
     const reported = [...this.#observations.values()]

@@ -7,7 +7,7 @@ import type { LeaderContext } from './context.ts';
 /** A server that becomes the leader within this time after its pause assumes that the other servers were paused too. */
 const electionMs = 10_000;
 
-export function watchClock(
+export function monitorClock(
   { clock, logger, state, propose }: Pick<LeaderContext, 'clock' | 'logger' | 'state' | 'propose'>,
   { raftNode, lastLeader }: Pick<Consensus, 'raftNode' | 'lastLeader'>,
   signal: AbortSignal,

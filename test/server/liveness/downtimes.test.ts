@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from 'vitest';
-import type { RunGap } from '../../../proto/schema/rpc/liveness.ts';
+import type { Downtime } from '../../../proto/schema/rpc/liveness.ts';
 import { noEvidence } from '../../../proto/text/failure-sentence.ts';
-import { absenceCommand, explainReturn } from '../../../server/liveness/gaps.ts';
+import { absenceCommand, explainReturn } from '../../../server/liveness/downtimes.ts';
 import { checkOf, FsmHarness, put } from '../fsm-harness.ts';
 
 const hourMs = 3_600_000;
@@ -17,7 +17,7 @@ beforeEach(() => {
   harness.newEvents();
 });
 
-function gapOf(fromAgoMs: number, untilAgoMs: number, fields: Partial<RunGap> = {}): RunGap {
+function downtimeOf(fromAgoMs: number, untilAgoMs: number, fields: Partial<Downtime> = {}): Downtime {
   const crash = { state: 'failed', reason: 'host_crashed', kill: null, isStartKnown: true } as const;
   return { fromAgoMs, untilAgoMs, ranForMs: untilAgoMs, ...crash, ...fields };
 }
@@ -42,23 +42,23 @@ function electAfter(leaderlessMs: number): void {
 }
 
 /** Returns the new events. */
-function report(gap: RunGap, wallMs = harness.wallMs) {
+function report(downtime: Downtime, wallMs = harness.wallMs) {
   const { state } = harness.fsm;
-  const command = absenceCommand(state, state.catalog.node('web')!, gap, wallMs);
+  const command = absenceCommand(state, state.catalog.node('web')!, downtime, wallMs);
   harness.newEvents();
   if (command !== null) harness.commit(command);
   return harness.events.splice(0);
 }
 
-function explain(gaps: RunGap[], recordedForMs = 1_000 * hourMs) {
+function explain(gaps: Downtime[], recordedForMs = 1_000 * hourMs) {
   return explainReturn(harness.fsm.state, 'web', { gaps, recordedForMs }, harness.wallMs);
 }
 
-test('a gap that no leader saw becomes two events with their own times, once', () => {
+test('a downtime that no leader saw becomes two events with their own times, once', () => {
   electAfter(hourMs);
   const wallMs = harness.wallMs;
   const timeOf = (agoMs: number) => new Date(wallMs - agoMs).toISOString();
-  expect(report(gapOf(hourMs, 20_000))).toMatchObject([
+  expect(report(downtimeOf(hourMs, 20_000))).toMatchObject([
     { Kind: 'node.failed', Cause: 'late', ObservedAt: timeOf(hourMs) },
     {
       Kind: 'node.recovered',
@@ -66,23 +66,23 @@ test('a gap that no leader saw becomes two events with their own times, once', (
       Evidence: { Absence: 'host_crashed', AbsentMs: hourMs - 20_000 },
     },
   ]);
-  expect(report(gapOf(hourMs, 20_000), wallMs + 700)).toEqual([]);
+  expect(report(downtimeOf(hourMs, 20_000), wallMs + 700)).toEqual([]);
 });
 
 test('a node that left and joined again without a leader loses its checks and gets them back', () => {
   harness.journal('web', [put(1, checkOf('http'))]);
-  const events = report(gapOf(60_000, 20_000, { state: 'left', reason: 'host_rebooted' }));
+  const events = report(downtimeOf(60_000, 20_000, { state: 'left', reason: 'host_rebooted' }));
   expect(events.map(({ Kind }) => Kind)).toEqual(['node.left', 'node.joined', 'check.added']);
   expect(harness.fsm.state.catalog.check('web', 'http')?.status).toBe('passing');
 });
 
-test('a failure that a leader logged just after a gap belongs to that gap, unless the next gap had begun', () => {
+test('a failure that a leader logged just after a downtime belongs to that downtime, unless the next downtime had begun', () => {
   const returnedWallMs = harness.wallMs;
   harness.wallMs += 2_000;
   harness.failed('web');
   harness.alive('web');
-  expect(report(gapOf(70_000, 10_000), returnedWallMs + 10_000)).toEqual([]);
-  expect(report(gapOf(70_000, 10_000, { ranForMs: 500 }), returnedWallMs + 10_000)).toHaveLength(2);
+  expect(report(downtimeOf(70_000, 10_000), returnedWallMs + 10_000)).toEqual([]);
+  expect(report(downtimeOf(70_000, 10_000, { ranForMs: 500 }), returnedWallMs + 10_000)).toHaveLength(2);
 });
 
 test.each([
@@ -97,9 +97,9 @@ test.each([
   harness.alive('web');
   step(afterMs);
   pass(25_000);
-  expect(report(gapOf(62_000, 25_000))).toEqual([]);
+  expect(report(downtimeOf(62_000, 25_000))).toEqual([]);
   // A later reboot that no leader has noticed is still logged.
-  expect(report(gapOf(13_000, 10_000))).toHaveLength(2);
+  expect(report(downtimeOf(13_000, 10_000))).toHaveLength(2);
 });
 
 test('a power cut of all servers just after a return is not taken for a step of the clock', () => {
@@ -109,10 +109,10 @@ test('a power cut of all servers just after a return is not taken for a step of 
   harness.wallMs += hourMs;
   harness.beginTerm();
   electAfter(hourMs);
-  expect(report(gapOf(hourMs, 10_000))).toHaveLength(2);
+  expect(report(downtimeOf(hourMs, 10_000))).toHaveLength(2);
 });
 
-test('a gap is logged although a new leader has moved the cluster time forward during a later absence', () => {
+test('a downtime is logged although a new leader has moved the cluster time forward during a later absence', () => {
   // The first leader has not counted the 20 s without a leader, in which the node was gone. The second leader counts them.
   harness.wallMs += 20_000;
   electAfter(20_000);
@@ -121,43 +121,43 @@ test('a gap is logged although a new leader has moved the cluster time forward d
   harness.beginTerm();
   harness.clusterMs += 20_000;
   harness.alive('web');
-  expect(report(gapOf(33_000, 13_000, { ranForMs: 10_000 }))).toHaveLength(2);
+  expect(report(downtimeOf(33_000, 13_000, { ranForMs: 10_000 }))).toHaveLength(2);
 });
 
 test('a data directory from an old backup does not make a host absent since the backup', () => {
-  expect(report(gapOf(20 * hourMs, 10_000))).toEqual([]);
+  expect(report(downtimeOf(20 * hourMs, 10_000))).toEqual([]);
   electAfter(60_000);
-  const [failed, recovered] = report(gapOf(20 * hourMs, 10_000));
+  const [failed, recovered] = report(downtimeOf(20 * hourMs, 10_000));
   expect(recovered).toMatchObject({ ObservedAt: failed!.ObservedAt, Evidence: null });
 });
 
-test('a gap from before the node joined the catalog is not logged', () => {
+test('a downtime from before the node joined the catalog is not logged', () => {
   harness.failed('web');
   harness.commit({ kind: 'catalog.deregister', v: 1, node: 'web', serviceId: '', checkId: '' });
   harness.alive('web');
-  expect(report(gapOf(60_000, 10_000))).toEqual([]);
+  expect(report(downtimeOf(60_000, 10_000))).toEqual([]);
 });
 
 const killed = { reason: 'agent_killed', kill: { signal: 'SIGKILL', outOfMemory: true } } as const;
 const exitMs = hourMs;
 
-test.each<[string, RunGap[], object | null]>([
-  ['no gap', [], { Absence: 'unreachable' }],
-  ['only an earlier gap', [gapOf(3 * hourMs, 2 * hourMs)], { Absence: 'unreachable' }],
+test.each<[string, Downtime[], object | null]>([
+  ['no downtime', [], { Absence: 'unreachable' }],
+  ['only an earlier downtime', [downtimeOf(3 * hourMs, 2 * hourMs)], { Absence: 'unreachable' }],
   [
     'a kill',
-    [gapOf(exitMs + 9_000, 1_000, killed)],
+    [downtimeOf(exitMs + 9_000, 1_000, killed)],
     { Absence: 'agent_killed', AbsentMs: exitMs + 8_000, Signal: 'SIGKILL', OutOfMemory: true },
   ],
   [
     'a crash, a short run and a kill',
-    [gapOf(exitMs + 9_000, 50_000, { ranForMs: 2_000 }), gapOf(48_000, 1_000, killed)],
+    [downtimeOf(exitMs + 9_000, 50_000, { ranForMs: 2_000 }), downtimeOf(48_000, 1_000, killed)],
     { Absence: 'host_crashed', AbsentMs: exitMs + 8_000 },
   ],
-  ['a reboot long after the network broke', [gapOf(60_000, 1_000)], null],
-  ['a reboot after which the network was broken', [gapOf(exitMs + 9_000, exitMs - 30_000)], null],
-  ['a full disk', [gapOf(exitMs + 9_000, 1_000, { reason: null, isStartKnown: false })], null],
-  ['a last save long before the failure', [gapOf(5 * hourMs, 1_000)], null],
+  ['a reboot long after the network broke', [downtimeOf(60_000, 1_000)], null],
+  ['a reboot after which the network was broken', [downtimeOf(exitMs + 9_000, exitMs - 30_000)], null],
+  ['a full disk', [downtimeOf(exitMs + 9_000, 1_000, { reason: null, isStartKnown: false })], null],
+  ['a last save long before the failure', [downtimeOf(5 * hourMs, 1_000)], null],
 ])('the reason for a failure an hour ago, with %s', (_, gaps, expected) => {
   harness.failed('web');
   harness.wallMs += hourMs;
@@ -168,14 +168,14 @@ test('a kill does not explain an absence in which the host also lost power', () 
   harness.failed('web');
   harness.wallMs += hourMs;
   const gaps = [
-    gapOf(hourMs + 9_000, hourMs - 5_000, { ...killed, ranForMs: 1_000 }),
-    gapOf(hourMs - 6_000, 0),
+    downtimeOf(hourMs + 9_000, hourMs - 5_000, { ...killed, ranForMs: 1_000 }),
+    downtimeOf(hourMs - 6_000, 0),
   ];
   expect(explain(gaps)).toEqual({ AbsentMs: hourMs + 9_000 });
 });
 
 test('a client agent cannot rewrite its uptime with a pause that leaders would have noticed', () => {
-  expect(report(gapOf(20 * hourMs, 10_000, { reason: 'paused' }))).toEqual([]);
+  expect(report(downtimeOf(20 * hourMs, 10_000, { reason: 'paused' }))).toEqual([]);
 });
 
 test('after a long crash loop, the absences that the servers no longer remember are not logged again', () => {
@@ -187,7 +187,7 @@ test('after a long crash loop, the absences that the servers no longer remember 
     pass(4_000);
   }
   const untilAgoMs = harness.wallMs - firstReturnWallMs;
-  expect(report(gapOf(untilAgoMs + 30_000, untilAgoMs, { ...killed, ranForMs: 4_000 }))).toEqual([]);
+  expect(report(downtimeOf(untilAgoMs + 30_000, untilAgoMs, { ...killed, ranForMs: 4_000 }))).toEqual([]);
 });
 
 test('an agent that has lost its record does not blame the network', () => {
@@ -199,22 +199,22 @@ test('an agent that has lost its record does not blame the network', () => {
 test('an agent that left, and could not save that, does not say that it crashed', () => {
   harness.commit({ kind: 'node.left', v: 1, node: 'web', life: 1, cause: 'leave' });
   harness.wallMs += 60_000;
-  expect(explain([gapOf(70_000, 0)])).toBeNull();
+  expect(explain([downtimeOf(70_000, 0)])).toBeNull();
 });
 
 test('a node that was reaped still gets its reason, until it is retired', () => {
   harness.failed('web');
   harness.wallMs += 80 * hourMs;
   harness.commit({ kind: 'node.reap', v: 1, node: 'web', life: 1 });
-  expect(explain([gapOf(80 * hourMs + 9_000, 0)])).toMatchObject({ Absence: 'host_crashed' });
+  expect(explain([downtimeOf(80 * hourMs + 9_000, 0)])).toMatchObject({ Absence: 'host_crashed' });
   harness.commit({ kind: 'node.retire', v: 1, node: 'web', isLeaving: false });
   expect(harness.fsm.state.nodeExits.size).toBe(0);
 });
 
-test('a short gap with an unknown start is logged once if the host has booted, and otherwise not at all', () => {
-  const gap = gapOf(22_000, 10_000, { reason: null, isStartKnown: false });
-  expect(report(gap)).toEqual([]);
-  const withBoot = { ...gap, hasBooted: true };
+test('a short downtime with an unknown start is logged once if the host has booted, and otherwise not at all', () => {
+  const downtime = downtimeOf(22_000, 10_000, { reason: null, isStartKnown: false });
+  expect(report(downtime)).toEqual([]);
+  const withBoot = { ...downtime, hasBooted: true };
   expect(report(withBoot).map(({ Kind }) => Kind)).toEqual(['node.failed', 'node.recovered']);
   expect(report(withBoot)).toEqual([]);
 });
@@ -232,7 +232,7 @@ test.each([
     evidence: { ...noEvidence, Reason: 'refused' },
   });
   pass(20_000);
-  expect(explain([gapOf(30_000, 0, { hasBooted: true, uptimeMs })])).toEqual({
+  expect(explain([downtimeOf(30_000, 0, { hasBooted: true, uptimeMs })])).toEqual({
     Absence: reason,
     AbsentMs: 30_000,
   });

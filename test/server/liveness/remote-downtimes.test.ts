@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { RunGap } from '../../../proto/schema/rpc/liveness.ts';
-import { absenceCommand, explainReturn } from '../../../server/liveness/gaps.ts';
+import type { Downtime } from '../../../proto/schema/rpc/liveness.ts';
+import { absenceCommand, explainReturn } from '../../../server/liveness/downtimes.ts';
 import { addRemote, harnessAtLevel2, remoteIdentityOf } from './remote-fixtures.ts';
 
 /** A remote host that has been alive for a day. All times of a test count from then, in seconds. */
@@ -10,7 +10,7 @@ function remoteHost(settings = {}) {
   const { state } = harness.fsm;
   const zeroWallMs = harness.wallMs + 86_400_000;
   const wallMsAt = (seconds: number) => zeroWallMs + seconds * 1_000;
-  const gapAt = (now: number, from: number, until: number, fields: Partial<RunGap>): RunGap => ({
+  const downtimeAt = (now: number, from: number, until: number, fields: Partial<Downtime>): Downtime => ({
     fromAgoMs: (now - from) * 1_000,
     untilAgoMs: (now - until) * 1_000,
     ranForMs: (now - until) * 1_000,
@@ -35,20 +35,20 @@ function remoteHost(settings = {}) {
       });
     },
     returnAt(now: number, from: number, until: number) {
-      const report = { recordedForMs: 1e9, gaps: [gapAt(now, from, until, {})] };
+      const report = { recordedForMs: 1e9, gaps: [downtimeAt(now, from, until, {})] };
       const evidence = explainReturn(state, 'r1', report, wallMsAt(now));
       harness.wallMs = wallMsAt(now - 1);
       harness.alive('r1');
       return evidence;
     },
-    reportAt: (now: number, from: number, until: number, fields: Partial<RunGap> = {}) =>
-      absenceCommand(state, state.catalog.node('r1')!, gapAt(now, from, until, fields), wallMsAt(now)),
+    reportAt: (now: number, from: number, until: number, fields: Partial<Downtime> = {}) =>
+      absenceCommand(state, state.catalog.node('r1')!, downtimeAt(now, from, until, fields), wallMsAt(now)),
   };
 }
 
 const killed = { reason: 'agent_killed', hasBooted: false } as const;
 
-test('a gap shorter than failed_after is logged only after a boot or an orderly stop', () => {
+test('a downtime shorter than failed_after is logged only after a boot or an orderly stop', () => {
   const host = remoteHost();
   expect(host.reportAt(50, 0, 30, killed)).toBeNull();
   expect(host.reportAt(50, 0, 30)).toMatchObject({ state: 'failed', evidence: { AbsentMs: 30_000 } });
@@ -56,9 +56,9 @@ test('a gap shorter than failed_after is logged only after a boot or an orderly 
   expect(host.reportAt(90, 0, 70, killed)).toMatchObject({ state: 'failed' });
 });
 
-test('with a long failed_after, the servers believe a long gap that they have not noticed', () => {
-  const gap = remoteHost({ failedAfterMs: 3_600_000 }).reportAt(1_820, 0, 1_800);
-  expect(gap).toMatchObject({ evidence: { Absence: 'host_crashed', AbsentMs: 1_800_000 } });
+test('with a long failed_after, the servers believe a long downtime that they have not noticed', () => {
+  const downtime = remoteHost({ failedAfterMs: 3_600_000 }).reportAt(1_820, 0, 1_800);
+  expect(downtime).toMatchObject({ evidence: { Absence: 'host_crashed', AbsentMs: 1_800_000 } });
 });
 
 test('a host that sleeps is never logged as failed', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { watchRotation } from '../../../agent/cli/watch-key-rotation.ts';
+import { followRotation } from '../../../agent/cli/follow-key-rotation.ts';
 import type { Rotation } from '../../../agent/http/consul/keyring-schemas.ts';
 
 test('each step and reason is printed once, without control characters, until the rotation has ended', async () => {
@@ -14,7 +14,7 @@ test('each step and reason is printed once, without control characters, until th
   ];
   const lines: string[] = [];
   const waits: number[] = [];
-  const end = await watchRotation(
+  const end = await followRotation(
     async () => states.shift()!,
     async (line) => void lines.push(line),
     async (ms) => waits.push(ms),

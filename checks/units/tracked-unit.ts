@@ -21,7 +21,7 @@ const hungAfterMsMin = 60_000;
 const hungAfterMsMax = 7 * 86_400_000;
 const keepsRestarting = 'it keeps restarting';
 
-export class WatchedUnit {
+export class TrackedUnit {
   #crashes: Crashes | null = null;
   #downSinceMs: number | null;
   #changingSinceMs: number | null = null;

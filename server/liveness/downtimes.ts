@@ -1,12 +1,12 @@
 /**
- * Compares the event log with an agent's gaps: the times in which the agent did not run, according to its own record
- * (`agent/server-client/run-history.ts`). A gap either explains an absence that a leader has logged, or is logged as a new absence if no
+ * Compares the event log with an agent's downtimes: the times in which the agent did not run, according to its own record
+ * (`agent/server-client/run-history.ts`). A downtime either explains an absence that a leader has logged, or is logged as a new absence if no
  * leader has noticed that the agent was gone.
  */
 import type { AbsenceEvidence } from '../../proto/schema/absence.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
-import type { RunGap, RunReport } from '../../proto/schema/rpc/liveness.ts';
+import type { Downtime, RunReport } from '../../proto/schema/rpc/liveness.ts';
 import { isReturnRecorded, type NodeExit } from '../fsm/catalog/node-exits.ts';
 import type { CommandBody } from '../fsm/command.ts';
 import type { State } from '../fsm/state.ts';
@@ -31,10 +31,10 @@ const returnMs = 60_000;
 const lateExitMs = 5_000;
 /** The time allowed for an agent's report to reach the leader. The report says "5 s ago", so the leader dates it this much too late. */
 const transitMs = 1_000;
-/** An agent dates a crash by its last save, and talks to the servers before its run begins. So it can be heard this far inside a gap. */
-const heardInGapMs = 10_000;
+/** An agent dates a crash by its last save, and talks to the servers before its run begins. So it can be heard this far inside a downtime. */
+const heardInDowntimeMs = 10_000;
 /** The longest time from the last contact with a remote agent to the moment at which its host or its link fails. */
-const pingGapMs = 25_000;
+const contactToFailureMs = 25_000;
 
 /** How much longer than gossip the servers may need to notice that this host is gone or back. Elections can double `remote.failed_after`. */
 function remoteDelayMs({ catalog }: Log, node: string): number {
@@ -42,7 +42,7 @@ function remoteDelayMs({ catalog }: Log, node: string): number {
 }
 
 /**
- * Returns the ages between which a gap must lie to explain an absence: the gap must end after `endAgoMs`, and begin before `startAgoMs`.
+ * Returns the ages between which a downtime must lie to explain an absence: the downtime must end after `endAgoMs`, and begin before `startAgoMs`.
  * A silent remote host is logged as gone long after its last contact. By then, the host may have booted and be waiting for its router.
  */
 function boundsOf({ catalog }: Log, node: string, absence: Absence, wallMs: number) {
@@ -51,7 +51,7 @@ function boundsOf({ catalog }: Log, node: string, absence: Absence, wallMs: numb
   if (remote === undefined || absence.state === 'left')
     return { endAgoMs: exitAgoMs + lateExitMs, startAgoMs: exitAgoMs - transitMs };
   const silentAgoMs = wallMs - (absence.contactWallMs ?? absence.goneWallMs - remote.failedAfterMs);
-  return { endAgoMs: silentAgoMs, startAgoMs: Math.max(exitAgoMs - transitMs, silentAgoMs - pingGapMs) };
+  return { endAgoMs: silentAgoMs, startAgoMs: Math.max(exitAgoMs - transitMs, silentAgoMs - contactToFailureMs) };
 }
 
 /**
@@ -79,11 +79,11 @@ export function explainReturn(
       AbsentMs: Math.round(Math.max(exitAgoMs, wallMs - absence.contactWallMs)),
     };
   }
-  // Find the gap during which the node was logged as gone. Later gaps belong to the same absence, because no leader saw the agent run
+  // Find the downtime during which the node was logged as gone. Later downtimes belong to the same absence, because no leader saw the agent run
   // between them.
   // A remote agent that is stopped while it has no connection cannot say so, and is logged as failed during that stop.
   const first = overlapping.findLast(
-    (gap) => gap.fromAgoMs >= (isOrderlyStop(gap) ? exitAgoMs - transitMs : startAgoMs),
+    (downtime) => downtime.fromAgoMs >= (isOrderlyStop(downtime) ? exitAgoMs - transitMs : startAgoMs),
   );
   if (first === undefined || !isStartCredible(log, node, first, absence.goneWallMs, wallMs)) return null;
   if (absence.state === 'left' && first.state !== 'left') return null;
@@ -96,7 +96,7 @@ export function explainReturn(
   if (ranUnseenMs > unseenMsMax(log, node, absence, merged)) return null;
   const whole = { ...first, untilAgoMs: merged.at(-1)!.untilAgoMs };
   const isReasonWrong =
-    merged.some((gap) => contradicts(gap, first)) || hasHostOutlivedAgent(absence, first, wallMs);
+    merged.some((downtime) => contradicts(downtime, first)) || hasHostOutlivedAgent(absence, first, wallMs);
   const evidence = evidenceOf(isReasonWrong ? { ...whole, reason: null, kill: null } : whole);
   const isWhole = first.fromAgoMs >= startAgoMs;
   if (isWhole && mayStateDurations(log, wallMs) && !wasHeardDuring(absence, first, wallMs)) return evidence;
@@ -104,15 +104,15 @@ export function explainReturn(
   return reason.Absence === undefined ? null : reason;
 }
 
-function isOrderlyStop({ reason }: RunGap): boolean {
+function isOrderlyStop({ reason }: Downtime): boolean {
   return reason === 'agent_restarted' || reason === 'host_rebooted';
 }
 
 /**
  * For how long an agent may have run without being seen, if its `gaps` are to explain its absence. A remote host whose agent has run
- * unheard for `remote.failed_after` would have failed without any gap. But a host that has booted may have waited for its router.
+ * unheard for `remote.failed_after` would have failed without any downtime. But a host that has booted may have waited for its router.
  */
-function unseenMsMax(log: Log, node: string, absence: Absence, gaps: readonly RunGap[]): number {
+function unseenMsMax(log: Log, node: string, absence: Absence, gaps: readonly Downtime[]): number {
   const remote = log.catalog.node(node)?.remote;
   if (remote !== undefined && absence.state === 'failed' && !gaps.some(({ hasBooted }) => hasBooted))
     return remote.failedAfterMs;
@@ -123,26 +123,26 @@ function unseenMsMax(log: Log, node: string, absence: Absence, gaps: readonly Ru
  * Whether the host still answered after its agent had ended. An agent that was killed some time before a reboot cannot tell that
  * from a power cut. A closed port between the boot and the start of the agent proves nothing.
  */
-function hasHostOutlivedAgent({ refusedWallMs }: Absence, gap: RunGap, wallMs: number): boolean {
-  if (gap.reason !== 'host_crashed' || refusedWallMs === undefined) return false;
-  const bootedAgoMs = gap.untilAgoMs + (gap.uptimeMs ?? 0);
-  return bootedAgoMs > gap.fromAgoMs + transitMs || wallMs - refusedWallMs > bootedAgoMs + transitMs;
+function hasHostOutlivedAgent({ refusedWallMs }: Absence, downtime: Downtime, wallMs: number): boolean {
+  if (downtime.reason !== 'host_crashed' || refusedWallMs === undefined) return false;
+  const bootedAgoMs = downtime.untilAgoMs + (downtime.uptimeMs ?? 0);
+  return bootedAgoMs > downtime.fromAgoMs + transitMs || wallMs - refusedWallMs > bootedAgoMs + transitMs;
 }
 
 /** Whether a server heard from the agent while the host was said to be off. The host has then booted with a clock that is ahead. */
-function wasHeardDuring({ contactWallMs }: Absence, gap: RunGap, wallMs: number): boolean {
-  if (!gap.hasBooted || contactWallMs === undefined) return false;
+function wasHeardDuring({ contactWallMs }: Absence, downtime: Downtime, wallMs: number): boolean {
+  if (!downtime.hasBooted || contactWallMs === undefined) return false;
   const contactAgoMs = wallMs - contactWallMs;
-  return contactAgoMs < gap.fromAgoMs - heardInGapMs && contactAgoMs > gap.untilAgoMs + heardInGapMs;
+  return contactAgoMs < downtime.fromAgoMs - heardInDowntimeMs && contactAgoMs > downtime.untilAgoMs + heardInDowntimeMs;
 }
 
 /**
- * Whether a later gap makes the reason of the first gap untrue for the whole absence. For example, an agent is killed, runs for a second,
+ * Whether a later downtime makes the reason of the first downtime untrue for the whole absence. For example, an agent is killed, runs for a second,
  * and then its host is off for three hours.
  */
-function contradicts(later: RunGap, first: RunGap): boolean {
-  const hasBooted = ({ reason }: RunGap) => reason === 'host_crashed' || reason === 'host_rebooted';
-  const lengthMs = ({ fromAgoMs, untilAgoMs }: RunGap) => fromAgoMs - untilAgoMs;
+function contradicts(later: Downtime, first: Downtime): boolean {
+  const hasBooted = ({ reason }: Downtime) => reason === 'host_crashed' || reason === 'host_rebooted';
+  const lengthMs = ({ fromAgoMs, untilAgoMs }: Downtime) => fromAgoMs - untilAgoMs;
   if (later.reason === first.reason) return false;
   return lengthMs(later) > lengthMs(first) || (hasBooted(later) && !hasBooted(first));
 }
@@ -151,30 +151,30 @@ function contradicts(later: RunGap, first: RunGap): boolean {
  * Returns the command that logs a time in which the agent of an alive node did not run. Returns null if the event log already has that
  * absence, if the absence ended before the node joined or is too short for a remote host, or if the reported times are not credible.
  */
-export function absenceCommand(log: Log, row: NodeRow, gap: RunGap, wallMs: number): CommandBody | null {
+export function absenceCommand(log: Log, row: NodeRow, downtime: Downtime, wallMs: number): CommandBody | null {
   const { name: node, id: nodeId, remote } = row;
   // A remote host may be silent for `remote.failed_after`. A boot or an orderly stop is logged however short it was.
-  const isShort = gap.fromAgoMs - gap.untilAgoMs < (remote?.failedAfterMs ?? 0);
-  if (isShort && gap.state === 'failed' && gap.isStartKnown && !gap.hasBooted) return null;
-  const goneWallMs = wallMsOf(gap.fromAgoMs, wallMs);
-  const returnedWallMs = wallMsOf(gap.untilAgoMs, wallMs);
-  // A failure that was logged just after the agent's restart belongs to this gap, unless the agent had already stopped again.
-  const slackMs = Math.max(transitMs, Math.min(lateExitMs + remoteDelayMs(log, node), gap.ranForMs));
+  const isShort = downtime.fromAgoMs - downtime.untilAgoMs < (remote?.failedAfterMs ?? 0);
+  if (isShort && downtime.state === 'failed' && downtime.isStartKnown && !downtime.hasBooted) return null;
+  const goneWallMs = wallMsOf(downtime.fromAgoMs, wallMs);
+  const returnedWallMs = wallMsOf(downtime.untilAgoMs, wallMs);
+  // A failure that was logged just after the agent's restart belongs to this downtime, unless the agent had already stopped again.
+  const slackMs = Math.max(transitMs, Math.min(lateExitMs + remoteDelayMs(log, node), downtime.ranForMs));
   if (isReturnRecorded(log, node, returnedWallMs, slackMs) || isBeforeJoin(log, node, returnedWallMs))
     return null;
-  const state = remote?.sleeps ? 'left' : gap.state;
+  const state = remote?.sleeps ? 'left' : downtime.state;
   const command = { kind: 'node.absence', v: 1, node, nodeId, state, returnedWallMs } as const;
-  if (isStartCredible(log, node, gap, returnedWallMs, wallMs))
-    return { ...command, goneWallMs, evidence: { ...evidenceOf(gap) } };
-  // The start time of the gap is unknown, so the gap may have been a quick restart. A leader would have noticed a long absence, so the
-  // gap is logged only if there was no leader shortly before its end, or if the host has booted, which is logged however short it was.
+  if (isStartCredible(log, node, downtime, returnedWallMs, wallMs))
+    return { ...command, goneWallMs, evidence: { ...evidenceOf(downtime) } };
+  // The start time of the downtime is unknown, so the downtime may have been a quick restart. A leader would have noticed a long absence, so the
+  // downtime is logged only if there was no leader shortly before its end, or if the host has booted, which is logged however short it was.
   const wasLeaderless = log.leaderless.some(
     ([fromWallMs, untilWallMs]) => fromWallMs <= returnedWallMs && untilWallMs >= returnedWallMs - noticedMs,
   );
-  return wasLeaderless || gap.hasBooted ? { ...command, goneWallMs: returnedWallMs, evidence: null } : null;
+  return wasLeaderless || downtime.hasBooted ? { ...command, goneWallMs: returnedWallMs, evidence: null } : null;
 }
 
-function evidenceOf({ reason, kill, fromAgoMs, untilAgoMs }: RunGap): AbsenceEvidence {
+function evidenceOf({ reason, kill, fromAgoMs, untilAgoMs }: Downtime): AbsenceEvidence {
   return {
     ...(reason !== null && { Absence: reason }),
     AbsentMs: fromAgoMs - untilAgoMs,
@@ -190,14 +190,14 @@ function evidenceOf({ reason, kill, fromAgoMs, untilAgoMs }: RunGap): AbsenceEvi
 function isStartCredible(
   log: Log,
   node: string,
-  gap: RunGap,
+  downtime: Downtime,
   aliveUntilWallMs: number,
   wallMs: number,
 ): boolean {
   // A single server remains the leader during its own pause, however long, so no leader could have logged that pause.
-  if (gap.reason === 'paused' && log.servers.has(log.catalog.node(node)?.id ?? '')) return true;
-  const unnoticedMs = timeWithLeaderMs(log, wallMs - gap.fromAgoMs, aliveUntilWallMs);
-  return gap.isStartKnown && unnoticedMs <= noticedMs + remoteDelayMs(log, node);
+  if (downtime.reason === 'paused' && log.servers.has(log.catalog.node(node)?.id ?? '')) return true;
+  const unnoticedMs = timeWithLeaderMs(log, wallMs - downtime.fromAgoMs, aliveUntilWallMs);
+  return downtime.isStartKnown && unnoticedMs <= noticedMs + remoteDelayMs(log, node);
 }
 
 /**

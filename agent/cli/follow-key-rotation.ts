@@ -12,7 +12,7 @@ const steps: Readonly<Record<string, string>> = {
 };
 
 /** Prints each step, and each reason for a delay, once. Resolves when the rotation has ended or was interrupted. */
-export async function watchRotation(
+export async function followRotation(
   read: () => Promise<Rotation>,
   print: (line: string) => Promise<void>,
   wait: (ms: number) => Promise<unknown> = sleep,

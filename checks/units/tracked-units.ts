@@ -16,7 +16,7 @@ import { timerNamesOf } from './purpose.ts';
 import { lacksNextTime } from './stalled-timer.ts';
 import { periodMsOf } from './timer-period.ts';
 import { UnitMemory } from './unit-memory.ts';
-import { WatchedUnit } from './watched-unit.ts';
+import { TrackedUnit } from './tracked-unit.ts';
 
 /** The list of units does not show that a timer could not start its job, or that a listed unit was enabled. */
 const readJobAgainMsMax = 30 * 60_000;
@@ -25,7 +25,7 @@ const readInactiveAgainMs = 60 * 60_000;
 interface Entry {
   /** The states of the unit in the list, or '' if systemd has unloaded the unit. */
   readonly listed: string;
-  readonly watched: WatchedUnit;
+  readonly tracked: TrackedUnit;
   /** When the properties must be read again, even if `listed` stays the same. */
   readAtMs: number;
   /** The socket whose properties show whether the unit serves one connection. */
@@ -34,7 +34,7 @@ interface Entry {
   item: ItemResult | null;
 }
 
-export class WatchedUnits {
+export class TrackedUnits {
   readonly #matches: (...names: string[]) => boolean;
   readonly #memory: UnitMemory;
   #entries = new Map<string, Entry>();
@@ -115,7 +115,7 @@ export class WatchedUnits {
       this.#memory.records.get(name) === undefined;
     return {
       listed,
-      watched: before?.watched ?? new WatchedUnit(this.#bootId === null),
+      tracked: before?.tracked ?? new TrackedUnit(this.#bootId === null),
       readAtMs: isPlain ? Number.POSITIVE_INFINITY : 0,
       socket: possibleSocketOf(name),
       item: unit ? { name, ...passing(`Unit ${name}: ${listed}`, { isInconclusive: !isPlain }) } : null,
@@ -125,7 +125,7 @@ export class WatchedUnits {
   #judgeUnit(entry: Entry, unit: Unit, host: HostState): void {
     const name = unit.Id;
     const history = this.#memory.of(name);
-    const observation = entry.watched.observe(unit, host, history);
+    const observation = entry.tracked.observe(unit, host, history);
     const { state } = observation;
     const output = `Unit ${name}: ${observation.output}`;
     if (state === 'removed') {
@@ -143,7 +143,7 @@ export class WatchedUnits {
     const differsFromList = entry.listed !== '' && !output.includes(entry.listed);
     const isFailing = entry.item !== null && entry.item.status !== 'passing';
     entry.readAtMs =
-      isFailing || differsFromList || entry.watched.mayChangeUnseen ? 0 : nextReadMs(unit, host);
+      isFailing || differsFromList || entry.tracked.mayChangeUnseen ? 0 : nextReadMs(unit, host);
   }
 }
 

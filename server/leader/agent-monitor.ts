@@ -37,7 +37,7 @@ const hintMs = 20_000;
 const stallCalls = 2;
 const serverTimeoutMs = 1_500;
 
-export class AgentWatch {
+export class AgentMonitor {
   readonly #leader: LeaderContext;
   readonly #presenceOf: PresenceOf;
   /** Agents cannot sync while this server is paused, so that time does not count against them. */
@@ -120,7 +120,7 @@ export class AgentWatch {
     // know more gossip members than this server does.
     const timeoutMs = 2 * compareIntervalMs * scaleFactor(2 * (enrollment ? names.length : members.size));
     const passedMs = this.#running.lapMs();
-    const watched = new Set<string>();
+    const monitored = new Set<string>();
     yield* forEachSliced(names, (name) => {
       const member = members.get(name);
       const row = this.#aliveRow(name);
@@ -129,13 +129,13 @@ export class AgentWatch {
       const limitMs = row.remote ? 2 * (remoteCompareIntervalMs + row.remote.failedAfterMs) : timeoutMs;
       const remainingMs = (this.#remainingMs.get(row.name) ?? limitMs) - passedMs;
       this.#remainingMs.set(row.name, remainingMs);
-      watched.add(row.name);
+      monitored.add(row.name);
       if (remainingMs < 0) void this.#countOverdue(row);
       else if (member && !row.remote && this.#countMissingChange(member, passedMs) >= hintMs)
         void this.#verifyUnsynced(row.name);
     });
     for (const byNode of [this.#remainingMs, this.#overdueTicks, this.#hints, this.#compared])
-      yield* forEachSliced(byNode.keys(), (node) => watched.has(node) || byNode.delete(node));
+      yield* forEachSliced(byNode.keys(), (node) => monitored.has(node) || byNode.delete(node));
   }
 
   /**

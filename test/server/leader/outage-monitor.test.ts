@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { CommandBody } from '../../../server/fsm/command.ts';
 import type { LeaderContext } from '../../../server/leader/context.ts';
-import { watchOutages } from '../../../server/leader/outage-watch.ts';
+import { monitorOutages } from '../../../server/leader/outage-monitor.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
 import { FsmHarness } from '../fsm-harness.ts';
@@ -96,7 +96,7 @@ test('failures count toward an outage even if their events left the memory befor
   };
   set('passing', 0, 40);
   const stop = new AbortController();
-  void watchOutages(leader as unknown as LeaderContext, stop.signal);
+  void monitorOutages(leader as unknown as LeaderContext, stop.signal);
   set('critical', 0, 5);
   await clock.settleFor(1_500);
   expect(cluster.fsm.state.outages.size).toBe(0);
