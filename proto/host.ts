@@ -176,3 +176,12 @@ export interface SpawnRequest {
 export interface Spawner {
   run(request: SpawnRequest): Promise<SpawnResult>;
 }
+
+/** Handle for one value that `PersistedValues` keeps on disk. */
+export interface StoredValue<T> {
+  read(): T | undefined;
+  /** Sets the value and writes it to disk in the background. */
+  write(value: T): void;
+  /** Writes the newest value at once. Resolves when it is on disk or could not be written. */
+  saved(): Promise<void>;
+}

@@ -3,7 +3,7 @@
  * as `consul acl set-agent-token` does. Tokens from the API are saved on disk if `acl.enable_token_persistence` is set.
  */
 import type { AclTokens } from '../config/agent-config.ts';
-import type { StoredValue } from '../local/registrations.ts';
+import type { StoredValue } from '../../proto/host.ts';
 
 /** Maps the token names of the HTTP API, including Consul's older names, to the keys of `AclTokens`. */
 const kinds: ReadonlyMap<string, keyof AclTokens> = new Map([

@@ -6,7 +6,7 @@
 import type { Clock } from '../../proto/host.ts';
 import type { ResolvedToken } from '../../proto/rpc.ts';
 import type { PolicyRule } from '../../proto/schema/acl.ts';
-import type { StoredValue } from '../local/registrations.ts';
+import type { StoredValue } from '../../proto/host.ts';
 
 /** Maximum number of saved tokens, besides the host's own. The token that was saved longest ago is dropped first. */
 const tokensMax = 64;

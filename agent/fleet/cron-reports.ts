@@ -11,7 +11,7 @@ import { sleep } from '../../proto/notifier.ts';
 import type { ParamsOf, Rpc } from '../../proto/rpc.ts';
 import { hasSecretForm } from '../../proto/text/own-secrets.ts';
 import { makeUuid } from '../../proto/text/uuid.ts';
-import type { StoredValue } from '../local/registrations.ts';
+import type { StoredValue } from '../../proto/host.ts';
 
 /**
  * One report that a cron job has sent to the agent. `cron.ping` in `proto/schema/rpc/fleet.ts` explains the

@@ -19,9 +19,9 @@ import type { AgentIdentity } from '../../proto/schema/journal.ts';
 import type { AgentWork } from '../../proto/schema/rpc/fleet.ts';
 import { Backoff } from '../../proto/tasks.ts';
 import { makeUuid } from '../../proto/text/uuid.ts';
-import type { StoredValue } from '../local/registrations.ts';
 import { admit } from './admit.ts';
 import { type SlowLink, type TargetCheck, TargetChecks } from './target-checks.ts';
+import type { StoredValue } from '../../proto/host.ts';
 
 /**
  * How often the agent fetches its checks from the leader even if its server has announced no change, because that

@@ -5,8 +5,8 @@
  * everything fails does not overload the cluster.
  */
 import type { Clock, Timer } from '../../proto/host.ts';
-import type { StatusTransition } from '../local/local-state.ts';
 import { checkEventName, encodeCheckEvent } from './check-event.ts';
+import type { StatusTransition } from '../../proto/schema/status-transition.ts';
 
 export interface CheckEventSenderPorts {
   readonly node: string;

@@ -6,8 +6,8 @@
 import { checkStatuses } from '../../proto/schema/constants.ts';
 import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import { isIntegerIn, isOneOf, isRecord, isStringOfLength } from '../../proto/type-guards.ts';
-import type { StatusCause } from '../local/local-state.ts';
 import { ownEventPrefix } from './user-events.ts';
+import type { StatusCause } from '../../proto/schema/status-transition.ts';
 
 export const checkEventName = `${ownEventPrefix}check`;
 

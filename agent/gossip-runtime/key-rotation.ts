@@ -16,7 +16,7 @@ import type { Clock, Random } from '../../proto/host.ts';
 import { sleep } from '../../proto/notifier.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import type { Member } from '../gossip/membership.ts';
-import type { StoredValue } from '../local/registrations.ts';
+import type { StoredValue } from '../../proto/host.ts';
 
 /** A running or interrupted rotation. */
 export interface SavedRotation {

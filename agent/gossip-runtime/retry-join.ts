@@ -9,14 +9,18 @@ import type { Clock } from '../../proto/host.ts';
 import type { Logger } from '../../proto/logger.ts';
 import { sleep } from '../../proto/notifier.ts';
 import { Backoff } from '../../proto/tasks.ts';
-import type { AgentConfig } from '../config/agent-config.ts';
 import type { JoinResult } from '../gossip/membership.ts';
 
 const firstRetryMs = 1_000;
 /** How often an agent that has no address to join logs a warning. */
 const aloneLogMs = 10 * 60_000;
 
-type JoinConfig = Pick<AgentConfig, 'startJoin' | 'retryJoin' | 'retryIntervalMs' | 'server'>;
+interface JoinConfig {
+  readonly startJoin: readonly string[];
+  readonly retryJoin: readonly string[];
+  readonly retryIntervalMs: number;
+  readonly server: boolean;
+}
 
 export interface RetryJoinGossip {
   join(addresses: readonly string[]): Promise<JoinResult>;

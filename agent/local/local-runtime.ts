@@ -23,8 +23,9 @@ import { LocalServices, type LocalServicesPorts, type LocalSettings } from './lo
 import { LocalState, type PersistedRows } from './local-state.ts';
 import type { SavedMaintenance } from './maintenance.ts';
 import { PersistedValues } from './persisted-values.ts';
-import { type ApiRegistrations, Registrations, type StoredValue } from './registrations.ts';
+import { type ApiRegistrations, Registrations } from './registrations.ts';
 import { JournalReplay, reconcileCheckStates } from './restore-state.ts';
+import type { StoredValue } from '../../proto/host.ts';
 
 /**
  * How often the check states are saved. A crash loses the success and failure counts since the last save. It loses no

@@ -11,6 +11,8 @@ import type { JournalDraft } from '../../proto/schema/journal.ts';
 import { cutToLength } from '../../proto/schema/limits.ts';
 import type { CheckStatus } from '../../proto/schema/status.ts';
 import { withKeys } from '../../proto/with-keys.ts';
+import type { StatusCause } from '../../proto/schema/status-transition.ts';
+import type { StatusTransition } from '../../proto/schema/status-transition.ts';
 
 export interface LocalStatePorts {
   /** The current time in Unix milliseconds. */
@@ -34,19 +36,6 @@ export interface PersistedRows {
   readonly revision?: number;
 }
 
-export type StatusCause = 'check' | 'ttl' | 'stale' | 'operator';
-
-export interface StatusTransition {
-  readonly check: OwnCheck;
-  /** Name of the check's service; '' for a node-level check. */
-  readonly serviceName: string;
-  readonly from: OwnCheck['status'];
-  readonly to: CheckStatus;
-  readonly output: string;
-  readonly cause: StatusCause;
-  /** Time of the change, in Unix milliseconds. */
-  readonly observedAtWallMs: number;
-}
 
 /** Called after a check has changed. `check` is undefined if the check was removed. */
 export type CheckListener = (id: string, check: OwnCheck | undefined) => void;

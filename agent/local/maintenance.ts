@@ -14,7 +14,7 @@ import { builtInChecks, builtInRow, isMaintenanceId } from '../../proto/schema/b
 import type { OwnCheck } from '../../proto/schema/catalog.ts';
 import { clockSetMs } from '../../proto/schema/constants.ts';
 import type { LocalState } from './local-state.ts';
-import type { StoredValue } from './registrations.ts';
+import type { StoredValue } from '../../proto/host.ts';
 
 type TimeLimit = NonNullable<OwnCheck['definition']['TimeLimit']>;
 

@@ -10,7 +10,7 @@ import type { Clock, Disk, Timer } from '../../proto/host.ts';
 import { readJson, writeFileAtomically } from '../../proto/store/atomic-file.ts';
 import { readError, writeError } from '../../proto/store/disk-errors.ts';
 import { partsWithChecksum, verifiedContent, wrongChecksumText } from '../../proto/store/json-checksum.ts';
-import type { StoredValue } from './registrations.ts';
+import type { StoredValue } from '../../proto/host.ts';
 
 export interface PersistedValuesOptions {
   /** Minimum time between two writes of a value, in milliseconds. Default 1,000. */

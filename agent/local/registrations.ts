@@ -3,18 +3,11 @@
  * or `rollcall apply`. Definitions from API clients are saved, so that they survive a restart.
  */
 import type { CheckDefinition, ServiceDefinition } from '../../proto/schema/definitions.ts';
+import type { StoredValue } from '../../proto/host.ts';
 
 /** `default` is the unchanged `checks.yaml` of the package, and `file` any other configuration file. */
 export type Source = 'file' | 'api' | 'fleet' | 'default';
 
-/** Handle for one value that `PersistedValues` keeps on disk. */
-export interface StoredValue<T> {
-  read(): T | undefined;
-  /** Sets the value and writes it to disk in the background. */
-  write(value: T): void;
-  /** Writes the newest value at once. Resolves when it is on disk or could not be written. */
-  saved(): Promise<void>;
-}
 
 export interface ApiRegistrations {
   readonly services: readonly ServiceDefinition[];

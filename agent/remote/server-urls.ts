@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Random } from '../../proto/host.ts';
 import { hashOfUrls } from '../../proto/remote/ping.ts';
-import type { StoredValue } from '../local/registrations.ts';
+import type { StoredValue } from '../../proto/host.ts';
 
 export class ServerUrls {
   readonly #configured: readonly string[];

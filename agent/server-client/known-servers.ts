@@ -5,8 +5,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import type { Member, Membership } from '../gossip/membership.ts';
 import { serverAddressFromTags } from '../gossip-runtime/member-tags.ts';
-import type { StoredValue } from '../local/registrations.ts';
 import type { KnownServer } from './server-pool.ts';
+import type { StoredValue } from '../../proto/host.ts';
 
 /** Maximum number of saved servers, including servers that have failed. */
 const savedMax = 16;

@@ -3,11 +3,7 @@
 import { LocalServices, type LocalSettings } from '../../../agent/local/local-services.ts';
 import { LocalState } from '../../../agent/local/local-state.ts';
 import type { SavedMaintenance } from '../../../agent/local/maintenance.ts';
-import {
-  type ApiRegistrations,
-  Registrations,
-  type StoredValue,
-} from '../../../agent/local/registrations.ts';
+import { type ApiRegistrations, Registrations } from '../../../agent/local/registrations.ts';
 import { CheckRunner } from '../../../checks/runner.ts';
 import type { SavedCheck } from '../../../checks/saved-check.ts';
 import type { Clock } from '../../../proto/host.ts';
@@ -15,6 +11,7 @@ import type { JournalDraft } from '../../../proto/schema/journal.ts';
 import { FakeCheckTypes } from '../../checks/fakes.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { VirtualProcess } from '../../sim/machine/process.ts';
+import type { StoredValue } from '../../../proto/host.ts';
 
 export const noFiles: LocalSettings = {
   services: [],

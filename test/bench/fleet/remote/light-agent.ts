@@ -5,7 +5,6 @@
 import { FleetWork } from '../../../../agent/fleet/fleet-work.ts';
 import { MemoryDisk } from '../../../../agent/host/memory-disk.ts';
 import { LocalState } from '../../../../agent/local/local-state.ts';
-import type { StoredValue } from '../../../../agent/local/registrations.ts';
 import { connectRemote } from '../../../../agent/remote/connect.ts';
 import { LinkHistory } from '../../../../agent/remote/link-history.ts';
 import { RemoteLink } from '../../../../agent/remote/remote-link.ts';
@@ -26,6 +25,7 @@ import { commandLevels, programVersion } from '../../../../proto/version.ts';
 import { checkIds, outputOf, serviceOf } from './checks.ts';
 import { QueueClock } from './connect-queue.ts';
 import type { EnrolledHost } from './enroll.ts';
+import type { StoredValue } from '../../../../proto/host.ts';
 
 /** `hostRandom().unit` calls OpenSSL for each number. */
 const random = { ...hostRandom(), unit: Math.random };
