@@ -1,7 +1,7 @@
 /** The agent's logger. It writes to standard error, because commands write their results to standard output. */
 
 import { pino } from 'pino';
-import type { Logger } from '../proto/logger.ts';
+import type { Logger } from '../proto/runtime/logger.ts';
 import { escapeControlChars, replaceControlChars } from '../proto/text/control-chars.ts';
 import { plainMessage } from '../proto/text/plain-words.ts';
 import { hideOwnSecrets } from '../proto/text/redact.ts';

@@ -3,7 +3,7 @@
  * run mostly uses. Runs start in the order in which they were requested, but a class that has reached its limit does
  * not delay the runs of other classes.
  */
-import type { LightAbortSignal } from '../proto/light-abort.ts';
+import type { LightAbortSignal } from '../proto/runtime/tasks/light-abort.ts';
 
 export type RunClass = 'process' | 'network' | 'host';
 

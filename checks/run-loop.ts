@@ -1,8 +1,8 @@
 /** Runs one check by its schedule, and never twice at the same time. */
 
-import type { CheckMemory } from '../proto/check-host.ts';
-import type { Clock, Timer } from '../proto/host.ts';
-import { LightAbortController } from '../proto/light-abort.ts';
+import type { CheckMemory } from '../proto/runtime/check-host.ts';
+import type { Clock, Timer } from '../proto/runtime/host.ts';
+import { LightAbortController } from '../proto/runtime/tasks/light-abort.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
 import type { ConcurrencyLimiter } from './concurrency-limiter.ts';
 import type { RunReport } from './reports.ts';

@@ -1,9 +1,9 @@
 /** One run of a check. It always ends with a result, even if the check type never returns. */
 
 import { messageOf } from '../proto/errors.ts';
-import type { Clock, Timer } from '../proto/host.ts';
-import type { LightAbortController } from '../proto/light-abort.ts';
-import { afterRunning } from '../proto/running-time.ts';
+import type { Clock, Timer } from '../proto/runtime/host.ts';
+import type { LightAbortController } from '../proto/runtime/tasks/light-abort.ts';
+import { afterRunning } from '../proto/runtime/tasks/running-time.ts';
 import type { CheckDefinition, CheckSpec } from '../proto/schema/definitions.ts';
 import { findOpenFileError } from './open-file-limits.ts';
 import {

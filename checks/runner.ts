@@ -1,6 +1,6 @@
 /** All checks of this agent: adds, replaces and removes them, and limits how many run at the same time. */
 
-import type { Clock } from '../proto/host.ts';
+import type { Clock } from '../proto/runtime/host.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
 import { ConcurrencyLimiter, type ConcurrencyLimits } from './concurrency-limiter.ts';
 import type { ChangeCause, CheckView, RunReport, StatusChange } from './reports.ts';

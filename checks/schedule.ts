@@ -4,7 +4,7 @@
  * so that a new check has a status soon.
  */
 import { assert } from '../proto/assert.ts';
-import { fnvMix, hashText } from '../proto/hash.ts';
+import { fnvMix, hashText } from '../proto/encoding/hash.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
 import { parseCron } from '../proto/text/cron.ts';
 import type { CheckState, Now } from './status-machine.ts';

@@ -3,12 +3,12 @@
  * this node, have no loop; their status is set with `setStatus`.
  */
 
-import type { CheckMemory } from '../proto/check-host.ts';
-import type { Clock, Timer } from '../proto/host.ts';
-import { afterRunning } from '../proto/running-time.ts';
+import type { CheckMemory } from '../proto/runtime/check-host.ts';
+import type { Clock, Timer } from '../proto/runtime/host.ts';
+import { afterRunning } from '../proto/runtime/tasks/running-time.ts';
+import { withKeys } from '../proto/runtime/with-keys.ts';
 import { startPeriodDefaultMs } from '../proto/schema/constants.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
-import { withKeys } from '../proto/with-keys.ts';
 import type { ConcurrencyLimiter } from './concurrency-limiter.ts';
 import { truncateOutput, truncateTtlOutput } from './output-buffer.ts';
 import type { ChangeCause, CheckView, RunReport, StatusChange } from './reports.ts';

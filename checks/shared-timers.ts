@@ -1,5 +1,5 @@
 /** Lets all checks that start at the same time share one timer, so that the process wakes up only once for them. */
-import type { Clock, Timer } from '../proto/host.ts';
+import type { Clock, Timer } from '../proto/runtime/host.ts';
 
 interface Slot {
   readonly timer: Timer;

@@ -3,7 +3,7 @@
 # The error names the claim `nbf`, which the JWT does not have. Both claims are optional (RFC 7519, section 4.1).
 #
 # Seen with Consul 1.8.7 and a JWT that expires in an hour: "500 ... validation failed, token not valid yet (nbf)". With `iat` it is accepted.
-# rollcall accepts both (server/acl/jwt-verifier.ts).
+# rollcall accepts both (server/api/acl/jwt-verifier.ts).
 #
 # Needs Node.js and Debian. The package comes from Debian 11 (bullseye), from the mirror that the host already uses.
 set -eu

@@ -3,7 +3,7 @@
 # exits, even with thousands of free ones. `require()` works again, and so does `import()` in Node.js 24.
 #
 # Seen with Node.js 20.20.2: "import: EMFILE, later EMFILE"; with Node.js 24.9.0: "import: EMFILE, later loaded".
-# rollcall imports modules only while it can open files (proto/open-files.ts).
+# rollcall imports modules only while it can open files (proto/runtime/open-files.ts).
 set -eu
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT

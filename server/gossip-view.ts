@@ -1,7 +1,7 @@
 /** The servers' view of gossip. The agent implements it, so that `server/` does not import `agent/`. */
 
-import type { Endpoint } from '../proto/host.ts';
-import type { Observation } from '../proto/rpc.ts';
+import type { Observation } from '../proto/rpc/rpc.ts';
+import type { Endpoint } from '../proto/runtime/host.ts';
 import { isReachable, type MemberState, type PingResult } from '../proto/schema/member-report.ts';
 
 /** What a server announces in its gossip tags. */

@@ -1,12 +1,12 @@
 /** What a server needs from the network and the data directory. */
 
-import type { Endpoint } from '../proto/host.ts';
-import type { RaftMessage, ServerId } from '../proto/raft.ts';
+import type { RaftMessage, ServerId } from '../proto/raft/raft.ts';
 import type { HandshakeHost } from '../proto/rpc/handshake/handshake.ts';
-import type { CallOptions, Rpc, RpcCalls, RpcHandlers, RpcPeer } from '../proto/rpc.ts';
+import type { CallOptions, Rpc, RpcCalls, RpcHandlers, RpcPeer } from '../proto/rpc/rpc.ts';
+import type { Endpoint } from '../proto/runtime/host.ts';
+import type { Meta } from '../proto/runtime/store/data-dir.ts';
 import type { AgentCall } from '../proto/schema/rpc/agent-answers.ts';
 import type { ServerUsages } from '../proto/schema/rpc/self-monitoring.ts';
-import type { Meta } from '../proto/store/data-dir.ts';
 
 /** Connections to the other servers (`rpc/peer-connections.ts`). */
 export interface ServerLinks {
@@ -67,7 +67,7 @@ export interface TransportHost extends Pick<HandshakeHost, 'summary' | 'onServer
   onClosed(peer: RpcPeer): void;
 }
 
-/** The part of the data directory (`proto/store/data-dir.ts`) that a server uses. */
+/** The part of the data directory (`proto/runtime/store/data-dir.ts`) that a server uses. */
 export interface ServerFolder {
   readonly meta: Pick<Meta, 'nodeId' | 'finalized'> & Readonly<Record<string, unknown>>;
   part(name: 'raft' | 'events' | 'snapshots'): string;

@@ -8,47 +8,47 @@
 import { setMaxListeners } from 'node:events';
 import { dirname } from 'node:path';
 import { ExpectedError, isExpected, messageOf } from '../proto/errors.ts';
-import type { Clock, Disk, Endpoint, Random } from '../proto/host.ts';
-import type { Logger } from '../proto/logger.ts';
-import type { Entry, RaftMessage, ServerId } from '../proto/raft.ts';
-import type { ClusterIdentity, Rpc, RpcHandlers, RpcPeer } from '../proto/rpc.ts';
+import type { Entry, RaftMessage, ServerId } from '../proto/raft/raft.ts';
+import type { ClusterIdentity, Rpc, RpcHandlers, RpcPeer } from '../proto/rpc/rpc.ts';
+import type { Clock, Disk, Endpoint, Random } from '../proto/runtime/host.ts';
+import type { Logger } from '../proto/runtime/logger.ts';
+import { KeyWrites, serverWaitMs } from '../proto/runtime/slices/key-writes.ts';
+import { startTask } from '../proto/runtime/tasks/tasks.ts';
 import { isReachable } from '../proto/schema/member-report.ts';
 import type { PortTester } from '../proto/schema/rpc/liveness.ts';
-import { KeyWrites, serverWaitMs } from '../proto/slices/key-writes.ts';
-import { startTask } from '../proto/tasks.ts';
 import { formatAddress } from '../proto/text/address.ts';
 import { commandLevels, programVersion } from '../proto/version.ts';
-import { JwtVerifier } from './acl/jwt-verifier.ts';
-import { aclResetFile } from './acl/reset-file.ts';
-import type { HttpRequester } from './acl/signing-keys.ts';
-import { TokenAccess } from './acl/token-access.ts';
-import { Bootstrap } from './bootstrap.ts';
-import { Consensus, type ConsensusFolders, type ConsensusLimits } from './consensus/consensus.ts';
-import { ForwardToLeader } from './consensus/forward-to-leader.ts';
-import { HistoryGuard } from './consensus/history-guard.ts';
-import { outdatedKey } from './consensus/history-rules.ts';
-import { isRecovering } from './consensus/recover-quorum.ts';
-import { restoringKey } from './consensus/restore-cluster.ts';
-import { repairAdvice, SkippedEntries } from './consensus/skipped-entries.ts';
-import { transferLeadership } from './consensus/transfer-leadership.ts';
-import { withWallClock } from './consensus/wall-clock.ts';
-import type { Authority } from './enrollment/authority.ts';
-import { RemoteUrls } from './enrollment/remote-urls.ts';
+import { JwtVerifier } from './api/acl/jwt-verifier.ts';
+import { aclResetFile } from './api/acl/reset-file.ts';
+import type { HttpRequester } from './api/acl/signing-keys.ts';
+import { TokenAccess } from './api/acl/token-access.ts';
+import { RemoteUrls } from './api/enrollment/remote-urls.ts';
+import { CallGroups } from './api/rpc/call-groups.ts';
+import { makeHandlers } from './api/rpc/dispatch.ts';
+import { localRpc } from './api/rpc/in-process.ts';
+import { PeerAddresses } from './api/rpc/peer-addresses.ts';
+import type { Authority } from './authority.ts';
 import { backfillEvents } from './events/backfill.ts';
-import { findServers } from './find-servers.ts';
-import { EntryFailure, outlineOf } from './fsm/entry-failure.ts';
-import type { Applied, Fsm } from './fsm/fsm.ts';
 import { type GossipView, withShiftedTimes } from './gossip-view.ts';
 import type { ServerFolder, ServerTransport, TransportHost } from './host.ts';
-import { LeaderTasks, type LeaderTasksLimits } from './leader-tasks.ts';
+import { LeaderTasks, type LeaderTasksLimits } from './leader/leader-tasks.ts';
+import { ServerMonitor } from './leader/self-monitoring/server-monitor.ts';
 import type { NotifyPorts } from './notify/notify-task.ts';
 import { type AppliedNotifyPorts, NotifyRules } from './notify/rules.ts';
-import type { SoftState } from './raft/ready.ts';
-import { CallGroups } from './rpc/call-groups.ts';
-import { makeHandlers } from './rpc/dispatch.ts';
-import { localRpc } from './rpc/in-process.ts';
-import { PeerAddresses } from './rpc/peer-addresses.ts';
-import { ServerMonitor } from './self-monitoring/server-monitor.ts';
+import { Bootstrap } from './raft/bootstrap.ts';
+import { Consensus, type ConsensusFolders, type ConsensusLimits } from './raft/consensus/consensus.ts';
+import { ForwardToLeader } from './raft/consensus/forward-to-leader.ts';
+import { HistoryGuard } from './raft/consensus/history-guard.ts';
+import { outdatedKey } from './raft/consensus/history-rules.ts';
+import { isRecovering } from './raft/consensus/recover-quorum.ts';
+import { restoringKey } from './raft/consensus/restore-cluster.ts';
+import { repairAdvice, SkippedEntries } from './raft/consensus/skipped-entries.ts';
+import { transferLeadership } from './raft/consensus/transfer-leadership.ts';
+import { withWallClock } from './raft/consensus/wall-clock.ts';
+import type { SoftState } from './raft/core/ready.ts';
+import { findServers } from './raft/find-servers.ts';
+import { EntryFailure, outlineOf } from './state/fsm/entry-failure.ts';
+import type { Applied, Fsm } from './state/fsm/fsm.ts';
 
 export type { ServerFolder, ServerLinks, ServerTransport, TransportHost } from './host.ts';
 
@@ -92,7 +92,7 @@ export interface ServerPorts {
   readonly hasTriedToJoin?: () => boolean;
   /**
    * Waits until it is confirmed that no other running server has this node ID; see
-   * `agent/server-client/embedded-server.ts`. By default, no confirmation is needed.
+   * `agent/link/servers/embedded-server.ts`. By default, no confirmation is needed.
    */
   readonly confirmId?: (others: number) => Promise<void>;
   readonly logger: Logger;

@@ -24,62 +24,40 @@ const imports = [...texts].flatMap(([from, text]) => importsOf(from, text));
 const mayImport: ReadonlyArray<readonly [from: RegExp, to: RegExp]> = [
   [/^proto\//, /^proto\//],
   [/^checks\//, /^(checks|proto)\//],
-  [/^agent\/gossip\//, /^(agent\/gossip|proto)\//],
-  [/^server\/raft\//, /^(server\/raft|proto)\//],
+  [/^agent\/gossip\/core\//, /^(agent\/gossip\/core|proto)\//],
+  [/^server\/raft\/core\//, /^(server\/raft\/core|proto)\//],
   [/^server\//, /^(server|proto)\//],
-  [/^agent\/(config|sync)\//, /^(agent\/(?!cli\/|local\/)|checks\/|proto\/)/],
-  [/^agent\/cli\//, /./],
-  [/^agent\/daemon\//, /^(?!agent\/cli\/)/],
-  [/^agent\/(ui|text)\//, /^(agent\/(ui|text|client)|proto)\/|^agent\/http\/.*-schemas\.ts$/],
-  [/^agent\/(dns|reads|watches)\//, /^(agent\/(?!cli\/|http\/)|checks\/|proto\/)/],
-  [/^agent\//, /^(agent\/(?!cli\/|daemon\/)|checks\/|proto\/)/],
+  [/^agent\/(cli|run\/daemon)\//, /./],
+  [
+    /^agent\/(ui|api\/text)\//,
+    /^(agent\/(ui|api\/text|api\/client)|proto)\/|^agent\/api\/http\/.*-schemas\.ts$/,
+  ],
+  [/^agent\//, /^(agent\/(?!run\/daemon\/)|checks\/|proto\/)/],
 ];
 
-/** The folders and files of `server/`, from the lowest to the highest. Each may import only from those before it. */
-const serverOrder = [
-  ...[
-    'host.ts',
-    'gossip-view.ts',
-    'bootstrap.ts',
-    'raft',
-    'storage',
-    'catalog',
-    'fsm',
-    'events',
-    'reads',
-    'lists',
-    'find-servers.ts',
-  ],
-  ...[
-    'notify',
-    'acl',
-    'enrollment',
-    'consensus',
-    'leader',
-    'liveness',
-    'targets',
-    'fleet',
-    'self-monitoring',
-  ],
-  ...['leader-tasks.ts', 'rpc', 'server.ts'],
-];
+/** The parts of a folder, from the lowest to the highest. Each may import only from those before it. */
+const orders = {
+  agent: 'program-files.ts startup-errors.ts gossip config logger.ts link local api run ui cli package',
+  server: 'host.ts gossip-view.ts state authority.ts events notify raft leader api server.ts',
+  'server/state': 'catalog fsm reads',
+};
 
 /** Packages that only one folder may import. */
 const folderOf: Readonly<Record<string, RegExp>> = {
-  msgpackr: /^proto\/codec\.ts$/,
+  msgpackr: /^proto\/encoding\/codec\.ts$/,
   yaml: /^agent\/config\//,
   'age-encryption': /^agent\/cli\/backup\//,
   commander: /^agent\/cli\//,
   'terminal-kit': /^agent\/cli\/top\//,
-  'dns-packet': /^agent\/dns\//,
+  'dns-packet': /^agent\/api\/dns\//,
   'net-snmp': /^checks\/snmp\//,
-  jose: /^server\/acl\//,
+  jose: /^server\/api\/acl\//,
   nodemailer: /^server\/notify\/receivers\//,
-  'sorted-btree': /^server\/fsm\/kv\//,
-  ws: /^(agent\/http|proto\/remote)\//,
+  'sorted-btree': /^server\/state\/fsm\/kv\//,
+  ws: /^(agent\/api\/http|proto\/remote)\//,
 };
 
-const cores = /^(agent\/gossip|server\/(raft|fsm|catalog))\//;
+const cores = /^(agent\/gossip\/core|server\/raft\/core|server\/state\/(fsm|catalog))\//;
 
 test('files import only from the folders that the rules allow', () => {
   const wrong = imports.filter(({ from, to }) => {
@@ -90,16 +68,20 @@ test('files import only from the folders that the rules allow', () => {
   expect(wrong.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
 });
 
-test('imports between the folders of server/ run in one direction', () => {
-  const rankOf = (path: string) => serverOrder.indexOf(path.split('/')[1]!);
-  expect(sources.filter((path) => path.startsWith('server/') && rankOf(path) === -1)).toEqual([]);
-  const upward = imports.filter(
-    ({ from, to }) => from.startsWith('server/') && to.startsWith('server/') && rankOf(to) > rankOf(from),
-  );
-  expect(upward.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
-});
+test.each(Object.entries(orders))(
+  'imports between the parts of %s/ run in one direction',
+  (folder, order) => {
+    const isInside = (path: string) => path.startsWith(`${folder}/`);
+    const rankOf = (path: string) => order.split(' ').indexOf(path.slice(folder.length).split('/')[1]!);
+    expect(sources.filter((path) => isInside(path) && rankOf(path) === -1)).toEqual([]);
+    const upward = imports.filter(
+      ({ from, to }) => isInside(from) && isInside(to) && rankOf(to) > rankOf(from),
+    );
+    expect(upward.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
+  },
+);
 
-test('imports between the folders of server/fsm/ run in one direction', () => {
+test('imports between the folders of server/state/fsm/ run in one direction', () => {
   // Problems and uptime only read the catalog. They come before the commands that change it, and so cannot call these commands.
   const order = [
     'acl',
@@ -114,8 +96,8 @@ test('imports between the folders of server/fsm/ run in one direction', () => {
     'kv',
   ];
   const isInFolder = (path: string) =>
-    /^server\/fsm\/.+\//.test(path) && path !== 'server/fsm/tables/index.ts';
-  const rankOf = (path: string) => order.indexOf(path.split('/')[2]!);
+    /^server\/state\/fsm\/.+\//.test(path) && path !== 'server/state/fsm/tables/index.ts';
+  const rankOf = (path: string) => order.indexOf(path.split('/')[3]!);
   expect(sources.filter((path) => isInFolder(path) && rankOf(path) === -1)).toEqual([]);
   const upward = imports.filter(
     ({ from, to }) => isInFolder(from) && isInFolder(to) && rankOf(to) > rankOf(from),
@@ -132,7 +114,7 @@ test('only the web page imports from agent/ui', () => {
 test('handlers, commands and the page import only types from route schemas, which need zod', () => {
   const wrong = [...texts].filter(
     ([path, text]) =>
-      /^agent\/(http|cli|ui|text)\//.test(path) &&
+      /^agent\/(api|cli|ui)\//.test(path) &&
       !path.endsWith('-schemas.ts') &&
       /^import (?!type )[^;]*(-schemas|schema\/api\/(?!fields)[\w-]+)\.ts';/m.test(text),
   );
@@ -140,7 +122,7 @@ test('handlers, commands and the page import only types from route schemas, whic
 });
 
 test('every route file is in the list of routes', () => {
-  const listed = imports.filter(({ from }) => from === 'agent/http/routes.ts').map(({ to }) => to);
+  const listed = imports.filter(({ from }) => from === 'agent/api/http/routes.ts').map(({ to }) => to);
   const defining = sources.filter((path) => texts.get(path)!.includes('= defineRoutes('));
   expect(defining).not.toEqual([]);
   expect(defining.filter((path) => !listed.includes(path))).toEqual([]);
@@ -168,9 +150,9 @@ test('a package is imported in its own folder only', () => {
   expect(wrong.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
 });
 
-test('docs/internals/architecture.md states the subject of every folder', () => {
+test('docs/internals/architecture.md states the subject of each folder in agent/ and server/', () => {
   const text = readFileSync(join(root, 'docs/internals/architecture.md'), 'utf8');
-  const folders = new Set(sources.map((path) => dirname(path)));
+  const folders = new Set(sources.flatMap((path) => /^(?:agent|server)\/[^/]+(?=\/)/.exec(path) ?? []));
   expect([...folders].filter((folder) => !text.includes(`| \`${folder}/\` |`))).toEqual([]);
 });
 
@@ -189,7 +171,7 @@ test.each([
 ])('the cores and the state machine have %s', (_, forbidden) => {
   const found = [...texts]
     // This file is the interface of the gossip thread, which is asynchronous.
-    .filter(([path]) => cores.test(path) && path !== 'agent/gossip/membership.ts')
+    .filter(([path]) => cores.test(path) && path !== 'agent/gossip/core/membership.ts')
     .filter(([, text]) => forbidden.test(withoutComments(text)))
     .map(([path]) => path);
   expect(found).toEqual([]);

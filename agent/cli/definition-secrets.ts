@@ -1,9 +1,9 @@
 /** Finds and hides the secrets that are written out in fleet checks and targets, because output often ends up in Git or in a CI log. */
 import { isDeepStrictEqual } from 'node:util';
+import { isRecord } from '../../proto/encoding/type-guards.ts';
 import { redactor } from '../../proto/text/redact.ts';
 import { credentialsIn, credentialsInArgs, credentialsInBody } from '../../proto/text/secrets.ts';
-import { isRecord } from '../../proto/type-guards.ts';
-import type { ApiApplyResult } from '../http/fleet/apply-schemas.ts';
+import type { ApiApplyResult } from '../api/http/fleet/apply-schemas.ts';
 
 /** Stands for a reference. It is what `redactor` puts in place of the password of a URL, so hiding does not change it. */
 const masked = '***';

@@ -1,6 +1,6 @@
 /** Prints the progress of a key rotation. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Rotation } from '../http/consul/keyring-schemas.ts';
+import type { Rotation } from '../api/http/consul/keyring-schemas.ts';
 import { stripControlChars } from './terminal.ts';
 
 const pollMs = 250;

@@ -7,7 +7,7 @@ import { type ErrorCode, errorCodeHeader, errorCodes, messageOf } from '../../pr
 import type { TlsSettings } from '../../proto/schema/definitions.ts';
 import { parseAddress, urlHost } from '../../proto/text/address.ts';
 import { plainMessage } from '../../proto/text/plain-words.ts';
-import type { GetPath, JsonAt } from '../http/routes.ts';
+import type { GetPath, JsonAt } from '../api/http/routes.ts';
 import { NoProofError, type OwnAgent, ownAgentHost, requireProof } from './enrollment/own-agent.ts';
 import {
   connectionPool,

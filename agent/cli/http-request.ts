@@ -6,7 +6,7 @@ import type { Agent, ClientRequest, IncomingHttpHeaders } from 'node:http';
 import { connect, Socket } from 'node:net';
 import { PassThrough, Readable } from 'node:stream';
 import type { ConnectionOptions } from 'node:tls';
-import { nodeHttp } from '../../proto/node-http.ts';
+import { nodeHttp } from '../../proto/runtime/network/node-http.ts';
 
 const connectTimeoutMs = 10_000;
 /** How long a pool keeps an unused connection. An agent keeps it longer, so it does not close one that is about to be used. */

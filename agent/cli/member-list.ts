@@ -6,8 +6,8 @@
 import { listedNamesMax } from '../../proto/schema/limits.ts';
 import type { ListedNode, RemoteHost } from '../../proto/schema/lists.ts';
 import { formatAddress } from '../../proto/text/address.ts';
-import type { ApiMember } from '../http/consul/row-schemas.ts';
-import { isLiveAgent } from '../text/problems.ts';
+import type { ApiMember } from '../api/http/consul/row-schemas.ts';
+import { isLiveAgent } from '../api/text/problems.ts';
 import { type Api, HttpError } from './http-api.ts';
 
 /** The names of the numbers in `Status`. */

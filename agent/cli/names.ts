@@ -2,12 +2,12 @@
  * Resolves the node, service and check names that users type. A misspelled name is an error with a suggestion. A
  * service's name stands for all its checks.
  */
-import type { NameQuery } from '../../proto/rpc.ts';
+import type { NameQuery } from '../../proto/rpc/rpc.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
 import { shownCheckId, storedCheckId } from '../../proto/text/plain-words.ts';
 import { suggest } from '../../proto/text/suggest.ts';
-import type { ApiCheck, ApiMember, ApiNode } from '../http/consul/row-schemas.ts';
-import { remoteViewNote } from '../text/problems.ts';
+import type { ApiCheck, ApiMember, ApiNode } from '../api/http/consul/row-schemas.ts';
+import { remoteViewNote } from '../api/text/problems.ts';
 import { type Api, parseJson, type Query } from './http-api.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from './terminal.ts';
 

@@ -1,11 +1,11 @@
 /** Opens the data directory of a stopped server, for the commands that repair it. */
 import { stat } from 'node:fs/promises';
 import { messageOf } from '../../proto/errors.ts';
-import { hostClock } from '../../proto/host-clock.ts';
-import { hostRandom } from '../../proto/host-random.ts';
-import { DataFolder } from '../../proto/store/data-dir.ts';
-import { RealDisk } from '../host/disk.ts';
-import { folderLock } from '../host/folder-lock.ts';
+import { RealDisk } from '../../proto/runtime/disk/disk.ts';
+import { hostClock } from '../../proto/runtime/host-clock.ts';
+import { hostRandom } from '../../proto/runtime/host-random.ts';
+import { DataFolder } from '../../proto/runtime/store/data-dir.ts';
+import { folderLock } from '../run/daemon/folder-lock.ts';
 import { Exit, exitFailed, exitUsage } from './terminal.ts';
 
 /**

@@ -3,8 +3,8 @@
 import { runOnce } from '../../checks/run-once.ts';
 import { applyResult, initialState } from '../../checks/status-machine.ts';
 import type { CheckResult, CheckTypes } from '../../checks/types/check-type.ts';
-import type { Clock } from '../../proto/host.ts';
-import { LightAbortController } from '../../proto/light-abort.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
+import { LightAbortController } from '../../proto/runtime/tasks/light-abort.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import type { CheckStatus } from '../../proto/schema/status.ts';
 import { checkResultLines } from './output/format-check-result.ts';

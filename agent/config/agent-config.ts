@@ -2,7 +2,7 @@
  * The checked, frozen configuration that an agent runs with. It is made from files, flags and defaults; no
  * other part of the agent reads configuration files.
  */
-import type { AddressChoice } from '../address/choose-address.ts';
+import type { AddressChoice } from './address/choose-address.ts';
 import type { ValuesOf } from './setting.ts';
 import type { SettingInfo, settings } from './settings/index.ts';
 

@@ -2,8 +2,8 @@
 import { isIP } from 'node:net';
 import { extname } from 'node:path';
 import { parseDocument } from 'yaml';
+import { isRecord } from '../../proto/encoding/type-guards.ts';
 import { isUnspecified } from '../../proto/text/address.ts';
-import { isRecord } from '../../proto/type-guards.ts';
 import { Problems } from './problems.ts';
 import { type AgentFlags, flagLayer } from './sources/flags.ts';
 import type { HostFacts } from './sources/host-addresses.ts';

@@ -6,7 +6,7 @@
 import { execFile } from 'node:child_process';
 import { deserialize, serialize } from 'node:v8';
 import { ExpectedError } from '../../proto/errors.ts';
-import { loadSafely } from '../../proto/open-files.ts';
+import { loadSafely } from '../../proto/runtime/open-files.ts';
 import { programVersion } from '../../proto/version.ts';
 import { programFiles, runsFromSources } from '../program-files.ts';
 import { deepFreeze } from './deep-freeze.ts';

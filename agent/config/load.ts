@@ -3,7 +3,7 @@
  * defaults, the host name, `--dev`, the files in the given order, flags. Loading does not stop at the first error, but
  * reports the errors and warnings of all layers.
  */
-import { type HostNetwork, hostNetwork } from '../address/host-network.ts';
+import { type HostNetwork, hostNetwork } from './address/host-network.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { defaultLayer, devLayer } from './defaults.ts';
 import { type Definitions, readDefinitions } from './definitions/definitions.ts';

@@ -1,6 +1,6 @@
 /** Finds metadata that `--meta` and another source set to different values. The wrong value would select the wrong fleet checks. */
 import { basename } from 'node:path';
-import { enrollmentFileName } from '../enrollment/files.ts';
+import { enrollmentFileName } from './enrollment-paths.ts';
 import type { Problems } from './problems.ts';
 import { formatPlace, type SourceObject, toPlain, valueAt } from './sources/source-tree.ts';
 

@@ -2,7 +2,7 @@
  * Converts the merged tree to `AgentConfig`: milliseconds, absolute paths, typed lists. The tree contains all
  * defaults and is valid, so a missing value or a wrong type is a bug.
  */
-import type { AddressChoice } from '../address/choose-address.ts';
+import type { AddressChoice } from './address/choose-address.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { deepFreeze } from './deep-freeze.ts';
 import type { Definitions } from './definitions/definitions.ts';

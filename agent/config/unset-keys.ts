@@ -3,7 +3,7 @@
 import { parseCheckDefinition } from '../../proto/schema/definitions.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
 import { normalizeKey } from '../../proto/text/suggest.ts';
-import type { GossipProfileName } from '../gossip/config.ts';
+import type { GossipProfileName } from '../gossip/core/config.ts';
 import { keysAt } from './schema.ts';
 import { timingOfProfile } from './settings/gossip-timing.ts';
 import { type Path, type Scalar, type SourceObject, toPlain, valueAt } from './sources/source-tree.ts';

@@ -2,7 +2,7 @@
  * Built-in checks that report problems of the agent itself. Each check is created when its problem first occurs, and
  * passes once the problem is solved.
  */
-import type { Clock, Timer } from '../../proto/host.ts';
+import type { Clock, Timer } from '../../proto/runtime/host.ts';
 import { builtInChecks, builtInRow, isAboutSecondAgent } from '../../proto/schema/built-in-checks.ts';
 import { labelsOf } from '../../proto/schema/check-labels.ts';
 import { plainMessage } from '../../proto/text/plain-words.ts';

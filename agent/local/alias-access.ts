@@ -5,7 +5,7 @@
 import { type CheckResult, critical } from '../../checks/types/check-type.ts';
 import type { Access } from '../../proto/acl/access.ts';
 import { isExpected } from '../../proto/errors.ts';
-import type { Clock, Timer } from '../../proto/host.ts';
+import type { Clock, Timer } from '../../proto/runtime/host.ts';
 
 /** How long to wait before checking a token again, when it lacks a permission or no server answers. */
 const retryMs = 5_000;

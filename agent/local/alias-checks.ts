@@ -6,7 +6,7 @@
 import { aliasResult, type FollowedCheck } from '../../checks/types/alias.ts';
 import type { CheckResult } from '../../checks/types/check-type.ts';
 import { ExpectedError } from '../../proto/errors.ts';
-import type { Rpc } from '../../proto/rpc.ts';
+import type { Rpc } from '../../proto/rpc/rpc.ts';
 import type { OwnCheck } from '../../proto/schema/catalog.ts';
 import { discoveryStatus } from '../../proto/schema/consul-status.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';

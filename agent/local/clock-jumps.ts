@@ -3,10 +3,10 @@
  * times, so this event explains why times may be out of order.
  */
 
-import type { Clock } from '../../proto/host.ts';
-import type { Logger } from '../../proto/logger.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
+import type { Logger } from '../../proto/runtime/logger.ts';
+import { every } from '../../proto/runtime/tasks/tasks.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
-import { every } from '../../proto/tasks.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
 
 const intervalMs = 5_000;

@@ -3,7 +3,7 @@
  * can be exited after a reboot. Its status stays critical, so its problem would otherwise keep the first reason.
  */
 import type { CheckRunner } from '../../checks/runner.ts';
-import type { Clock } from '../../proto/host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import type { LocalState } from './local-state.ts';
 

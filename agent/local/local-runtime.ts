@@ -8,24 +8,23 @@ import { CheckRunner } from '../../checks/runner.ts';
 import type { SavedCheck } from '../../checks/saved-check.ts';
 import { ttlGraceMsMax } from '../../checks/ttl-deadline.ts';
 import type { CheckTypes } from '../../checks/types/check-type.ts';
-import type { Clock, Disk, Random, Timer } from '../../proto/host.ts';
-import type { Logger } from '../../proto/logger.ts';
+import type { Clock, Disk, Random, StoredValue, Timer } from '../../proto/runtime/host.ts';
+import type { Logger } from '../../proto/runtime/logger.ts';
+import type { DataFolder } from '../../proto/runtime/store/data-dir.ts';
+import { every } from '../../proto/runtime/tasks/tasks.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
-import type { DataFolder } from '../../proto/store/data-dir.ts';
-import { every } from '../../proto/tasks.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { DefinitionChange } from '../config/reload/config-diff.ts';
-import type { RefusedRecord } from '../sync/batch-sender.ts';
-import { Journal } from '../sync/journal.ts';
+import type { RefusedRecord } from '../link/journal/batch-sender.ts';
+import { Journal } from '../link/journal/journal.ts';
 import { LocalServices, type LocalServicesPorts, type LocalSettings } from './local-services.ts';
 import { LocalState, type PersistedRows } from './local-state.ts';
 import type { SavedMaintenance } from './maintenance.ts';
 import { PersistedValues } from './persisted-values.ts';
 import { type ApiRegistrations, Registrations } from './registrations.ts';
 import { JournalReplay, reconcileCheckStates } from './restore-state.ts';
-import type { StoredValue } from '../../proto/host.ts';
 
 /**
  * How often the check states are saved. A crash loses the success and failure counts since the last save. It loses no

@@ -7,7 +7,7 @@ import type { RunReport, StatusChange } from '../../checks/reports.ts';
 import type { CheckRunner } from '../../checks/runner.ts';
 import type { CheckResult } from '../../checks/types/check-type.ts';
 import { ExpectedError } from '../../proto/errors.ts';
-import type { Clock } from '../../proto/host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
 import { isMaintenanceId, isReservedCheckId, reservedIdText } from '../../proto/schema/built-in-checks.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import { withLabels } from '../../proto/schema/check-labels.ts';

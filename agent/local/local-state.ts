@@ -6,13 +6,12 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../../proto/assert.ts';
+import { withKeys } from '../../proto/runtime/with-keys.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
 import { cutToLength } from '../../proto/schema/limits.ts';
 import type { CheckStatus } from '../../proto/schema/status.ts';
-import { withKeys } from '../../proto/with-keys.ts';
-import type { StatusCause } from '../../proto/schema/status-transition.ts';
-import type { StatusTransition } from '../../proto/schema/status-transition.ts';
+import type { StatusCause, StatusTransition } from '../../proto/schema/status-transition.ts';
 
 export interface LocalStatePorts {
   /** The current time in Unix milliseconds. */
@@ -35,7 +34,6 @@ export interface PersistedRows {
   readonly journalId?: string;
   readonly revision?: number;
 }
-
 
 /** Called after a check has changed. `check` is undefined if the check was removed. */
 export type CheckListener = (id: string, check: OwnCheck | undefined) => void;

@@ -4,17 +4,16 @@
  *
  * Maintenance can have a time limit, which the agent measures with its monotonic clock. That clock does not tell for how long the agent
  * was stopped, and the wall clock may be wrong after a boot. So the agent asks the servers, which measure the time too
- * (`server/fsm/catalog/maintenance-limits.ts`).
+ * (`server/state/fsm/catalog/maintenance-limits.ts`).
  */
 
 import { isExpected } from '../../proto/errors.ts';
-import type { Clock, Timer } from '../../proto/host.ts';
-import type { ResultOf } from '../../proto/rpc.ts';
+import type { ResultOf } from '../../proto/rpc/rpc.ts';
+import type { Clock, StoredValue, Timer } from '../../proto/runtime/host.ts';
 import { builtInChecks, builtInRow, isMaintenanceId } from '../../proto/schema/built-in-checks.ts';
 import type { OwnCheck } from '../../proto/schema/catalog.ts';
 import { clockSetMs } from '../../proto/schema/constants.ts';
 import type { LocalState } from './local-state.ts';
-import type { StoredValue } from '../../proto/host.ts';
 
 type TimeLimit = NonNullable<OwnCheck['definition']['TimeLimit']>;
 

@@ -1,8 +1,8 @@
 /** Reports that another agent uses this node's name, with an event and the check `_agent_name_conflict`. */
-import type { Clock } from '../../proto/host.ts';
-import type { Logger } from '../../proto/logger.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
+import type { Logger } from '../../proto/runtime/logger.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
-import type { ConflictingNode } from '../gossip/gossip-event.ts';
+import type { ConflictingNode } from '../gossip/core/gossip-event.ts';
 import type { AgentChecks } from './agent-checks.ts';
 
 export interface NameConflictPorts {

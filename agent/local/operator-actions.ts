@@ -3,7 +3,7 @@
  * maintenance.
  */
 import { ExpectedError } from '../../proto/errors.ts';
-import type { RpcCalls } from '../../proto/rpc.ts';
+import type { RpcCalls } from '../../proto/rpc/rpc.ts';
 import type { LocalServices } from './local-services.ts';
 
 /**

@@ -6,11 +6,14 @@
  */
 import { assert } from '../../proto/assert.ts';
 import type { ExpectedError } from '../../proto/errors.ts';
-import type { Clock, Disk, Timer } from '../../proto/host.ts';
-import { readJson, writeFileAtomically } from '../../proto/store/atomic-file.ts';
-import { readError, writeError } from '../../proto/store/disk-errors.ts';
-import { partsWithChecksum, verifiedContent, wrongChecksumText } from '../../proto/store/json-checksum.ts';
-import type { StoredValue } from '../../proto/host.ts';
+import type { Clock, Disk, StoredValue, Timer } from '../../proto/runtime/host.ts';
+import { readJson, writeFileAtomically } from '../../proto/runtime/store/atomic-file.ts';
+import { readError, writeError } from '../../proto/runtime/store/disk-errors.ts';
+import {
+  partsWithChecksum,
+  verifiedContent,
+  wrongChecksumText,
+} from '../../proto/runtime/store/json-checksum.ts';
 
 export interface PersistedValuesOptions {
   /** Minimum time between two writes of a value, in milliseconds. Default 1,000. */

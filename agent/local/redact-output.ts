@@ -5,10 +5,10 @@
 
 import { cutLine } from '../../checks/output-buffer.ts';
 import type { CheckType, CheckTypes } from '../../checks/types/check-type.ts';
+import { withKeys } from '../../proto/runtime/with-keys.ts';
 import type { CheckSpec } from '../../proto/schema/definitions.ts';
 import { type Redact, redactor } from '../../proto/text/redact.ts';
 import { credentialsIn, credentialsInArgs } from '../../proto/text/secrets.ts';
-import { withKeys } from '../../proto/with-keys.ts';
 
 /**
  * Wraps the check types so that secrets are removed from their output. `secrets` is called on every run, because a

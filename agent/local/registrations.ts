@@ -2,12 +2,12 @@
  * Holds the definitions of this host's services and checks, each with its source: a configuration file, an API client
  * or `rollcall apply`. Definitions from API clients are saved, so that they survive a restart.
  */
+
+import type { StoredValue } from '../../proto/runtime/host.ts';
 import type { CheckDefinition, ServiceDefinition } from '../../proto/schema/definitions.ts';
-import type { StoredValue } from '../../proto/host.ts';
 
 /** `default` is the unchanged `checks.yaml` of the package, and `file` any other configuration file. */
 export type Source = 'file' | 'api' | 'fleet' | 'default';
-
 
 export interface ApiRegistrations {
   readonly services: readonly ServiceDefinition[];

@@ -5,8 +5,8 @@
 
 import type { CheckView } from '../../checks/reports.ts';
 import { firstRunMsDefault } from '../../checks/schedule.ts';
-import type { Clock, Timer } from '../../proto/host.ts';
-import { afterRunning } from '../../proto/running-time.ts';
+import type { Clock, Timer } from '../../proto/runtime/host.ts';
+import { afterRunning } from '../../proto/runtime/tasks/running-time.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 
 export interface ServiceRemovalsPorts {

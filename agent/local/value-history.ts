@@ -7,8 +7,8 @@
 import { LRUCache } from 'lru-cache';
 import type { Metric } from '../../checks/perfdata.ts';
 import type { RunReport } from '../../checks/reports.ts';
-import type { Clock } from '../../proto/host.ts';
-import type { ValueSeries } from '../../proto/rpc.ts';
+import type { ValueSeries } from '../../proto/rpc/rpc.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
 import { violatesRange } from '../../proto/text/nagios-range.ts';
 
 /**

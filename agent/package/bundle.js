@@ -60,7 +60,7 @@ const bundles = await Promise.all([
   // As CommonJS, the thread does not need the memory for a loader of ES modules.
   build({
     ...options,
-    entryPoints: { 'programs/gossip-worker': 'agent/gossip-runtime/gossip-worker.ts' },
+    entryPoints: { 'programs/gossip-worker': 'agent/gossip/runtime/gossip-worker.ts' },
     format: 'cjs',
     outExtension: { '.js': '.cjs' },
     banner: { js: "'use strict';" },
@@ -77,7 +77,7 @@ async function writeOpenApiDocument() {
   const file = 'dist/agent/programs/write-document.js';
   await build({
     ...options,
-    entryPoints: ['agent/http/openapi/write-document.ts'],
+    entryPoints: ['agent/api/http/openapi/write-document.ts'],
     outdir: undefined,
     outfile: file,
     packages: 'external',

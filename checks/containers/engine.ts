@@ -4,8 +4,8 @@ import {
   type HttpRequest,
   type HttpResponse,
   NetworkError,
-} from '../../proto/check-host.ts';
-import type { Clock } from '../../proto/host.ts';
+} from '../../proto/runtime/check-host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
 import { textOf } from '../output-buffer.ts';
 import type { RunContext } from '../types/check-type.ts';

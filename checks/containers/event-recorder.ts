@@ -3,8 +3,8 @@
  * check. The next run would be too late: Docker keeps only 256 events and loses them when it restarts, and the events of
  * neither engine show afterwards whether a shutdown was in progress.
  */
-import type { CheckMemory } from '../../proto/check-host.ts';
-import type { Clock } from '../../proto/host.ts';
+import type { CheckMemory } from '../../proto/runtime/check-host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
 import { recordsMax } from '../items/records.ts';
 import type { Container, ContainerEvent, Engine, FollowedEvent } from './engine.ts';
 

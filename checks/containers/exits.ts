@@ -3,7 +3,7 @@
  * The exit code is not enough: `docker stop` results in 143, 137 or whatever the program chooses, and a
  * container that the kernel killed has 137 too.
  */
-import type { CheckMemory } from '../../proto/check-host.ts';
+import type { CheckMemory } from '../../proto/runtime/check-host.ts';
 import { recordsMax } from '../items/records.ts';
 import type { Container, ContainerEvent, ContainerState, Engine } from './engine.ts';
 import { type RecordedEvent, recordedEventsOf } from './event-recorder.ts';

@@ -3,8 +3,8 @@
  * So a container that has exited proves no outage, and only a manager knows whether replicas are missing.
  */
 
-import { groupBy } from '../../proto/group-by.ts';
-import type { Clock } from '../../proto/host.ts';
+import { groupBy } from '../../proto/runtime/group-by.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
 import type { Observation } from '../items/verdict.ts';
 import { loopWindowMs, restartsInLoopMin } from '../types/restart-history.ts';
 import type { ContainerState, Engine, SwarmService } from './engine.ts';

@@ -1,5 +1,5 @@
 /** Observes whether one container works. Remembers its restarts between runs, because Docker and Podman forget them. */
-import type { Clock } from '../../proto/host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
 import type { Observation } from '../items/verdict.ts';
 import { loopWindowMs, RestartHistory, restartsInLoopMin } from '../types/restart-history.ts';
 import type { Container, ContainerState, Engine } from './engine.ts';

@@ -1,7 +1,7 @@
 /** Reads the containers that one check selects, and returns the result of each container or service. */
-import type { CheckMemory } from '../../proto/check-host.ts';
-import { groupBy } from '../../proto/group-by.ts';
-import type { Clock } from '../../proto/host.ts';
+import type { CheckMemory } from '../../proto/runtime/check-host.ts';
+import { groupBy } from '../../proto/runtime/group-by.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import type { ItemRecords } from '../items/records.ts';
 import type { ItemResult } from '../types/check-type.ts';

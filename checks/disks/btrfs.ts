@@ -1,6 +1,6 @@
 /** Observes what `statfs` does not show about Btrfs: its devices, metadata and quotas. Every user may read them in /sys. */
 import { posix } from 'node:path';
-import type { DiskSpace, HostMount } from '../../proto/check-host.ts';
+import type { DiskSpace, HostMount } from '../../proto/runtime/check-host.ts';
 import type { Observation } from '../items/verdict.ts';
 import type { ValueThresholds } from '../types/thresholds.ts';
 import { type DiskRun, noProblem, type Storage } from './run.ts';

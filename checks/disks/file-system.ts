@@ -1,5 +1,5 @@
 /** Observes one file system: the state of all its mounts, whether it responds, and its space. */
-import type { DiskSpace, FstabEntry, HostMount } from '../../proto/check-host.ts';
+import type { DiskSpace, FstabEntry, HostMount } from '../../proto/runtime/check-host.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import type { Observation } from '../items/verdict.ts';
 import { observeBtrfs } from './btrfs.ts';

@@ -1,5 +1,5 @@
 /** Observes the arrays of Linux software RAID (md) in /proc/mdstat. An array is one item, however many file systems use it. */
-import type { HostMount } from '../../proto/check-host.ts';
+import type { HostMount } from '../../proto/runtime/check-host.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import type { Observation } from '../items/verdict.ts';
 import { findBtrfs } from './btrfs.ts';

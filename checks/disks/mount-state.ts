@@ -1,5 +1,5 @@
 /** Decides whether a file system is mounted as it should be, by comparing it with /etc/fstab and with earlier runs. */
-import type { CheckMemory, FstabEntry, HostMount, MountTable } from '../../proto/check-host.ts';
+import type { CheckMemory, FstabEntry, HostMount, MountTable } from '../../proto/runtime/check-host.ts';
 import { contains, innermost } from '../mount-points.ts';
 
 /**

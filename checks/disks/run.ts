@@ -1,7 +1,8 @@
 /** What the parts of a `disk` check share during one run. */
-import type { CheckMemory, DiskSpace, HostFacts } from '../../proto/check-host.ts';
+
 import { messageOf } from '../../proto/errors.ts';
-import type { Clock } from '../../proto/host.ts';
+import type { CheckMemory, DiskSpace, HostFacts } from '../../proto/runtime/check-host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import type { Observation } from '../items/verdict.ts';
 import { contains } from '../mount-points.ts';

@@ -1,6 +1,6 @@
 /** Decides which mounts a `disk` check examines, and which of them belong to the same file system. */
-import type { FstabEntry, HostMount, MountTable } from '../../proto/check-host.ts';
-import { groupBy } from '../../proto/group-by.ts';
+import type { FstabEntry, HostMount, MountTable } from '../../proto/runtime/check-host.ts';
+import { groupBy } from '../../proto/runtime/group-by.ts';
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
 import { innermost } from '../mount-points.ts';
 import { selectorOf } from '../types/items.ts';

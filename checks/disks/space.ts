@@ -1,5 +1,5 @@
 /** Compares the used space of a file system, pool or quota with the thresholds of a `disk` check. */
-import type { DiskSpace } from '../../proto/check-host.ts';
+import type { DiskSpace } from '../../proto/runtime/check-host.ts';
 import type { Observation } from '../items/verdict.ts';
 import { compareToThresholds, metric, sizeText, type ValueThresholds } from '../types/thresholds.ts';
 

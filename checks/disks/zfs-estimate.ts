@@ -3,7 +3,7 @@
  * reports its own data, and the free space of the pool or of the quota that limits it. No dataset reports snapshots and
  * volumes, so the estimate can be too low, but it reaches 100 % when the pool does.
  */
-import type { CheckMemory } from '../../proto/check-host.ts';
+import type { CheckMemory } from '../../proto/runtime/check-host.ts';
 import type { Space } from './space.ts';
 
 /** Begins the keys in the check's memory for the most free bytes that each pool has had. */

@@ -1,5 +1,5 @@
 /** Observes ZFS. The datasets of a pool share its space and devices, so the pool is one item. Only a quota fails by itself. */
-import type { HostMount } from '../../proto/check-host.ts';
+import type { HostMount } from '../../proto/runtime/check-host.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import type { Observation } from '../items/verdict.ts';
 import { accessFileSystem } from './file-system.ts';

@@ -4,7 +4,7 @@ import { constants, createReadStream, existsSync } from 'node:fs';
 import { readdir, readFile, statfs } from 'node:fs/promises';
 import os from 'node:os';
 import { pipeline } from 'node:stream/promises';
-import type { DiskSpace, FileFacts, HostFacts } from '../../proto/check-host.ts';
+import type { DiskSpace, FileFacts, HostFacts } from '../../proto/runtime/check-host.ts';
 import { unlessOutOfFiles } from '../open-file-limits.ts';
 import { hostMounts, ownMounts, readOptional } from './mounts.ts';
 import { accessPath, firstLine, isDirectlyAccessible, type PathOperation } from './path-access.ts';

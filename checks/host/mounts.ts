@@ -1,8 +1,8 @@
 /** Reads the mounted file systems (proc_pid_mountinfo(5)), and what the host is configured to mount (fstab(5)). */
 
 import { posix } from 'node:path';
-import type { FstabEntry, HostMount, MountTable } from '../../proto/check-host.ts';
-import { sharePending } from '../../proto/share-pending.ts';
+import type { FstabEntry, HostMount, MountTable } from '../../proto/runtime/check-host.ts';
+import { sharePending } from '../../proto/runtime/tasks/share-pending.ts';
 import { innermost } from '../mount-points.ts';
 import { unlessOutOfFiles } from '../open-file-limits.ts';
 import { readKernelFile } from './read-kernel-file.ts';

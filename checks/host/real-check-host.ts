@@ -3,9 +3,9 @@
  * catalog reads for alias checks, and the leader's clock.
  */
 
-import { NetworkError } from '../../proto/check-host.ts';
-import { hostClock } from '../../proto/host-clock.ts';
-import { hostRandom } from '../../proto/host-random.ts';
+import { NetworkError } from '../../proto/runtime/check-host.ts';
+import { hostClock } from '../../proto/runtime/host-clock.ts';
+import { hostRandom } from '../../proto/runtime/host-random.ts';
 import { Sandbox, type SandboxOptions } from '../script/sandbox.ts';
 import type { AddressFilter, CheckHost } from '../types/index.ts';
 import { hostLookup, type Lookup } from './dns/lookup.ts';

@@ -1,5 +1,5 @@
 /** Keeps the record of each file system, unit or container in the memory of its check, which survives a reboot. */
-import type { CheckMemory } from '../../proto/check-host.ts';
+import type { CheckMemory } from '../../proto/runtime/check-host.ts';
 import type { CheckResult, RunContext } from '../types/check-type.ts';
 import { type ItemRecord, judgeItem, type Observation } from './verdict.ts';
 

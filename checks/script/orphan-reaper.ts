@@ -8,8 +8,8 @@
  * | no | yes | killed when all runs are over that were active when it was first seen |
  * | no | no | not found |
  */
-import type { ControlGroup, ScriptProcess, ScriptProcesses } from '../../proto/check-host.ts';
-import type { Clock, Random, Timer } from '../../proto/host.ts';
+import type { ControlGroup, ScriptProcess, ScriptProcesses } from '../../proto/runtime/check-host.ts';
+import type { Clock, Random, Timer } from '../../proto/runtime/host.ts';
 
 /** Name of the environment variable that identifies a script run. Every process that the script starts inherits it. */
 export const runVariable = 'ROLLCALL_RUN';

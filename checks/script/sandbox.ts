@@ -1,7 +1,7 @@
 /** Runs programs of checks with a clean environment, as the configured user, and kills everything that they leave behind. */
-import { FileSystemHangError, type HostFacts } from '../../proto/check-host.ts';
-import type { Spawner, SpawnRequest, SpawnResult } from '../../proto/host.ts';
-import type { LightAbortSignal } from '../../proto/light-abort.ts';
+import { FileSystemHangError, type HostFacts } from '../../proto/runtime/check-host.ts';
+import type { Spawner, SpawnRequest, SpawnResult } from '../../proto/runtime/host.ts';
+import type { LightAbortSignal } from '../../proto/runtime/tasks/light-abort.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import type { RunContext } from '../types/check-type.ts';
 import { accessFiles } from '../types/timeout.ts';

@@ -1,7 +1,7 @@
 /** Explains errors of scripts that the system or the shell reports in a misleading way, such as "no such file" for an existing script. */
 import { posix } from 'node:path';
-import type { HostFacts } from '../../proto/check-host.ts';
-import type { SpawnResult } from '../../proto/host.ts';
+import type { HostFacts } from '../../proto/runtime/check-host.ts';
+import type { SpawnResult } from '../../proto/runtime/host.ts';
 import { interpreterOf, interpreters, nullIfUnusable } from './verify-program.ts';
 
 type AdviceFacts = Pick<HostFacts, 'file' | 'firstLine'>;

@@ -1,6 +1,6 @@
 /** Finds the program of a script check, and makes sure that no other user can modify it. */
 import { posix } from 'node:path';
-import { type FileFacts, FileSystemHangError, type HostFacts } from '../../proto/check-host.ts';
+import { type FileFacts, FileSystemHangError, type HostFacts } from '../../proto/runtime/check-host.ts';
 
 /** Used when the environment has no PATH. */
 export const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';

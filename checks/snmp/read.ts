@@ -1,5 +1,5 @@
 /** Reads the values that one run of an `snmp` check needs. */
-import { NetworkError } from '../../proto/check-host.ts';
+import { NetworkError } from '../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { matchesStars } from '../../proto/text/glob.ts';
 import type { SnmpSession } from './session.ts';

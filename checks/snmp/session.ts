@@ -4,8 +4,8 @@
  */
 import { EventEmitter } from 'node:events';
 import snmp, { type Session, type Varbind } from 'net-snmp';
-import { type DatagramSocket, NetworkError } from '../../proto/check-host.ts';
 import { messageOf } from '../../proto/errors.ts';
+import { type DatagramSocket, NetworkError } from '../../proto/runtime/check-host.ts';
 import type { SnmpCredentials } from '../../proto/schema/definitions.ts';
 
 /** Maximum number of times that a request is sent within the timeout. */

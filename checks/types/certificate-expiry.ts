@@ -2,7 +2,7 @@
  * Computes and describes how long a certificate is still valid, for the `tls` check and for
  * `assert.certificate_days` of the `http` check.
  */
-import type { CertificateFacts } from '../../proto/check-host.ts';
+import type { CertificateFacts } from '../../proto/runtime/check-host.ts';
 
 export const dayMs = 86_400_000;
 

@@ -2,8 +2,8 @@
  * The interface between the check runner and a check type such as `http` or `script`: the check type runs a check once
  * and returns a result.
  */
-import type { CheckMemory } from '../../proto/check-host.ts';
-import type { LightAbortSignal } from '../../proto/light-abort.ts';
+import type { CheckMemory } from '../../proto/runtime/check-host.ts';
+import type { LightAbortSignal } from '../../proto/runtime/tasks/light-abort.ts';
 import type { CheckSpec, CheckTypeName } from '../../proto/schema/definitions.ts';
 import type { Redact } from '../../proto/text/redact.ts';
 import type { RunClass } from '../concurrency-limiter.ts';

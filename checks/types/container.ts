@@ -2,8 +2,8 @@
  * Checks one container or service of Docker or Podman by its name, or all that match a pattern. This file chooses the
  * engine and reports its failures. The rules for containers are in `checks/containers/`.
  */
-import { type CheckMemory, type HttpClient, NetworkError } from '../../proto/check-host.ts';
-import type { Clock } from '../../proto/host.ts';
+import { type CheckMemory, type HttpClient, NetworkError } from '../../proto/runtime/check-host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { Engine } from '../containers/engine.ts';
 import type { ShowProperties } from '../containers/engine-service.ts';

@@ -3,8 +3,8 @@
  * quotas that the check selects. The files in `checks/disks/` observe each of these kinds.
  */
 import { posix } from 'node:path';
-import type { HostMount, MountTable } from '../../proto/check-host.ts';
 import { messageOf } from '../../proto/errors.ts';
+import type { HostMount, MountTable } from '../../proto/runtime/check-host.ts';
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { joinNames } from '../../proto/text/join-names.ts';

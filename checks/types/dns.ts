@@ -1,7 +1,7 @@
 /** Checks that a name has DNS records, and that the expected ones are among them. */
 import { isIPv6, SocketAddress } from 'node:net';
 import { domainToASCII } from 'node:url';
-import type { RecordType, Resolver } from '../../proto/check-host.ts';
+import type { RecordType, Resolver } from '../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { truncateOutput } from '../output-buffer.ts';
 import { type CheckType, critical, passing } from './check-type.ts';

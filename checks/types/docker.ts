@@ -2,8 +2,8 @@
  * Runs a program in a container, through the API of the Docker engine. Exit codes have the same meaning as for scripts. The engine
  * cannot kill the program, so it continues to run after a timeout.
  */
-import { type HttpClient, type HttpResponse, NetworkError } from '../../proto/check-host.ts';
-import type { Clock } from '../../proto/host.ts';
+import { type HttpClient, type HttpResponse, NetworkError } from '../../proto/runtime/check-host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
 import { readDockerService, type ShowProperties } from '../containers/engine-service.ts';

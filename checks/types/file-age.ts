@@ -1,7 +1,8 @@
 /** Checks how long ago a file was modified, for example a backup. */
-import type { HostFacts } from '../../proto/check-host.ts';
+
 import { messageOf } from '../../proto/errors.ts';
-import type { Clock } from '../../proto/host.ts';
+import type { HostFacts } from '../../proto/runtime/check-host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
 import { type CheckType, critical, warning } from './check-type.ts';

@@ -1,5 +1,5 @@
 /** Checks that a server responds to an HTTP/2 PING. */
-import type { Http2Client } from '../../proto/check-host.ts';
+import type { Http2Client } from '../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { type CheckType, passing } from './check-type.ts';

@@ -1,9 +1,9 @@
 /** Compares an HTTP response to the `assert` key of a check. */
 
-import type { HttpResponse } from '../../proto/check-host.ts';
+import { ownValue } from '../../proto/encoding/type-guards.ts';
+import type { HttpResponse } from '../../proto/runtime/check-host.ts';
 import type { HttpAssertion, JsonExpectation } from '../../proto/schema/definitions.ts';
 import { matchesStars } from '../../proto/text/glob.ts';
-import { ownValue } from '../../proto/type-guards.ts';
 import { daysLeft, validityText } from './certificate-expiry.ts';
 import { bodyText, headerText } from './http-text.ts';
 

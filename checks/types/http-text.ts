@@ -1,6 +1,6 @@
 /** Converts the bytes of an HTTP response to the text that a browser would show. */
 import { isUtf8 } from 'node:buffer';
-import type { HttpResponse } from '../../proto/check-host.ts';
+import type { HttpResponse } from '../../proto/runtime/check-host.ts';
 import { textOf } from '../output-buffer.ts';
 
 /** Number of bytes at the start of a page in which HTML and XML have to declare their charset. */

@@ -5,9 +5,9 @@ import {
   type HttpRequest,
   type HttpResponse,
   NetworkError,
-} from '../../proto/check-host.ts';
-import type { Clock } from '../../proto/host.ts';
-import { nodeHttp } from '../../proto/node-http.ts';
+} from '../../proto/runtime/check-host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
+import { nodeHttp } from '../../proto/runtime/network/node-http.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { firstBytes } from '../output-buffer.ts';
 import type { ResultStatus } from '../status-machine.ts';

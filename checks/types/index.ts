@@ -1,8 +1,8 @@
 /** All check types. Each is loaded when a check first uses it. */
 
-import type { Dialer, HostFacts, Http2Client, HttpClient, Resolver } from '../../proto/check-host.ts';
-import type { Clock } from '../../proto/host.ts';
-import { lazyImport } from '../../proto/lazy-import.ts';
+import type { Dialer, HostFacts, Http2Client, HttpClient, Resolver } from '../../proto/runtime/check-host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
+import { lazyImport } from '../../proto/runtime/lazy-import.ts';
 import type { CheckSpec, CheckTypeName, SpecOf } from '../../proto/schema/definitions.ts';
 import type { RunClass } from '../concurrency-limiter.ts';
 import type { Sandbox } from '../script/sandbox.ts';

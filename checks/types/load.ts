@@ -1,5 +1,5 @@
 /** Checks the load average per CPU. */
-import type { HostFacts } from '../../proto/check-host.ts';
+import type { HostFacts } from '../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import type { CheckType } from './check-type.ts';
 import { compareToThresholds, metric } from './thresholds.ts';

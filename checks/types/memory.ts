@@ -1,7 +1,7 @@
 /**
  * Checks how much of the host's memory is in use. Memory that the kernel can reclaim counts as free (`MemAvailable`).
  */
-import type { HostFacts } from '../../proto/check-host.ts';
+import type { HostFacts } from '../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import type { CheckType } from './check-type.ts';
 import { compareToThresholds, metric, sizeText } from './thresholds.ts';

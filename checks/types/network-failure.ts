@@ -1,4 +1,4 @@
-import { NetworkError } from '../../proto/check-host.ts';
+import { NetworkError } from '../../proto/runtime/check-host.ts';
 import { type CheckResult, cannotCheck, critical } from './check-type.ts';
 
 /** Turns a NetworkError into a critical result. Any other error is a bug and is rethrown. */

@@ -2,7 +2,7 @@
  * Checks that one systemd unit works, unless a person has stopped it.
  * When systemctl gives no clear state, the result is a warning. For a pattern such as `*`, see `os-service-pattern.ts`.
  */
-import type { Clock } from '../../proto/host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import type { Observation } from '../items/verdict.ts';
 import { truncateOutput } from '../output-buffer.ts';
@@ -13,8 +13,8 @@ import { bootTarget, type HostState, type UnitHistory, type UnitObservation } fr
 import { isJob, runsOnDemand, timerNamesOf } from '../units/purpose.ts';
 import { showWithRelated } from '../units/read-units.ts';
 import { describeStall } from '../units/stalled-timer.ts';
-import { UnitMemory } from '../units/unit-memory.ts';
 import { TrackedUnit } from '../units/tracked-unit.ts';
+import { UnitMemory } from '../units/unit-memory.ts';
 import type { CheckType, RunContext } from './check-type.ts';
 import { restartsInLoopMin } from './restart-history.ts';
 import { namesIn, restartsOf, type ShownUnit, show, waitsForRestart } from './systemctl.ts';

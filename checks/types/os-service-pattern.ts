@@ -1,6 +1,6 @@
 /** Checks all systemd units that match a pattern, such as `os_service: "*"`. The rules are in `checks/units/`. */
-import type { HostFacts } from '../../proto/check-host.ts';
-import type { Clock } from '../../proto/host.ts';
+import type { HostFacts } from '../../proto/runtime/check-host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
 import { requiredMounts } from '../disks/selection.ts';
 import { truncateOutput } from '../output-buffer.ts';

@@ -1,7 +1,7 @@
 /** The check type `os_service`. See `os-service-named.ts` for one unit, and `os-service-pattern.ts` for a pattern. */
-import type { HostFacts } from '../../proto/check-host.ts';
-import type { Clock } from '../../proto/host.ts';
-import { lazyImport } from '../../proto/lazy-import.ts';
+import type { HostFacts } from '../../proto/runtime/check-host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
+import { lazyImport } from '../../proto/runtime/lazy-import.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import type { Sandbox } from '../script/sandbox.ts';
 import type { CheckType } from './check-type.ts';

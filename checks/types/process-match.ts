@@ -4,7 +4,7 @@
  * arguments to `nginx: master process /usr/sbin/nginx`.
  */
 import { posix } from 'node:path';
-import type { RunningProcess } from '../../proto/check-host.ts';
+import type { RunningProcess } from '../../proto/runtime/check-host.ts';
 import { interpreters } from '../script/verify-program.ts';
 
 const { basename } = posix;

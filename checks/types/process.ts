@@ -1,6 +1,6 @@
 /** Checks how many processes of a program run, including those in containers of this host. */
-import { FileSystemHangError, type HostFacts } from '../../proto/check-host.ts';
-import type { Clock } from '../../proto/host.ts';
+import { FileSystemHangError, type HostFacts } from '../../proto/runtime/check-host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { type CheckType, critical, passing, warning } from './check-type.ts';
 import { type RealPath, runsProgram } from './process-match.ts';

@@ -1,6 +1,6 @@
 /** Reads one value of a device with SNMP, and compares it to the expected values and the limits. */
-import { type Dialer, NetworkError } from '../../proto/check-host.ts';
-import type { Clock } from '../../proto/host.ts';
+import { type Dialer, NetworkError } from '../../proto/runtime/check-host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { truncateOutput } from '../output-buffer.ts';

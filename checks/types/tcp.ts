@@ -1,5 +1,5 @@
 /** Checks that a TCP port accepts connections, and with TLS that the handshake succeeds. */
-import type { Dialer } from '../../proto/check-host.ts';
+import type { Dialer } from '../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { type CheckType, passing } from './check-type.ts';

@@ -1,7 +1,7 @@
-import { FileSystemHangError } from '../../proto/check-host.ts';
-import type { Clock } from '../../proto/host.ts';
-import { LightAbortController, type LightAbortSignal } from '../../proto/light-abort.ts';
-import { afterRunning } from '../../proto/running-time.ts';
+import { FileSystemHangError } from '../../proto/runtime/check-host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
+import { LightAbortController, type LightAbortSignal } from '../../proto/runtime/tasks/light-abort.ts';
+import { afterRunning } from '../../proto/runtime/tasks/running-time.ts';
 import type { RunContext } from './check-type.ts';
 
 /** Resolves with null when `promise` has not settled after `timeoutMs`. The operation itself continues. */

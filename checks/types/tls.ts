@@ -1,6 +1,6 @@
 /** Checks that the certificate of a server is trusted, and for how many days it is still valid. */
-import type { CertificateFacts, Dialer } from '../../proto/check-host.ts';
-import type { Clock } from '../../proto/host.ts';
+import type { CertificateFacts, Dialer } from '../../proto/runtime/check-host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { dayMs, daysLeft, validityText } from './certificate-expiry.ts';

@@ -3,7 +3,7 @@
  * there is no response, because most UDP services ignore an empty datagram. This differs from Consul, where a check of
  * such a service never passes.
  */
-import type { Dialer } from '../../proto/check-host.ts';
+import type { Dialer } from '../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { type CheckType, passing } from './check-type.ts';

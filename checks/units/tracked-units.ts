@@ -15,8 +15,8 @@ import { bootTarget, type HostState } from './observation.ts';
 import { timerNamesOf } from './purpose.ts';
 import { lacksNextTime } from './stalled-timer.ts';
 import { periodMsOf } from './timer-period.ts';
-import { UnitMemory } from './unit-memory.ts';
 import { TrackedUnit } from './tracked-unit.ts';
+import { UnitMemory } from './unit-memory.ts';
 
 /** The list of units does not show that a timer could not start its job, or that a listed unit was enabled. */
 const readJobAgainMsMax = 30 * 60_000;

@@ -1,5 +1,5 @@
 /** What an `os_service` check remembers about its units across restarts of the agent and reboots. */
-import type { CheckMemory } from '../../proto/check-host.ts';
+import type { CheckMemory } from '../../proto/runtime/check-host.ts';
 import { ItemRecords, recordsMax } from '../items/records.ts';
 import type { RunContext } from '../types/check-type.ts';
 import type { Unit } from '../types/systemctl.ts';

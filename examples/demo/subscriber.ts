@@ -1,5 +1,5 @@
 /** Collects events. The client reconnects by itself. */
-import { connect } from '../../agent/client/index.ts';
+import { connect } from '../../agent/api/client/index.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import { until } from './fleet.ts';
 

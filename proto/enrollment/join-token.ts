@@ -5,7 +5,7 @@
  */
 import { createHash, X509Certificate } from 'node:crypto';
 import { ExpectedError } from '../errors.ts';
-import type { Random } from '../host.ts';
+import type { Random } from '../runtime/host.ts';
 import { programVersion } from '../version.ts';
 
 export const roles = ['client', 'server', 'remote'] as const;

@@ -2,7 +2,8 @@
  * Applies the `select` part of a catalog query: Consul's `filter`, `tag`, `node-meta` and `passing` parameters. The
  * functions keep no catalog state, but their input must contain all of the query's rows for each node.
  */
-import type { CatalogQuery, CatalogRows, CatalogSelection, ServiceName } from '../rpc.ts';
+import type { CatalogQuery, CatalogRows, CatalogSelection, ServiceName } from '../rpc/rpc.ts';
+import type { Work } from '../runtime/slices/scheduler.ts';
 import type { CheckRow, NodeRow, ServiceRow } from '../schema/catalog.ts';
 import {
   type InstanceRows,
@@ -14,7 +15,6 @@ import {
   shapeServiceHealth,
 } from '../schema/consul-shapes.ts';
 import { discoveryStatus } from '../schema/consul-status.ts';
-import type { Work } from '../slices/scheduler.ts';
 import {
   catalogServiceFields,
   checkFields,

@@ -2,8 +2,9 @@
  * Compiles a single comparison of a filter, according to its operator and field type. If the field's path goes through
  * a list, the comparison is true when any element matches.
  */
+
+import { isRecord } from '../encoding/type-guards.ts';
 import { isExpected } from '../errors.ts';
-import { isRecord } from '../type-guards.ts';
 import type { FoundField, Operator } from './fields.ts';
 import { valuesAt } from './fields.ts';
 import { compileRegex, type RegexEffort } from './regex.ts';

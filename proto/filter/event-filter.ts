@@ -4,7 +4,7 @@
  */
 
 import { ExpectedError, isExpected } from '../errors.ts';
-import type { EventFilter } from '../rpc.ts';
+import type { EventFilter } from '../rpc/rpc.ts';
 import { eventKinds, isAboutProblem } from '../schema/constants.ts';
 import type { HealthEvent, ProblemEvidence } from '../schema/event.ts';
 import type { Fields } from './filter.ts';

@@ -3,7 +3,7 @@
  * owner would believe that nothing has failed.
  */
 import { ExpectedError } from '../errors.ts';
-import type { EventFilter } from '../rpc.ts';
+import type { EventFilter } from '../rpc/rpc.ts';
 import { checkStatuses, eventCauses, eventKinds, isAboutProblem } from '../schema/constants.ts';
 import type { EventKind } from '../schema/event.ts';
 import { eventFields, kindsOf } from './event-filter.ts';

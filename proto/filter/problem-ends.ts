@@ -2,7 +2,7 @@
  * Makes sure that a subscriber that has received the beginning of a problem or alert also receives its end. For example, with
  * `status=critical` the subscriber gets the `problem.resolved` of each problem that has been critical, although its status is `passing`.
  */
-import type { EventFilter } from '../rpc.ts';
+import type { EventFilter } from '../rpc/rpc.ts';
 import { earlierStatesMax, eventKinds, isAboutProblem } from '../schema/constants.ts';
 import type { EventKind, HealthEvent, ProblemEvidence } from '../schema/event.ts';
 import {

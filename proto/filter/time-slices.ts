@@ -4,8 +4,8 @@
  * event loop.
  */
 import { ExpectedError } from '../errors.ts';
-import type { Clock } from '../host.ts';
-import { countTime, isBudgetUsed } from '../slices/scheduler.ts';
+import type { Clock } from '../runtime/host.ts';
+import { countTime, isBudgetUsed } from '../runtime/slices/scheduler.ts';
 
 /** Maximum length of a time slice. It is well below the 100 ms between Raft heartbeats. */
 const sliceMsMax = 10;

@@ -8,7 +8,7 @@
 import { createCipheriv, createDecipheriv, type DecipherGCM } from 'node:crypto';
 import { assert } from '../assert.ts';
 import { ExpectedError } from '../errors.ts';
-import { freeBuffer } from '../listeners/free-buffer.ts';
+import { freeBuffer } from '../runtime/listeners/free-buffer.ts';
 import { DecodeError } from './decode-error.ts';
 
 export const nonceBytes = 12;

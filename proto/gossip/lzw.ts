@@ -4,7 +4,7 @@
  * power of two, codes get one bit longer.
  */
 import { assert } from '../assert.ts';
-import { freeBuffer } from '../listeners/free-buffer.ts';
+import { freeBuffer } from '../runtime/listeners/free-buffer.ts';
 import { DecodeError } from './decode-error.ts';
 
 const clearCode = 256;

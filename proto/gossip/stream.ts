@@ -6,7 +6,7 @@
  * The decoder gets the data in chunks and tells when the message is complete. Timeouts are up to the owner of the socket.
  */
 import { assert } from '../assert.ts';
-import { freeBuffer } from '../listeners/free-buffer.ts';
+import { freeBuffer } from '../runtime/listeners/free-buffer.ts';
 import { DecodeError, type DecodeErrorReason } from './decode-error.ts';
 import { open, type Seal, seal, sealedLength } from './encryption.ts';
 import { GrowingBuffer } from './growing-buffer.ts';

@@ -1,7 +1,8 @@
 /** Decides which attempts one connection to a remote port gets, and when they end. It opens no socket, so the simulator runs it too. */
-import type { Clock } from '../host.ts';
-import { sleep } from '../notifier.ts';
+
 import type { ByteStream } from '../rpc/byte-stream.ts';
+import type { Clock } from '../runtime/host.ts';
+import { sleep } from '../runtime/tasks/notifier.ts';
 import type { Names } from './names.ts';
 import { endpointOf } from './url.ts';
 

@@ -1,8 +1,8 @@
 /** Connects to the remote port of a server. This module loads `ws`, so import it only when it is needed. */
 
 import { fingerprintOf } from '../enrollment/join-token.ts';
-import { hostClock } from '../host-clock.ts';
 import type { ByteStream } from '../rpc/byte-stream.ts';
+import { hostClock } from '../runtime/host-clock.ts';
 import { Attempt } from './attempt.ts';
 import { dial } from './dial.ts';
 import type { Credentials } from './inner-tls.ts';

@@ -2,11 +2,11 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import tls from 'node:tls';
-import type { BudgetedConnection } from '../listeners/connection-budget.ts';
-import { nodeHttp } from '../node-http.ts';
 import { HandshakeError } from '../rpc/handshake/handshake-error.ts';
 import type { OnSocket } from '../rpc/tcp.ts';
 import { tlsHandshakeByte } from '../rpc/tls.ts';
+import type { BudgetedConnection } from '../runtime/listeners/connection-budget.ts';
+import { nodeHttp } from '../runtime/network/node-http.ts';
 import { type Deadline, startDeadline } from './deadline.ts';
 import { handshakeOf, portContext } from './inner-tls.ts';
 import type { RemotePortEvents } from './network.ts';

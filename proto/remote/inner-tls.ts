@@ -7,11 +7,11 @@
  */
 import { constants, type KeyObject, X509Certificate } from 'node:crypto';
 import tls from 'node:tls';
-import type { Endpoint } from '../host.ts';
-import type { BudgetedConnection } from '../listeners/connection-budget.ts';
 import type { ByteStream, PeerCertificate } from '../rpc/byte-stream.ts';
 import { SocketStream } from '../rpc/tcp.ts';
 import { certificateOf, type Verification } from '../rpc/tls.ts';
+import type { Endpoint } from '../runtime/host.ts';
+import type { BudgetedConnection } from '../runtime/listeners/connection-budget.ts';
 import type { WebSocketStream } from './websocket-stream.ts';
 
 /**

@@ -2,10 +2,10 @@
 import type { LookupAddress } from 'node:dns';
 import { lookup } from 'node:dns/promises';
 import { LRUCache } from 'lru-cache';
-import type { Clock } from '../host.ts';
-import { hostClock } from '../host-clock.ts';
-import { sleep } from '../notifier.ts';
-import { sharePending } from '../share-pending.ts';
+import type { Clock } from '../runtime/host.ts';
+import { hostClock } from '../runtime/host-clock.ts';
+import { sleep } from '../runtime/tasks/notifier.ts';
+import { sharePending } from '../runtime/tasks/share-pending.ts';
 
 export type Addresses = readonly LookupAddress[];
 export type Lookup = (name: string) => Promise<Addresses>;

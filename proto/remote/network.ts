@@ -3,8 +3,8 @@
  * (`dialer.ts`, `port.ts`); the simulator uses memory.
  */
 import { ExpectedError } from '../errors.ts';
-import type { Endpoint } from '../host.ts';
 import type { ByteStream, OnRejected, StreamServer } from '../rpc/byte-stream.ts';
+import type { Endpoint } from '../runtime/host.ts';
 
 export interface ServerStatus {
   /** Whether this server knows a leader. The health check for reverse proxies fails while it does not. */

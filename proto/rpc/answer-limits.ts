@@ -3,8 +3,8 @@
  * of every limit. Otherwise a host that reads slowly would make the reads of other hosts fail.
  */
 import { ExpectedError } from '../errors.ts';
-import type { Clock } from '../host.ts';
-import { Admission } from '../slices/admission.ts';
+import type { Clock } from '../runtime/host.ts';
+import { Admission } from '../runtime/slices/admission.ts';
 
 /**
  * Limits how many large answers one reader receives at a time. Each answer counts 1 per 8 MiB, up to 3, toward this limit, because the

@@ -2,8 +2,8 @@
  * The interface between RPC and the network: an ordered byte stream in both directions. Production uses TCP or TLS (`tcp.ts`,
  * `tls.ts`); tests and the simulator use memory.
  */
-import type { Endpoint } from '../host.ts';
-import type { BudgetedConnection } from '../listeners/connection-budget.ts';
+import type { Endpoint } from '../runtime/host.ts';
+import type { BudgetedConnection } from '../runtime/listeners/connection-budget.ts';
 import type { HandshakeError } from './handshake/handshake-error.ts';
 
 export interface ByteStreamEvents {

@@ -3,7 +3,7 @@
  * (network, clock, randomness).
  */
 import { ExpectedError } from '../errors.ts';
-import type { Endpoint } from '../host.ts';
+import type { Endpoint } from '../runtime/host.ts';
 import type { StreamNetwork } from './byte-stream.ts';
 import { type ConnectionHost, RpcConnection } from './connection.ts';
 import { type HandshakeHost, handshake } from './handshake/handshake.ts';

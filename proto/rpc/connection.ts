@@ -16,21 +16,10 @@
  * `dispatcher.ts` handles the calls of the other side.
  */
 
-import { decode, encode } from '../codec.ts';
+import { decode, encode } from '../encoding/codec.ts';
 import { ExpectedError } from '../errors.ts';
-import type { Clock, Endpoint } from '../host.ts';
 import { pingMsMax } from '../remote/ping.ts';
-import type {
-  CallMethod,
-  CallOptions,
-  MessageMethod,
-  Rpc,
-  RpcCalls,
-  RpcMessages,
-  RpcPeer,
-  RpcStreams,
-  StreamMethod,
-} from '../rpc.ts';
+import type { Clock, Endpoint } from '../runtime/host.ts';
 import type { ByteStream } from './byte-stream.ts';
 import { Dispatcher, type DispatcherHost, type Handlers } from './dispatcher.ts';
 import { decodeError } from './error-codec.ts';
@@ -58,6 +47,17 @@ import { checkFrame } from './input-limits.ts';
 import { Keepalive } from './keepalive.ts';
 import { answerTooLarge, EncodedPiece, joinPieces, LargeAnswer } from './large-answer.ts';
 import { PendingCalls } from './pending-calls.ts';
+import type {
+  CallMethod,
+  CallOptions,
+  MessageMethod,
+  Rpc,
+  RpcCalls,
+  RpcMessages,
+  RpcPeer,
+  RpcStreams,
+  StreamMethod,
+} from './rpc.ts';
 import { WriteBuffer } from './write-buffer.ts';
 
 export interface ConnectionHost extends Pick<HandshakeHost, 'checkCertificate' | 'identity'> {

@@ -3,11 +3,10 @@
  * handlers is limited; further requests are rejected with BUSY.
  */
 
-import { beyondLimit, decode, encode, type InputLimit, isWithin } from '../codec.ts';
+import { beyondLimit, decode, encode, type InputLimit, isWithin } from '../encoding/codec.ts';
 import { ExpectedError, isExpected } from '../errors.ts';
-import type { Clock } from '../host.ts';
-import { freeBuffer } from '../listeners/free-buffer.ts';
-import type { RpcHandlers, RpcPeer } from '../rpc.ts';
+import type { Clock } from '../runtime/host.ts';
+import { freeBuffer } from '../runtime/listeners/free-buffer.ts';
 import { encodeError } from './error-codec.ts';
 import { answerWindowBytes, SendWindow } from './flow-control.ts';
 import { encodeFrame, type Frame, headerBytes, ownBufferBytesMin } from './frames.ts';
@@ -15,6 +14,7 @@ import { HandshakeError } from './handshake/handshake-error.ts';
 import { inputLimits, readRequestHead } from './input-limits.ts';
 import { callsWaitingMax } from './pending-calls.ts';
 import { ResultSender } from './result-sender.ts';
+import type { RpcHandlers, RpcPeer } from './rpc.ts';
 import type { WriteBuffer } from './write-buffer.ts';
 
 /** Maximum number of running calls on the connection of an agent. */

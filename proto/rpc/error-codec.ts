@@ -1,5 +1,5 @@
 /** Encodes an expected error with code, message, status and data. */
-import { decode, encode } from '../codec.ts';
+import { decode, encode } from '../encoding/codec.ts';
 import { type ErrorCode, ExpectedError, errorCodes, isExpected } from '../errors.ts';
 
 /**

@@ -4,12 +4,12 @@
  *     length  u32   number of bytes that follow: 5 + body
  *     kind    u8
  *     id      u32   number of the call or stream, chosen by its caller; 0 if unused
- *     body          a value of `proto/codec.ts`, or nothing
+ *     body          a value of `proto/encoding/codec.ts`, or nothing
  *
  * Numbers are big endian. Memory is allocated for received bytes only, never for the announced length.
  */
 import { ExpectedError } from '../errors.ts';
-import { freeBuffer } from '../listeners/free-buffer.ts';
+import { freeBuffer } from '../runtime/listeners/free-buffer.ts';
 
 /**
  * The number that identifies each kind of frame on the wire. New kinds can be added, but existing numbers must never

@@ -1,9 +1,9 @@
 /**
  * Limits what a server decodes from a caller that is not a server. The limits are checked on the encoded bytes, before
- * any value is built. `server/rpc/request-limit.ts` chooses the limit of a request. Frames of servers are not checked.
+ * any value is built. `server/api/rpc/request-limit.ts` chooses the limit of a request. Frames of servers are not checked.
  */
-import { beyondLimit, decodeUntrusted, type InputLimit } from '../codec.ts';
-import { countPacked } from '../count-values.ts';
+import { beyondLimit, decodeUntrusted, type InputLimit } from '../encoding/codec.ts';
+import { countPacked } from '../encoding/count-values.ts';
 import { ExpectedError } from '../errors.ts';
 import { agentFrameBytesMax, type Frame } from './frames.ts';
 

@@ -1,10 +1,10 @@
 /** Reassembles large RPC answers and stream items, which `result-sender.ts` splits into several `piece` frames. */
 
-import { decode } from '../codec.ts';
+import { decode } from '../encoding/codec.ts';
 import { ExpectedError, isExpected } from '../errors.ts';
-import type { Clock } from '../host.ts';
-import { PieceJoiner } from '../slices/pieces.ts';
-import { runStep } from '../slices/scheduler.ts';
+import type { Clock } from '../runtime/host.ts';
+import { PieceJoiner } from '../runtime/slices/pieces.ts';
+import { runStep } from '../runtime/slices/scheduler.ts';
 import type { ReceiveWindow } from './flow-control.ts';
 import { CallTimeout } from './pending-calls.ts';
 

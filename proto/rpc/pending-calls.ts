@@ -1,7 +1,7 @@
 /** Calls that wait for an answer, with their deadlines. */
 import { ExpectedError } from '../errors.ts';
-import type { Clock, Timer } from '../host.ts';
-import type { CallOptions } from '../rpc.ts';
+import type { Clock, Timer } from '../runtime/host.ts';
+import type { CallOptions } from './rpc.ts';
 
 export const callTimeoutMsDefault = 10_000;
 /** Maximum number of pending calls per connection; further ones are rejected with BUSY. */

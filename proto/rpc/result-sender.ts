@@ -5,12 +5,18 @@
  *     medium   in a time slice, once the write buffer has room
  *     large    split into `piece` frames, each sent like a medium value, and only as fast as the receiver reads them
  */
-import { encode } from '../codec.ts';
+import { encode } from '../encoding/codec.ts';
 import { ExpectedError } from '../errors.ts';
-import type { Clock } from '../host.ts';
-import { type Container, isContainer, smallBytesMax, splitValue, wholeBytesMax } from '../slices/pieces.ts';
-import { runSliced, runStep } from '../slices/scheduler.ts';
-import { estimateBytes } from '../slices/size.ts';
+import type { Clock } from '../runtime/host.ts';
+import {
+  type Container,
+  isContainer,
+  smallBytesMax,
+  splitValue,
+  wholeBytesMax,
+} from '../runtime/slices/pieces.ts';
+import { runSliced, runStep } from '../runtime/slices/scheduler.ts';
+import { estimateBytes } from '../runtime/slices/size.ts';
 import { AnswerLimits } from './answer-limits.ts';
 import type { SendWindow } from './flow-control.ts';
 import { encodeFrame, type FrameKind } from './frames.ts';

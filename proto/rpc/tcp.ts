@@ -1,10 +1,10 @@
 /** Byte streams over TCP. No other RPC file opens sockets. */
 import net from 'node:net';
 import { ExpectedError } from '../errors.ts';
-import type { Endpoint } from '../host.ts';
-import { type BudgetedConnection, ConnectionBudget } from '../listeners/connection-budget.ts';
-import { connectionLimit } from '../listeners/connection-limit.ts';
-import { connectTo } from '../sockets.ts';
+import type { Endpoint } from '../runtime/host.ts';
+import { type BudgetedConnection, ConnectionBudget } from '../runtime/listeners/connection-budget.ts';
+import { connectionLimit } from '../runtime/listeners/connection-limit.ts';
+import { connectTo } from '../runtime/network/sockets.ts';
 import type {
   ByteStream,
   ByteStreamEvents,

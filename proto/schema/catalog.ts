@@ -23,7 +23,7 @@ export const agentSettings = z.object({
   level: z.int().positive().optional(),
   /** What checks cannot do on the host; see `host-limits.ts`. A newer agent may report limits that this version does not know. */
   limits: z.array(z.string().max(64)).max(64).readonly().optional(),
-  /** Only an enrolled agent reports its gossip port; see `server/enrollment/verified-address.ts`. */
+  /** Only an enrolled agent reports its gossip port; see `server/state/catalog/verified-address.ts`. */
   gossipPort: z.int().min(1).max(65_535).optional(),
   appliedChecks: z
     .object({ enabled: z.boolean(), allow: z.array(z.string().max(64)).max(64).readonly() })
@@ -50,7 +50,7 @@ export const nodeRow = z.object({
   settings: agentSettings.optional(),
   /**
    * Set for a remote host. Its agent does not gossip, so the servers judge its presence by its connection. `site` is '' for a host
-   * without a site. See `server/fsm/catalog/host-fields.ts`.
+   * without a site. See `server/state/fsm/catalog/host-fields.ts`.
    */
   remote: z.object({ site: boundedName, failedAfterMs: z.number(), sleeps: z.boolean() }).optional(),
   state: nodeState,

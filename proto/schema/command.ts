@@ -1,4 +1,4 @@
-/** The Raft commands that agents send over RPC, and values that occur in commands. All commands are in `server/fsm/tables/`. */
+/** The Raft commands that agents send over RPC, and values that occur in commands. All commands are in `server/state/fsm/tables/`. */
 
 import { z } from 'zod';
 import { authMethodInput, bindingRuleInput, policyInput, roleInput, tokenInput } from './acl.ts';

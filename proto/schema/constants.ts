@@ -6,7 +6,7 @@
 /** Status of a check. `pending` until its first result; `stale` when the newest result is too old. */
 export const checkStatuses = ['pending', 'passing', 'warning', 'critical', 'stale'] as const;
 
-/** All event kinds. To add a kind, list it here and emit it in `server/fsm`. */
+/** All event kinds. To add a kind, list it here and emit it in `server/state/fsm`. */
 export const eventKinds = [
   'alert.opened',
   'alert.changed',

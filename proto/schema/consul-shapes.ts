@@ -7,8 +7,8 @@
  * status.
  */
 
+import { withKeys } from '../runtime/with-keys.ts';
 import { consulVersion } from '../version.ts';
-import { withKeys } from '../with-keys.ts';
 import type { CheckRow, NodeRow, OwnService, ServiceRow } from './catalog.ts';
 import { affectsDiscovery } from './check-labels.ts';
 import { consulServiceName } from './constants.ts';

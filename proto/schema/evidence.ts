@@ -4,7 +4,7 @@
  */
 
 import { z } from 'zod';
-import { isRecord } from '../type-guards.ts';
+import { isRecord } from '../encoding/type-guards.ts';
 import { customLimits } from './bounded.ts';
 
 /** Maximum nesting depth of the JSON. For example, `{ probes: [{ at: 1 }] }` has a depth of 3. */

@@ -4,7 +4,7 @@ export interface NodeLimits {
   readonly rowsMax: number;
   /** Maximum number of services of one node. One change, such as a failing check of the node, can affect all of them. */
   readonly servicesMax: number;
-  /** Maximum total size of a node's services and checks in bytes, as `server/catalog/data-size.ts` counts it. */
+  /** Maximum total size of a node's services and checks in bytes, as `server/state/catalog/data-size.ts` counts it. */
   readonly bytesMax: number;
   /**
    * Maximum sustained rates of events and bytes that a node may write. Short bursts may exceed them; see

@@ -5,8 +5,8 @@
  */
 
 import { createHash } from 'node:crypto';
-import { runAtOnce, type Work } from '../slices/scheduler.ts';
-import { withKeys } from '../with-keys.ts';
+import { runAtOnce, type Work } from '../runtime/slices/scheduler.ts';
+import { withKeys } from '../runtime/with-keys.ts';
 import type { OwnCheck, OwnService } from './catalog.ts';
 import type { AgentIdentity } from './journal.ts';
 

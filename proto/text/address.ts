@@ -4,7 +4,7 @@
  */
 import { isIPv4, isIPv6 } from 'node:net';
 import { ExpectedError } from '../errors.ts';
-import type { Endpoint } from '../host.ts';
+import type { Endpoint } from '../runtime/host.ts';
 
 /** One label of a host name. Names in container networks may contain underscores. */
 const label = /^[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?$/;

@@ -1,6 +1,7 @@
 /** Says in one sentence why a node was declared failed. The sentence is the `Output` of the event and the text of the notification. */
+
+import { isRecord } from '../encoding/type-guards.ts';
 import type { FailureEvidence } from '../schema/failure.ts';
-import { isRecord } from '../type-guards.ts';
 import { joinNames } from './join-names.ts';
 
 /** The evidence of a failure about which nothing is known. Sources that know only a little add their keys to a copy. */

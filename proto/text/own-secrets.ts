@@ -2,7 +2,7 @@
  * Generates and recognizes rollcall's own secrets, such as a person's ACL token or the secret in a cron job's URL. They
  * have a recognizable form, so that every agent can hide them in output without knowing their values.
  */
-import type { Random } from '../host.ts';
+import type { Random } from '../runtime/host.ts';
 import { makeUuid } from './uuid.ts';
 
 /**

@@ -1,5 +1,5 @@
 /** UUIDs (RFC 9562). */
-import type { Random } from '../host.ts';
+import type { Random } from '../runtime/host.ts';
 
 const form = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 

@@ -6,12 +6,12 @@
 
 import { isExpected, messageOf } from '../../proto/errors.ts';
 import { everyEvent } from '../../proto/filter/event-filter.ts';
-import type { Clock } from '../../proto/host.ts';
-import type { Logger } from '../../proto/logger.ts';
-import type { ServerId } from '../../proto/raft.ts';
-import type { Rpc } from '../../proto/rpc.ts';
+import type { ServerId } from '../../proto/raft/raft.ts';
+import type { Rpc } from '../../proto/rpc/rpc.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
+import type { Logger } from '../../proto/runtime/logger.ts';
+import { every } from '../../proto/runtime/tasks/tasks.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
-import { every } from '../../proto/tasks.ts';
 import { StoredEvent } from './event-cache.ts';
 import type { EventLog } from './event-log.ts';
 

@@ -2,14 +2,15 @@
  * Index of the event log in memory, so that histories and searches do not read the whole log. Each server extends it in the background,
  * and a query adds only the newest events.
  */
+
+import { isRecord } from '../../proto/encoding/type-guards.ts';
 import { isExpected } from '../../proto/errors.ts';
-import type { Clock } from '../../proto/host.ts';
-import type { LeaderLossTime } from '../../proto/rpc.ts';
+import type { LeaderLossTime } from '../../proto/rpc/rpc.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
+import { forEachSliced } from '../../proto/runtime/slices/lists.ts';
+import { runSliced, type SliceClock } from '../../proto/runtime/slices/scheduler.ts';
+import { every } from '../../proto/runtime/tasks/tasks.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
-import { forEachSliced } from '../../proto/slices/lists.ts';
-import { runSliced, type SliceClock } from '../../proto/slices/scheduler.ts';
-import { every } from '../../proto/tasks.ts';
-import { isRecord } from '../../proto/type-guards.ts';
 import type { PageLimits, StoredEvent } from './event-cache.ts';
 import type { EventLog } from './event-log.ts';
 import { IndexColumns } from './index-columns.ts';

@@ -10,11 +10,11 @@
  */
 import { assert } from '../../proto/assert.ts';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
-import type { Disk } from '../../proto/host.ts';
+import type { Disk } from '../../proto/runtime/host.ts';
+import { WakeQueue } from '../../proto/runtime/slices/wake-queue.ts';
+import type { LogCorruption } from '../../proto/runtime/store/disk-errors.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
-import { WakeQueue } from '../../proto/slices/wake-queue.ts';
-import type { LogCorruption } from '../../proto/store/disk-errors.ts';
-import { type Gap, gapAt, nextOffsetAfterGap } from '../fsm/offset-gaps.ts';
+import { type Gap, gapAt, nextOffsetAfterGap } from '../state/fsm/offset-gaps.ts';
 import { DiskPages } from './disk-pages.ts';
 import { EventCache, type PageLimits, StoredEvent } from './event-cache.ts';
 import { LogRanges, type LogRangesOptions, type OffsetRange } from './log-ranges.ts';

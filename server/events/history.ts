@@ -2,15 +2,15 @@
 
 import { type Access, fullAccess } from '../../proto/acl/access.ts';
 import { canReadEvent } from '../../proto/acl/event-access.ts';
-import type { Clock } from '../../proto/host.ts';
-import type { HistoryAnswer, HistoryQuery, HistorySpan } from '../../proto/rpc.ts';
+import type { HistoryAnswer, HistoryQuery, HistorySpan } from '../../proto/rpc/rpc.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
+import { runSliced } from '../../proto/runtime/slices/scheduler.ts';
 import { isSite } from '../../proto/schema/catalog.ts';
-import { runSliced } from '../../proto/slices/scheduler.ts';
-import type { Catalog } from '../catalog/catalog.ts';
-import { type Now, readAvailability } from '../fsm/availability/read.ts';
-import type { AvailabilityState } from '../fsm/availability/state.ts';
-import { type HourMark, hourMs } from '../fsm/core-state.ts';
-import type { Gap } from '../fsm/offset-gaps.ts';
+import type { Catalog } from '../state/catalog/catalog.ts';
+import { type Now, readAvailability } from '../state/fsm/availability/read.ts';
+import type { AvailabilityState } from '../state/fsm/availability/state.ts';
+import { type HourMark, hourMs } from '../state/fsm/core-state.ts';
+import type { Gap } from '../state/fsm/offset-gaps.ts';
 import { EventIndex, type IndexSource } from './event-index.ts';
 import { type Timeline, timelinesOf } from './timelines.ts';
 
@@ -95,7 +95,7 @@ export class History {
   }
 
   /**
-   * Builds the status history of a node. The uptime comes from the stored uptime history (`server/fsm/availability/`).
+   * Builds the status history of a node. The uptime comes from the stored uptime history (`server/state/fsm/availability/`).
    * For a node without an agent, the periods of each status come from there too, because the node's events show it as
    * always alive.
    */

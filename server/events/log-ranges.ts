@@ -12,11 +12,11 @@
 import { crc32 } from 'node:zlib';
 import { assert } from '../../proto/assert.ts';
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
-import type { Clock, Disk } from '../../proto/host.ts';
-import { type LogCorruption, readError, writeError } from '../../proto/store/disk-errors.ts';
-import { type LogLocation, listSegments, segmentPath } from '../../proto/store/segment-files.ts';
-import { SegmentLog } from '../../proto/store/segment-log.ts';
-import { type Gap, nextOffsetAfterGap } from '../fsm/offset-gaps.ts';
+import type { Clock, Disk } from '../../proto/runtime/host.ts';
+import { type LogCorruption, readError, writeError } from '../../proto/runtime/store/disk-errors.ts';
+import { type LogLocation, listSegments, segmentPath } from '../../proto/runtime/store/segment-files.ts';
+import { SegmentLog } from '../../proto/runtime/store/segment-log.ts';
+import { type Gap, nextOffsetAfterGap } from '../state/fsm/offset-gaps.ts';
 import { type PageLimits, StoredEvent } from './event-cache.ts';
 
 /** Record type of an event stored as JSON. The value is written to files, so it must never change. */

@@ -6,13 +6,13 @@ import type { Access } from '../../proto/acl/access.ts';
 import { canReadEvent, canReadService, withReadableServices } from '../../proto/acl/event-access.ts';
 import { compileEventFilter, compileNameFilter, everyEvent } from '../../proto/filter/event-filter.ts';
 import { compileSearch } from '../../proto/filter/word-search.ts';
-import type { Clock } from '../../proto/host.ts';
-import type { EventSearch, FoundEvents } from '../../proto/rpc.ts';
+import type { EventSearch, FoundEvents } from '../../proto/rpc/rpc.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
+import { runPromptly, runSliced, type Work } from '../../proto/runtime/slices/scheduler.ts';
 import { labelsOf } from '../../proto/schema/check-labels.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
-import { runPromptly, runSliced, type Work } from '../../proto/slices/scheduler.ts';
 import { shownCheckName } from '../../proto/text/plain-words.ts';
-import type { Catalog } from '../catalog/catalog.ts';
+import type { Catalog } from '../state/catalog/catalog.ts';
 import type { EventIndex } from './event-index.ts';
 import type { IndexColumns } from './index-columns.ts';
 

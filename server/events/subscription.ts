@@ -7,13 +7,13 @@
  */
 
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
-import type { Clock } from '../../proto/host.ts';
-import { sleep } from '../../proto/notifier.ts';
-import type { RpcCalls } from '../../proto/rpc.ts';
+import type { RpcCalls } from '../../proto/rpc/rpc.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
+import { runPromptly } from '../../proto/runtime/slices/scheduler.ts';
+import type { WakeQueue } from '../../proto/runtime/slices/wake-queue.ts';
+import { sleep } from '../../proto/runtime/tasks/notifier.ts';
 import type { HealthEvent, StreamNotice } from '../../proto/schema/event.ts';
-import { runPromptly } from '../../proto/slices/scheduler.ts';
-import type { WakeQueue } from '../../proto/slices/wake-queue.ts';
-import type { Gap } from '../fsm/offset-gaps.ts';
+import type { Gap } from '../state/fsm/offset-gaps.ts';
 import type { DiskPages } from './disk-pages.ts';
 import { type PageLimits, StoredEvent } from './event-cache.ts';
 

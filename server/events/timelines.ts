@@ -1,6 +1,6 @@
 /** The status changes of a node and its checks, from the index of the event log. */
-import { filterSliced, forEachSliced } from '../../proto/slices/lists.ts';
-import type { Work } from '../../proto/slices/scheduler.ts';
+import { filterSliced, forEachSliced } from '../../proto/runtime/slices/lists.ts';
+import type { Work } from '../../proto/runtime/slices/scheduler.ts';
 import type { IndexColumns, IndexedEvent } from './index-columns.ts';
 
 /** Status changes of one node or check, oldest first. There is at least one. */

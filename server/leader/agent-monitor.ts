@@ -11,13 +11,13 @@
  */
 
 import { isExpected, messageOf } from '../../proto/errors.ts';
-import { RunningClock } from '../../proto/running-time.ts';
+import { compareIntervalMs, remoteCompareIntervalMs, scaleFactor } from '../../proto/rpc/sync-interval.ts';
+import { forEachSliced } from '../../proto/runtime/slices/lists.ts';
+import { runSliced, type Work } from '../../proto/runtime/slices/scheduler.ts';
+import { RunningClock } from '../../proto/runtime/tasks/running-time.ts';
+import { every, onAbort } from '../../proto/runtime/tasks/tasks.ts';
 import { builtInChecks, builtInRow } from '../../proto/schema/built-in-checks.ts';
 import type { NodeRow, OwnCheck } from '../../proto/schema/catalog.ts';
-import { forEachSliced } from '../../proto/slices/lists.ts';
-import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
-import { compareIntervalMs, remoteCompareIntervalMs, scaleFactor } from '../../proto/sync-interval.ts';
-import { every, onAbort } from '../../proto/tasks.ts';
 import type { CheckHint, GossipMember } from '../gossip-view.ts';
 import type { LeaderContext } from './context.ts';
 import type { PresenceOf } from './presence.ts';

@@ -5,19 +5,19 @@
  */
 
 import { ExpectedError } from '../../proto/errors.ts';
-import type { Clock } from '../../proto/host.ts';
-import type { Logger } from '../../proto/logger.ts';
-import type { Membership, ServerId } from '../../proto/raft.ts';
-import type { ClusterIdentity, Rpc } from '../../proto/rpc.ts';
+import type { Membership, ServerId } from '../../proto/raft/raft.ts';
+import type { ClusterIdentity, Rpc } from '../../proto/rpc/rpc.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
+import type { Logger } from '../../proto/runtime/logger.ts';
+import { every, onAbort } from '../../proto/runtime/tasks/tasks.ts';
 import type { AutopilotConfig } from '../../proto/schema/command.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
-import { every, onAbort } from '../../proto/tasks.ts';
 import { formatAddress } from '../../proto/text/address.ts';
-import type { KnownServer } from '../fsm/core-state.ts';
 import { type GossipMember, type GossipView, memberWithId } from '../gossip-view.ts';
-import { sameIds } from '../raft/membership.ts';
-import type { MembershipTarget } from '../raft/raft.ts';
-import type { RaftStatus } from '../raft/ready.ts';
+import { sameIds } from '../raft/core/membership.ts';
+import type { MembershipTarget } from '../raft/core/raft.ts';
+import type { RaftStatus } from '../raft/core/ready.ts';
+import type { KnownServer } from '../state/fsm/core-state.ts';
 import { JoinCandidates, type JoinCandidatesPorts } from './join-candidates.ts';
 import { type HealthLimits, isHealthy, quorumError } from './server-health.ts';
 

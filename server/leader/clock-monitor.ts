@@ -1,7 +1,7 @@
 /** Writes to Raft what has happened to the time itself: steps of the servers' clocks, and pauses of all servers. */
-import { every } from '../../proto/tasks.ts';
+import { every } from '../../proto/runtime/tasks/tasks.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
-import type { Consensus } from '../consensus/consensus.ts';
+import type { Consensus } from '../raft/consensus/consensus.ts';
 import type { LeaderContext } from './context.ts';
 
 /** A server that becomes the leader within this time after its pause assumes that the other servers were paused too. */

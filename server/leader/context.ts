@@ -1,15 +1,16 @@
 /** What the background tasks of the leader can use. */
-import type { Clock, Random } from '../../proto/host.ts';
-import type { Logger } from '../../proto/logger.ts';
-import type { Membership, ServerId } from '../../proto/raft.ts';
-import type { ParamsOf, ResultOf, Rpc } from '../../proto/rpc.ts';
+
+import type { Membership, ServerId } from '../../proto/raft/raft.ts';
+import type { ParamsOf, ResultOf, Rpc } from '../../proto/rpc/rpc.ts';
+import type { Clock, Random } from '../../proto/runtime/host.ts';
+import type { Logger } from '../../proto/runtime/logger.ts';
 import type { InitialEnrollment } from '../../proto/schema/rpc/enrollment.ts';
 import type { EventLog } from '../events/event-log.ts';
-import type { CommandBody } from '../fsm/command.ts';
-import type { State } from '../fsm/state.ts';
 import type { GossipView } from '../gossip-view.ts';
 import type { NotifyPorts } from '../notify/notify-task.ts';
-import type { RaftStatus } from '../raft/ready.ts';
+import type { RaftStatus } from '../raft/core/ready.ts';
+import type { CommandBody } from '../state/fsm/command.ts';
+import type { State } from '../state/fsm/state.ts';
 
 export interface RetentionLimits {
   /** Maximum number of events that are kept. Default 1,000,000. */

@@ -7,13 +7,13 @@
  */
 
 import { ExpectedError } from '../../proto/errors.ts';
-import type { Clock } from '../../proto/host.ts';
-import type { CursorStatus } from '../../proto/rpc.ts';
-import { onAbort } from '../../proto/tasks.ts';
-import type { CommandBody } from '../fsm/command.ts';
-import { countEvents } from '../fsm/offset-gaps.ts';
-import type { State } from '../fsm/state.ts';
-import { movesCursor } from '../fsm/tables/cursors.ts';
+import type { CursorStatus } from '../../proto/rpc/rpc.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
+import { onAbort } from '../../proto/runtime/tasks/tasks.ts';
+import type { CommandBody } from '../state/fsm/command.ts';
+import { countEvents } from '../state/fsm/offset-gaps.ts';
+import type { State } from '../state/fsm/state.ts';
+import { movesCursor } from '../state/fsm/tables/cursors.ts';
 import { CursorProgress } from './cursor-progress.ts';
 
 export interface CursorLeasesPorts {

@@ -1,6 +1,6 @@
 /** Ends maintenance whose time limit is over, so that a host that has not returned is reported. */
-import { every } from '../../proto/tasks.ts';
-import { dueLimits } from '../fsm/catalog/maintenance-limits.ts';
+import { every } from '../../proto/runtime/tasks/tasks.ts';
+import { dueLimits } from '../state/fsm/catalog/maintenance-limits.ts';
 import type { LeaderContext } from './context.ts';
 
 /** Delay before the first run, so that a new leader first learns of maintenance that was extended while there was no leader. */

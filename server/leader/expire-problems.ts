@@ -1,6 +1,6 @@
 /** Proposes the changes to problems that are caused only by the passing of time, such as `node.missing`. */
-import { every } from '../../proto/tasks.ts';
-import { dueCommand } from '../fsm/problems/deadlines.ts';
+import { every } from '../../proto/runtime/tasks/tasks.ts';
+import { dueCommand } from '../state/fsm/problems/deadlines.ts';
 import type { LeaderContext } from './context.ts';
 
 /**

@@ -8,10 +8,10 @@
  * version.
  */
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
-import type { Membership, ServerId } from '../../proto/raft.ts';
-import { retryUntilDone } from '../../proto/tasks.ts';
+import type { Membership, ServerId } from '../../proto/raft/raft.ts';
+import { retryUntilDone } from '../../proto/runtime/tasks/tasks.ts';
 import { programVersion } from '../../proto/version.ts';
-import type { State } from '../fsm/state.ts';
+import type { State } from '../state/fsm/state.ts';
 import type { LeaderContext } from './context.ts';
 
 /** How long all servers must have run the new version before the upgrade is finalized automatically. */

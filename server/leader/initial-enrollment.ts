@@ -2,8 +2,8 @@
  * Writes to Raft the tokens that `rollcall init` prepared and printed before the cluster existed. Only the server where
  * that command ran does this.
  */
-import { retryUntilDone } from '../../proto/tasks.ts';
-import { makeAccessorIds } from '../enrollment/authority.ts';
+import { retryUntilDone } from '../../proto/runtime/tasks/tasks.ts';
+import { makeAccessorIds } from '../authority.ts';
 import type { LeaderContext } from './context.ts';
 
 export async function writeInitialEnrollment(leader: LeaderContext, signal: AbortSignal): Promise<void> {

@@ -1,9 +1,9 @@
 /** Creates the management token that the configuration names (`acl.tokens.initial_management`), unless it exists. */
 import { hashSecret } from '../../proto/acl/secret.ts';
+import { retryUntilDone } from '../../proto/runtime/tasks/tasks.ts';
 import type { TokenInput } from '../../proto/schema/acl.ts';
-import { retryUntilDone } from '../../proto/tasks.ts';
 import { makeUuid } from '../../proto/text/uuid.ts';
-import { managementPolicyId } from '../fsm/acl/state.ts';
+import { managementPolicyId } from '../state/fsm/acl/state.ts';
 import type { LeaderContext } from './context.ts';
 
 const intervalMs = 1_000;

@@ -1,9 +1,9 @@
 /** Finds servers that gossip reports and the Raft configuration does not contain, and asks them whether they can join. */
 
 import { type ErrorCode, ExpectedError, isExpected } from '../../proto/errors.ts';
-import type { Logger } from '../../proto/logger.ts';
-import type { Membership, ServerId } from '../../proto/raft.ts';
-import type { BootstrapStatus, ClusterIdentity, Rpc } from '../../proto/rpc.ts';
+import type { Membership, ServerId } from '../../proto/raft/raft.ts';
+import type { BootstrapStatus, ClusterIdentity, Rpc } from '../../proto/rpc/rpc.ts';
+import type { Logger } from '../../proto/runtime/logger.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import { programVersion } from '../../proto/version.ts';
 import type { GossipMember, GossipView } from '../gossip-view.ts';

@@ -1,5 +1,5 @@
 /** Creates the key that signs links in notifications, once per cluster. */
-import { retryUntilDone } from '../../proto/tasks.ts';
+import { retryUntilDone } from '../../proto/runtime/tasks/tasks.ts';
 import type { LeaderContext } from './context.ts';
 
 const intervalMs = 1_000;

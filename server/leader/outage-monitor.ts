@@ -6,9 +6,9 @@
  */
 import { isExpected } from '../../proto/errors.ts';
 import { TimeSlices } from '../../proto/filter/time-slices.ts';
+import type { Work } from '../../proto/runtime/slices/scheduler.ts';
+import { every } from '../../proto/runtime/tasks/tasks.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
-import type { Work } from '../../proto/slices/scheduler.ts';
-import { every } from '../../proto/tasks.ts';
 import type { StoredEvent } from '../events/event-cache.ts';
 import type { EventLog } from '../events/event-log.ts';
 import {

@@ -9,11 +9,11 @@
  * full buckets.
  */
 import { ExpectedError } from '../../proto/errors.ts';
-import { sleep } from '../../proto/notifier.ts';
+import { sleep } from '../../proto/runtime/tasks/notifier.ts';
+import { every } from '../../proto/runtime/tasks/tasks.ts';
 import { builtInChecks } from '../../proto/schema/built-in-checks.ts';
 import type { NodeLimits } from '../../proto/schema/node-limits.ts';
-import { every } from '../../proto/tasks.ts';
-import { dataSize } from '../catalog/data-size.ts';
+import { dataSize } from '../state/catalog/data-size.ts';
 import type { LeaderContext } from './context.ts';
 import { retentionDefaults } from './retention.ts';
 

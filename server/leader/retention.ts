@@ -2,9 +2,9 @@
  * Trims the event log when it has too many or too old events. The trim is a Raft command, so that all servers keep the same
  * events and subscribers get the same gap.
  */
-import { every } from '../../proto/tasks.ts';
-import type { EventCount } from '../fsm/core-state.ts';
-import { addOffsets, countEvents } from '../fsm/offset-gaps.ts';
+import { every } from '../../proto/runtime/tasks/tasks.ts';
+import type { EventCount } from '../state/fsm/core-state.ts';
+import { addOffsets, countEvents } from '../state/fsm/offset-gaps.ts';
 import type { LeaderContext, RetentionLimits } from './context.ts';
 
 export const retentionDefaults: RetentionLimits = { eventsMax: 1_000_000, ageMs: 30 * 24 * 60 * 60 * 1000 };

@@ -1,6 +1,6 @@
 /** Health of the servers, and which sets of voters have a quorum. Pure functions. */
-import type { ServerId } from '../../proto/raft.ts';
-import type { PeerStatus, RaftStatus } from '../raft/ready.ts';
+import type { ServerId } from '../../proto/raft/raft.ts';
+import type { PeerStatus, RaftStatus } from '../raft/core/ready.ts';
 
 export interface HealthLimits {
   /** Number of entries that a healthy server may be behind. */

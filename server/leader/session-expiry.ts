@@ -4,14 +4,14 @@
  */
 
 import { isExpected } from '../../proto/errors.ts';
-import type { SessionRow } from '../../proto/rpc.ts';
-import { RunningClock } from '../../proto/running-time.ts';
-import { filterSliced, forEachSliced } from '../../proto/slices/lists.ts';
-import { runSliced, type Work } from '../../proto/slices/scheduler.ts';
-import { every, onAbort } from '../../proto/tasks.ts';
-import { hasDueWait } from '../fsm/kv/sessions.ts';
-import { tableIndex } from '../fsm/state.ts';
-import { clientIndex } from '../fsm/tables/skipped-indexes.ts';
+import type { SessionRow } from '../../proto/rpc/rpc.ts';
+import { filterSliced, forEachSliced } from '../../proto/runtime/slices/lists.ts';
+import { runSliced, type Work } from '../../proto/runtime/slices/scheduler.ts';
+import { RunningClock } from '../../proto/runtime/tasks/running-time.ts';
+import { every, onAbort } from '../../proto/runtime/tasks/tasks.ts';
+import { hasDueWait } from '../state/fsm/kv/sessions.ts';
+import { tableIndex } from '../state/fsm/state.ts';
+import { clientIndex } from '../state/fsm/tables/skipped-indexes.ts';
 import type { LeaderContext } from './context.ts';
 
 const intervalMs = 200;

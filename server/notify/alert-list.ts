@@ -1,10 +1,10 @@
 /** Orders the alerts that share a notification or an incident, and limits their size. */
 
 import type { Problem } from '../../proto/schema/rpc/problems.ts';
-import { dataSize } from '../catalog/data-size.ts';
-import { inFairOrder } from '../fsm/fair-order.ts';
-import { fittingLabels } from '../fsm/problems/subject.ts';
-import type { Member } from '../fsm/tables/notify.ts';
+import { dataSize } from '../state/catalog/data-size.ts';
+import { inFairOrder } from '../state/fsm/fair-order.ts';
+import { fittingLabels } from '../state/fsm/problems/subject.ts';
+import type { Member } from '../state/fsm/tables/notify.ts';
 import type { Alert } from './notification.ts';
 import { groupBy } from './reconcile/multi-map.ts';
 

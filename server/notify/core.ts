@@ -9,10 +9,10 @@
  * a notice was delivered, it can therefore send the same text again with the same idempotency key.
  */
 
-import type { ReceiverStatus } from '../../proto/rpc.ts';
+import type { ReceiverStatus } from '../../proto/rpc/rpc.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
-import { ChangeFeed, noChanges } from '../fsm/problems/change-feed.ts';
-import { type Incident, type RecordBatch, recordsOf } from '../fsm/tables/notify.ts';
+import { ChangeFeed, noChanges } from '../state/fsm/problems/change-feed.ts';
+import { type Incident, type RecordBatch, recordsOf } from '../state/fsm/tables/notify.ts';
 import { Deliveries, type DeliveriesOptions } from './deliveries.ts';
 import { alertsMax } from './notification.ts';
 import { type Now, never } from './now.ts';

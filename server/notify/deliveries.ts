@@ -3,9 +3,9 @@
  * failed. Each step is also collected in `RecordChanges`, which the leader writes to Raft.
  */
 
-import type { ReceiverStatus } from '../../proto/rpc.ts';
-import type { State } from '../fsm/state.ts';
-import { incidentKey, recordsOf, type SavedRecords } from '../fsm/tables/notify.ts';
+import type { ReceiverStatus } from '../../proto/rpc/rpc.ts';
+import type { State } from '../state/fsm/state.ts';
+import { incidentKey, recordsOf, type SavedRecords } from '../state/fsm/tables/notify.ts';
 import type { DeliveryResult } from './notification.ts';
 import { earliest, type Now, never } from './now.ts';
 import { type Attempt, Outbox, summaryLane } from './outbox.ts';

@@ -4,6 +4,8 @@
  */
 
 import { ExpectedError } from '../../proto/errors.ts';
+import { forEachSliced } from '../../proto/runtime/slices/lists.ts';
+import type { Work } from '../../proto/runtime/slices/scheduler.ts';
 import type { Explanation } from '../../proto/schema/api/notify.ts';
 import { isReservedServiceId } from '../../proto/schema/built-in-checks.ts';
 import { affectsDiscovery, startPeriodOf } from '../../proto/schema/check-labels.ts';
@@ -11,19 +13,17 @@ import { serfHealth } from '../../proto/schema/constants.ts';
 import { hasOnlyChecks } from '../../proto/schema/node-kind.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import type { Problem, ProblemNotifications } from '../../proto/schema/rpc/problems.ts';
-import { forEachSliced } from '../../proto/slices/lists.ts';
-import type { Work } from '../../proto/slices/scheduler.ts';
 import { durationText } from '../../proto/text/duration.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { storedCheckId } from '../../proto/text/plain-words.ts';
-import { hasParent } from '../fsm/problems/dependencies.ts';
-import { missingInstances } from '../fsm/problems/missing-instances.ts';
-import { nodesOf } from '../fsm/problems/services.ts';
-import { durationsOf, isFailing } from '../fsm/problems/state.ts';
-import { serviceSubject, subjectOf } from '../fsm/problems/subject.ts';
-import type { State } from '../fsm/state.ts';
-import { recordsOf } from '../fsm/tables/notify.ts';
-import { causingLinkOf } from '../lists/link-causes.ts';
+import { hasParent } from '../state/fsm/problems/dependencies.ts';
+import { missingInstances } from '../state/fsm/problems/missing-instances.ts';
+import { nodesOf } from '../state/fsm/problems/services.ts';
+import { durationsOf, isFailing } from '../state/fsm/problems/state.ts';
+import { serviceSubject, subjectOf } from '../state/fsm/problems/subject.ts';
+import type { State } from '../state/fsm/state.ts';
+import { recordsOf } from '../state/fsm/tables/notify.ts';
+import { causingLinkOf } from '../state/reads/link-causes.ts';
 import { instanceSubjects } from './instance-subjects.ts';
 import { type Now, never } from './now.ts';
 import { beforeParentMs, notifiedCause, progressOf, readyClusterMsOf } from './reconcile/due.ts';

@@ -7,11 +7,11 @@ import { isDeepStrictEqual } from 'node:util';
 import { isMaintenanceId } from '../../proto/schema/built-in-checks.ts';
 import type { ServiceRow } from '../../proto/schema/catalog.ts';
 import type { ProblemSubject } from '../../proto/schema/rpc/problems.ts';
-import type { Instance } from '../catalog/discovery.ts';
-import { missingInstances } from '../fsm/problems/missing-instances.ts';
-import { byPlace } from '../fsm/problems/services.ts';
-import { serviceSubject } from '../fsm/problems/subject.ts';
-import type { State } from '../fsm/state.ts';
+import type { Instance } from '../state/catalog/discovery.ts';
+import { missingInstances } from '../state/fsm/problems/missing-instances.ts';
+import { byPlace } from '../state/fsm/problems/services.ts';
+import { serviceSubject } from '../state/fsm/problems/subject.ts';
+import type { State } from '../state/fsm/state.ts';
 
 /**
  * Yields the service as each instance in one of `states` describes it, and then as each instance does that counts as failed although

@@ -5,15 +5,15 @@
 
 import { setMaxListeners } from 'node:events';
 import { isExpected } from '../../proto/errors.ts';
-import type { Clock, Random } from '../../proto/host.ts';
-import type { Logger } from '../../proto/logger.ts';
-import { Notifier, sleep } from '../../proto/notifier.ts';
+import type { Clock, Random } from '../../proto/runtime/host.ts';
+import type { Logger } from '../../proto/runtime/logger.ts';
+import { Notifier, sleep } from '../../proto/runtime/tasks/notifier.ts';
 import type { NotifyConfig, ReceiverConfig } from '../../proto/schema/notify/settings.ts';
 import type { EventLog } from '../events/event-log.ts';
-import type { CommandBody } from '../fsm/command.ts';
-import type { State } from '../fsm/state.ts';
-import { stepsAfter } from '../fsm/tables/clock.ts';
-import { type RecordBatch, withMovedRecords } from '../fsm/tables/notify.ts';
+import type { CommandBody } from '../state/fsm/command.ts';
+import type { State } from '../state/fsm/state.ts';
+import { stepsAfter } from '../state/fsm/tables/clock.ts';
+import { type RecordBatch, withMovedRecords } from '../state/fsm/tables/notify.ts';
 import { NotifyCore } from './core.ts';
 import { unknownReceiver } from './deliveries.ts';
 import type { Receiver } from './notification.ts';

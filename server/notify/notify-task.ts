@@ -3,12 +3,12 @@
  * notification state that is saved in Raft.
  */
 import { isExpected, messageOf } from '../../proto/errors.ts';
+import { onAbort } from '../../proto/runtime/tasks/tasks.ts';
 import {
   type NotifyConfig,
   notifyConfigOf,
   type ReceiverConfig,
 } from '../../proto/schema/notify/settings.ts';
-import { onAbort } from '../../proto/tasks.ts';
 import type { NotifyCore } from './core.ts';
 import type { Receiver } from './notification.ts';
 import { NotifyRun, type NotifyRunPorts } from './notify-run.ts';

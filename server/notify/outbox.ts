@@ -8,7 +8,7 @@
  * reports a rate limit or wrong credentials, the outbox starts probing at once.
  */
 
-import { Backoff } from '../../proto/tasks.ts';
+import { Backoff } from '../../proto/runtime/tasks/tasks.ts';
 import { hostOfAlert } from './alert-list.ts';
 import { LaneOrder } from './lane-order.ts';
 import type { DeliveryResult } from './notification.ts';

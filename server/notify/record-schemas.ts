@@ -6,8 +6,8 @@
 import { z } from 'zod';
 import type { ShapeOf } from '../../proto/schema/bounded.ts';
 import type { Problem } from '../../proto/schema/rpc/problems.ts';
-import type { Announcement } from '../fsm/tables/announcements.ts';
-import { alertFields, number, text, texts, writtenIncident } from '../fsm/tables/notify.ts';
+import type { Announcement } from '../state/fsm/tables/announcements.ts';
+import { alertFields, number, text, texts, writtenIncident } from '../state/fsm/tables/notify.ts';
 import { type Alert, notificationKinds } from './notification.ts';
 import type { Due, Progress } from './reconcile/types.ts';
 import type { FailedNotice, Notice, Position, ReceiverRecord, RecentNotification } from './records.ts';

@@ -14,10 +14,10 @@
  * | `receiver/NAME` | `ReceiverRecord` |
  */
 
-import type { NotificationResult, ReceiverStatus } from '../../proto/rpc.ts';
-import { estimateBytes } from '../../proto/slices/size.ts';
-import type { Announcement } from '../fsm/tables/announcements.ts';
-import type { RecordBatch } from '../fsm/tables/notify.ts';
+import type { NotificationResult, ReceiverStatus } from '../../proto/rpc/rpc.ts';
+import { estimateBytes } from '../../proto/runtime/slices/size.ts';
+import type { Announcement } from '../state/fsm/tables/announcements.ts';
+import type { RecordBatch } from '../state/fsm/tables/notify.ts';
 import type { Alert, NotificationKind } from './notification.ts';
 
 export interface Position {

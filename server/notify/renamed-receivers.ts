@@ -4,7 +4,13 @@
  */
 import { createHash } from 'node:crypto';
 import type { ReceiverConfig } from '../../proto/schema/notify/settings.ts';
-import { entriesOf, type Incident, incidentKey, recordsOf, type SavedRecords } from '../fsm/tables/notify.ts';
+import {
+  entriesOf,
+  type Incident,
+  incidentKey,
+  recordsOf,
+  type SavedRecords,
+} from '../state/fsm/tables/notify.ts';
 import type { ReceiverTraits } from './reconcile/types.ts';
 import type { FailedNotice, Notice, ReceiverRecord, RecordChanges } from './records.ts';
 

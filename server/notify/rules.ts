@@ -6,9 +6,11 @@
  */
 import { z } from 'zod';
 import { messageOf } from '../../proto/errors.ts';
-import type { Clock, Disk } from '../../proto/host.ts';
-import type { Logger } from '../../proto/logger.ts';
-import { Notifier } from '../../proto/notifier.ts';
+import type { Clock, Disk } from '../../proto/runtime/host.ts';
+import type { Logger } from '../../proto/runtime/logger.ts';
+import { readJson, writeJsonAtomically } from '../../proto/runtime/store/atomic-file.ts';
+import { Notifier } from '../../proto/runtime/tasks/notifier.ts';
+import { sharePending } from '../../proto/runtime/tasks/share-pending.ts';
 import {
   destinationName,
   destinationsOf,
@@ -22,11 +24,9 @@ import {
   type ReceiverConfig,
 } from '../../proto/schema/notify/settings.ts';
 import type { NotifyFindings } from '../../proto/schema/rpc/notify.ts';
-import { sharePending } from '../../proto/share-pending.ts';
-import { readJson, writeJsonAtomically } from '../../proto/store/atomic-file.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { tryParseJson } from '../../proto/text/try-parse-json.ts';
-import type { State } from '../fsm/state.ts';
+import type { State } from '../state/fsm/state.ts';
 import type { Receiver } from './notification.ts';
 import type { NotifyPorts } from './notify-task.ts';
 

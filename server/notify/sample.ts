@@ -1,5 +1,5 @@
 /** The sample notification of `rollcall notify test`, which the leader or the command itself sends. */
-import type { Clock } from '../../proto/host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
 import type { SampleResult } from '../../proto/schema/api/notify.ts';
 import type { ReceiverConfig } from '../../proto/schema/notify/receivers.ts';
 import { suggest } from '../../proto/text/suggest.ts';

@@ -1,13 +1,13 @@
 /** A site is notified in place of its hosts. So the routes, silences and maintenance of these hosts decide who is told about the site. */
 import type { RouteConfig } from '../../proto/schema/notify/settings.ts';
 import type { Problem, ProblemSubject } from '../../proto/schema/rpc/problems.ts';
-import { isExpectedToAnswer } from '../catalog/site-counts.ts';
-import { cronCheckId } from '../fsm/fleet/state.ts';
-import { reportingNodeOf } from '../fsm/problems/link-parents.ts';
-import { subjectOf } from '../fsm/problems/subject.ts';
-import { namedOf, plannedOf } from '../fsm/silences/planned-suppression.ts';
-import { hostsOfSite } from '../fsm/sites/state.ts';
-import type { State } from '../fsm/state.ts';
+import { isExpectedToAnswer } from '../state/catalog/site-counts.ts';
+import { cronCheckId } from '../state/fsm/fleet/state.ts';
+import { reportingNodeOf } from '../state/fsm/problems/link-parents.ts';
+import { subjectOf } from '../state/fsm/problems/subject.ts';
+import { namedOf, plannedOf } from '../state/fsm/silences/planned-suppression.ts';
+import { hostsOfSite } from '../state/fsm/sites/state.ts';
+import type { State } from '../state/fsm/state.ts';
 import { matches } from './route-match.ts';
 import { type Recipient, recipientsOf } from './routing.ts';
 

@@ -1,7 +1,7 @@
 /** Combines a backlog of notifications into one summary, for receivers that people read (chat, mail, ntfy). */
 
-import { dataSize } from '../catalog/data-size.ts';
-import { inFairOrder } from '../fsm/fair-order.ts';
+import { dataSize } from '../state/catalog/data-size.ts';
+import { inFairOrder } from '../state/fsm/fair-order.ts';
 import { alertBytesMax, hostOfAlert, orderedAlerts, sharedLabels } from './alert-list.ts';
 import type { Alert } from './notification.ts';
 import { isUrgent } from './outbox.ts';

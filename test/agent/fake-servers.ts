@@ -1,8 +1,8 @@
 /** Fake servers with a common event log, and switches for failures. */
-import type { KnownServer, ServerConnection } from '../../agent/server-client/server-pool.ts';
+import type { KnownServer, ServerConnection } from '../../agent/link/servers/server-pool.ts';
 import { type ErrorCode, ExpectedError } from '../../proto/errors.ts';
-import type { Endpoint } from '../../proto/host.ts';
-import type { RpcStreams } from '../../proto/rpc.ts';
+import type { RpcStreams } from '../../proto/rpc/rpc.ts';
+import type { Endpoint } from '../../proto/runtime/host.ts';
 import type { HealthEvent, StreamRecord } from '../../proto/schema/event.ts';
 import { draftEvent } from '../../proto/schema/event-draft.ts';
 import { statusOf } from '../proto/rpc/memory-network.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { makeLogger } from '../../agent/logger.ts';
-import { hostRandom } from '../../proto/host-random.ts';
+import { hostRandom } from '../../proto/runtime/host-random.ts';
 import { makeSecret } from '../../proto/text/own-secrets.ts';
 
 function written(logJson: boolean) {

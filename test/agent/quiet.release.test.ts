@@ -1,11 +1,11 @@
 /** An agent without status changes causes no Raft entries. */
 import { expect, test } from 'vitest';
 import type { AgentConfig } from '../../agent/config/agent-config.ts';
+import { AntiEntropy } from '../../agent/link/journal/anti-entropy.ts';
 import { LocalRuntime } from '../../agent/local/local-runtime.ts';
-import { AntiEntropy } from '../../agent/sync/anti-entropy.ts';
+import type { DataFolder } from '../../proto/runtime/store/data-dir.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
-import type { DataFolder } from '../../proto/store/data-dir.ts';
-import { localRpc } from '../../server/rpc/in-process.ts';
+import { localRpc } from '../../server/api/rpc/in-process.ts';
 import { define, FakeCheckTypes } from '../checks/fakes.ts';
 import { TestCluster } from '../server/cluster.ts';
 import { silent } from '../server/fakes.ts';

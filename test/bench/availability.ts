@@ -7,11 +7,11 @@
  * Default: one incident a week for every node. One node gets the commands, and the others get copies of its track.
  */
 import { fullAccess } from '../../proto/acl/access.ts';
-import { decode, encode } from '../../proto/codec.ts';
-import { readReport } from '../../server/fsm/availability/read.ts';
-import type { Track } from '../../server/fsm/availability/track.ts';
-import { encodeState, viewState } from '../../server/fsm/snapshot.ts';
-import { AvailabilityHarness } from '../server/fsm/availability/harness.ts';
+import { decode, encode } from '../../proto/encoding/codec.ts';
+import { readReport } from '../../server/state/fsm/availability/read.ts';
+import type { Track } from '../../server/state/fsm/availability/track.ts';
+import { encodeState, viewState } from '../../server/state/fsm/snapshot.ts';
+import { AvailabilityHarness } from '../server/state/fsm/availability/harness.ts';
 
 const nodes = 10_000;
 const perDay = Number(process.argv[2] ?? 1 / 7);

@@ -71,7 +71,7 @@ async function measure(layers: number, pair: KeyPair, count: number): Promise<vo
 
 if (process.send) serve(...(JSON.parse(process.argv[2]!) as [number, KeyPair]));
 else {
-  const { createCa } = await import('../../agent/enrollment/x509.ts');
+  const { createCa } = await import('../../agent/link/enrollment/x509.ts');
   const pair = await createCa('localhost', 1);
   for (const layers of [0, 1, 2]) await measure(layers, pair, Number(process.argv[2] ?? 1_000));
 }

@@ -15,11 +15,11 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { hostClock } from '../../proto/host-clock.ts';
-import { hostRandom } from '../../proto/host-random.ts';
 import { connectRpc, makeRpcHost } from '../../proto/rpc/client.ts';
 import type { RpcConnection } from '../../proto/rpc/connection.ts';
 import { tcp } from '../../proto/rpc/tcp.ts';
+import { hostClock } from '../../proto/runtime/host-clock.ts';
+import { hostRandom } from '../../proto/runtime/host-random.ts';
 import type { CatalogCommand } from '../../proto/schema/command.ts';
 import type { JournalRecord } from '../../proto/schema/journal.ts';
 import { batchRecordsMax } from '../../proto/schema/limits.ts';

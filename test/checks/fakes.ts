@@ -5,7 +5,7 @@ import type { StatusChange } from '../../checks/reports.ts';
 import { CheckRunner, type CheckRunnerOptions } from '../../checks/runner.ts';
 import type { ResultStatus } from '../../checks/status-machine.ts';
 import type { CheckResult, CheckTypes, ItemResult, RunContext } from '../../checks/types/check-type.ts';
-import type { Clock } from '../../proto/host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
 import {
   type CheckDefinition,
   type CheckSpec,

@@ -9,9 +9,9 @@ import { hostSpawner } from '../../checks/host/process/spawner.ts';
 import { Sandbox, type SandboxOptions } from '../../checks/script/sandbox.ts';
 import type { RunContext } from '../../checks/types/check-type.ts';
 import { scriptCheck } from '../../checks/types/script.ts';
-import type { ControlGroup, ScriptProcess } from '../../proto/check-host.ts';
-import { hostClock } from '../../proto/host-clock.ts';
-import { hostRandom } from '../../proto/host-random.ts';
+import type { ControlGroup, ScriptProcess } from '../../proto/runtime/check-host.ts';
+import { hostClock } from '../../proto/runtime/host-clock.ts';
+import { hostRandom } from '../../proto/runtime/host-random.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { define } from './fakes.ts';
 

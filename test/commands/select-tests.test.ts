@@ -5,24 +5,24 @@ type TestFile = readonly [path: string, project: string, imported: string];
 
 function select(changed: string, tests: readonly TestFile[]) {
   const imports = new Map([
-    ['server/server.ts', ['server/raft/log.ts']],
-    ['agent/agent.ts', ['server/server.ts']],
+    ['server/server.ts', ['server/raft/core/log.ts']],
+    ['agent/run/agent.ts', ['server/server.ts']],
     ...tests.map(([path, , imported]): [string, string[]] => [path, [imported]]),
   ]);
   return selectTests([changed], imports, new Map(tests.map(([path, project]) => [path, project])));
 }
 
 const tests: readonly TestFile[] = [
-  ['test/agent/start.test.ts', 'quick', 'agent/agent.ts'],
+  ['test/agent/start.test.ts', 'quick', 'agent/run/agent.ts'],
   ['test/checks/runner.test.ts', 'quick', 'checks/runner.ts'],
-  ['test/e2e/cluster.test.ts', 'e2e', 'server/raft/log.ts'],
-  ['test/server/raft/log.slow.test.ts', 'slow', 'server/raft/log.ts'],
+  ['test/e2e/cluster.test.ts', 'e2e', 'server/raft/core/log.ts'],
+  ['test/server/raft/core/log.slow.test.ts', 'slow', 'server/raft/core/log.ts'],
   ['test/sim/seeds.slow.test.ts', 'slow', 'server/server.ts'],
 ];
 
 test('a change selects its own slow test and the quick tests that import it, and names the other affected tests', () => {
-  expect(select('server/raft/log.ts', tests)).toEqual({
-    selected: ['test/server/raft/log.slow.test.ts', 'test/agent/start.test.ts'],
+  expect(select('server/raft/core/log.ts', tests)).toEqual({
+    selected: ['test/server/raft/core/log.slow.test.ts', 'test/agent/start.test.ts'],
     leftOut: ['test/e2e/cluster.test.ts', 'test/sim/seeds.slow.test.ts'],
   });
 });
@@ -40,9 +40,9 @@ test('of too many affected tests, the most distant are left out, but none that i
     Array.from({ length: count }, (_, n): TestFile => [`test/server/${n}.test.ts`, 'quick', path]);
   for (const nearer of [
     importing('server/server.ts', filesMax),
-    importing('server/raft/log.ts', filesMax + 1),
+    importing('server/raft/core/log.ts', filesMax + 1),
   ])
-    expect(select('server/raft/log.ts', [tests[0]!, ...nearer]).leftOut).toEqual([
+    expect(select('server/raft/core/log.ts', [tests[0]!, ...nearer]).leftOut).toEqual([
       'test/agent/start.test.ts',
     ]);
 });

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { startApi } from '../agent/http/harness.ts';
+import { startApi } from '../agent/api/http/harness.ts';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 

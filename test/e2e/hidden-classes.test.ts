@@ -2,8 +2,8 @@
 import { setFlagsFromString } from 'node:v8';
 import { expect, test } from 'vitest';
 import { shapeInstance } from '../../proto/schema/consul-shapes.ts';
-import { allRows } from '../../server/fsm/problems/state.ts';
-import { ProblemsHarness } from '../server/fsm/problems/harness.ts';
+import { allRows } from '../../server/state/fsm/problems/state.ts';
+import { ProblemsHarness } from '../server/state/fsm/problems/harness.ts';
 
 setFlagsFromString('--allow-natives-syntax');
 const haveSameClass = new Function('a', 'b', 'return %HaveSameMap(a, b)') as (

@@ -10,7 +10,7 @@ const program = `
   import { closeSync, openSync } from 'node:fs';
   import { hostProcesses } from '${built('checks/host/process/processes.js')}';
   import { hostSpawner } from '${built('checks/host/process/spawner.js')}';
-  import { loadSafely } from '${built('proto/open-files.js')}';
+  import { loadSafely } from '${built('proto/runtime/open-files.js')}';
   const request = { argv: ['/bin/true'], env: {}, timeoutMs: 5000, killAfterMs: 100, outputBytesMax: 100 };
   const results = [];
   const run = async () => {

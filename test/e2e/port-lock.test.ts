@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { loadConfig } from '../../agent/config/load.ts';
-import { examineReachability } from '../../agent/doctor/reachability.ts';
+import { examineReachability } from '../../agent/run/doctor/reachability.ts';
 import { freePort } from '../ports.ts';
 import { program } from './agents.ts';
 

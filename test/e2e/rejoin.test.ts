@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { startGossip } from '../../agent/gossip-runtime/gossip-client.ts';
+import { startGossip } from '../../agent/gossip/runtime/gossip-client.ts';
 import { ManagedProcess } from '../../examples/demo/process.ts';
 import { keyToBase64 } from '../../proto/gossip/encryption.ts';
 import { describeWithPeers, libfaketime } from '../peers.ts';

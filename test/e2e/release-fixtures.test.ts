@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { issueNodeCertificate } from '../../agent/enrollment/x509.ts';
+import { issueNodeCertificate } from '../../agent/link/enrollment/x509.ts';
 import { commandLevels, programVersion } from '../../proto/version.ts';
 import { parseDescription } from '../formats/describe.ts';
 import { contentOf, type Expected, eventsOf, request } from '../formats/fixture-cluster.ts';

@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import axe, { type AxeResults } from 'axe-core';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
-import type { ApiProblemList } from '../../agent/http/notify/problems-schemas.ts';
+import type { ApiProblemList } from '../../agent/api/http/notify/problems-schemas.ts';
 import { rollcall } from '../agent/cli/harness.ts';
 import { describeWithPeers } from '../peers.ts';
 import { type TestAgent, TestFleet } from './agents.ts';

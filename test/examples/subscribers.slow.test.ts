@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { AgentHarness } from '../agent/agent-harness.ts';
-import { startApi } from '../agent/http/harness.ts';
+import { startApi } from '../agent/api/http/harness.ts';
 import { describeWithPeers } from '../peers.ts';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));

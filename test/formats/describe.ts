@@ -2,9 +2,9 @@
 import { fleetInputs } from '../../proto/schema/definitions/fleet.ts';
 import { streamRecord } from '../../proto/schema/event.ts';
 import { commandLevels } from '../../proto/version.ts';
-import { recordKinds } from '../../server/fsm/snapshot.ts';
-import { tables } from '../../server/fsm/state.ts';
-import { methods } from '../../server/rpc/methods/index.ts';
+import { methods } from '../../server/api/rpc/methods/index.ts';
+import { recordKinds } from '../../server/state/fsm/snapshot.ts';
+import { tables } from '../../server/state/fsm/state.ts';
 import { root } from '../docs/documents.ts';
 import { samples } from './samples.ts';
 import { linesOfInterface, linesOfSchema } from './shape.ts';

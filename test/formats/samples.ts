@@ -5,44 +5,44 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
 import { unpackTar } from 'modern-tar';
-import { filesIn } from '../../agent/enrollment/files.ts';
-import { makeInvitation } from '../../agent/enrollment/invitations.ts';
-import { formatServerList } from '../../agent/enrollment/server-list.ts';
-import { Keyring } from '../../agent/gossip/keyring.ts';
-import type { Member } from '../../agent/gossip/membership.ts';
-import { writeSnapshot } from '../../agent/gossip/serf/snapshot.ts';
-import { checkEventName, encodeCheckEvent } from '../../agent/gossip-events/check-event.ts';
-import { answerHealth, healthQuery } from '../../agent/gossip-events/health-query.ts';
-import { answerMembers, membersQuery } from '../../agent/gossip-events/member-reports.ts';
-import { saveKeyring } from '../../agent/gossip-runtime/keyring-file.ts';
-import { resumedEvent, stalledEvent, stallPayload } from '../../agent/gossip-runtime/main-thread-watchdog.ts';
-import { localTags } from '../../agent/gossip-runtime/member-tags.ts';
-import { MemoryDisk } from '../../agent/host/memory-disk.ts';
-import { encode } from '../../proto/codec.ts';
+import { filesIn } from '../../agent/config/enrollment-paths.ts';
+import { Keyring } from '../../agent/gossip/core/keyring.ts';
+import type { Member } from '../../agent/gossip/core/membership.ts';
+import { writeSnapshot } from '../../agent/gossip/core/serf/snapshot.ts';
+import { checkEventName, encodeCheckEvent } from '../../agent/gossip/events/check-event.ts';
+import { answerHealth, healthQuery } from '../../agent/gossip/events/health-query.ts';
+import { answerMembers, membersQuery } from '../../agent/gossip/events/member-reports.ts';
+import { saveKeyring } from '../../agent/gossip/runtime/keyring-file.ts';
+import { resumedEvent, stalledEvent, stallPayload } from '../../agent/gossip/runtime/main-thread-watchdog.ts';
+import { localTags } from '../../agent/gossip/runtime/member-tags.ts';
+import { makeInvitation } from '../../agent/link/enrollment/invitations.ts';
+import { formatServerList } from '../../agent/link/enrollment/server-list.ts';
+import { encode } from '../../proto/encoding/codec.ts';
 import { formatJoinToken } from '../../proto/enrollment/join-token.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import { encodeRollcallMessage } from '../../proto/gossip/rollcall-messages.ts';
 import { encodeError } from '../../proto/rpc/error-codec.ts';
 import { encodeFrame, type FrameKind, frameKinds } from '../../proto/rpc/frames.ts';
 import { protocolMin } from '../../proto/rpc/handshake/handshake.ts';
-import { backupFormat } from '../../proto/store/backup-file.ts';
-import { layoutFormat } from '../../proto/store/data-dir.ts';
-import { partsWithChecksum } from '../../proto/store/json-checksum.ts';
-import { recordHeaderBytes, writeRecord } from '../../proto/store/record.ts';
-import { writeArchive } from '../../proto/store/snapshot-archive.ts';
-import { snapshotBytes } from '../../proto/store/snapshot-file.ts';
+import { MemoryDisk } from '../../proto/runtime/disk/memory-disk.ts';
+import { backupFormat } from '../../proto/runtime/store/backup-file.ts';
+import { layoutFormat } from '../../proto/runtime/store/data-dir.ts';
+import { partsWithChecksum } from '../../proto/runtime/store/json-checksum.ts';
+import { recordHeaderBytes, writeRecord } from '../../proto/runtime/store/record.ts';
+import { writeArchive } from '../../proto/runtime/store/snapshot-archive.ts';
+import { snapshotBytes } from '../../proto/runtime/store/snapshot-file.ts';
 import { programVersion } from '../../proto/version.ts';
 import { StoredEvent } from '../../server/events/event-cache.ts';
 import { LogRanges } from '../../server/events/log-ranges.ts';
-import { commandShapes } from '../../server/fsm/command-shapes.ts';
-import { viewState } from '../../server/fsm/snapshot.ts';
-import { emptyState } from '../../server/fsm/state.ts';
 import {
   entryRecord,
   hardStateRecord,
   resetRecord,
   truncateRecord,
-} from '../../server/storage/log-records.ts';
+} from '../../server/raft/storage/log-records.ts';
+import { commandShapes } from '../../server/state/fsm/command-shapes.ts';
+import { viewState } from '../../server/state/fsm/snapshot.ts';
+import { emptyState } from '../../server/state/fsm/state.ts';
 
 const bytes = Uint8Array.of(1, 2, 3);
 const hex = (value: Uint8Array) => Buffer.from(value).toString('hex');

@@ -3,39 +3,39 @@
  * `Formats`, so renaming a type or moving it changes nothing.
  */
 
-import type { SavedToken } from '../../agent/acl/saved-rights.ts';
-import type { SavedAddress } from '../../agent/address/choose-address.ts';
+import type { SavedToken } from '../../agent/api/acl/saved-rights.ts';
+import type { SavedAddress } from '../../agent/config/address/choose-address.ts';
 import type { AclTokens } from '../../agent/config/agent-config.ts';
-import type { InvitationList } from '../../agent/enrollment/invitations.ts';
-import type { SavedCronReports } from '../../agent/fleet/cron-reports.ts';
-import type { StoredWork } from '../../agent/fleet/fleet-work.ts';
-import type { SavedRotation } from '../../agent/gossip-runtime/key-rotation.ts';
+import type { SavedRotation } from '../../agent/gossip/runtime/key-rotation.ts';
+import type { InvitationList } from '../../agent/link/enrollment/invitations.ts';
+import type { JournalHeader } from '../../agent/link/journal/journal-file.ts';
+import type { SavedRun } from '../../agent/link/servers/run-history.ts';
+import type { KnownServer } from '../../agent/link/servers/server-pool.ts';
+import type { SavedCronReports } from '../../agent/local/fleet/cron-reports.ts';
+import type { StoredWork } from '../../agent/local/fleet/fleet-work.ts';
 import type { PersistedRows } from '../../agent/local/local-state.ts';
 import type { SavedMaintenance } from '../../agent/local/maintenance.ts';
 import type { ApiRegistrations } from '../../agent/local/registrations.ts';
-import type { SavedRun } from '../../agent/server-client/run-history.ts';
-import type { KnownServer } from '../../agent/server-client/server-pool.ts';
-import type { JournalHeader } from '../../agent/sync/journal-file.ts';
 import type { SavedCheck } from '../../checks/saved-check.ts';
 import type * as exchange from '../../proto/enrollment/exchange.ts';
 import type { PacketMessage, SerfStructMessage, StreamMessage } from '../../proto/gossip/messages.ts';
 import type { RollcallMessage } from '../../proto/gossip/rollcall-messages.ts';
-import type { HardState, Membership, RaftMessage, SkippedEntry } from '../../proto/raft.ts';
+import type { HardState, Membership, RaftMessage, SkippedEntry } from '../../proto/raft/raft.ts';
 import type { Hello } from '../../proto/rpc/handshake/handshake.ts';
-import type { ClusterIdentity, ParamsOf, ResultOf, RpcMethod } from '../../proto/rpc.ts';
+import type { ClusterIdentity, ParamsOf, ResultOf, RpcMethod } from '../../proto/rpc/rpc.ts';
+import type { Backup } from '../../proto/runtime/store/backup-file.ts';
+import type { Meta } from '../../proto/runtime/store/data-dir.ts';
+import type { Marker } from '../../proto/runtime/store/scan.ts';
+import type { SnapshotHeader } from '../../proto/runtime/store/snapshot-file.ts';
 import type { JournalRecord } from '../../proto/schema/journal.ts';
 import type { EnrollmentRequest, InitialEnrollment } from '../../proto/schema/rpc/enrollment.ts';
-import type { Backup } from '../../proto/store/backup-file.ts';
-import type { Meta } from '../../proto/store/data-dir.ts';
-import type { Marker } from '../../proto/store/scan.ts';
-import type { SnapshotHeader } from '../../proto/store/snapshot-file.ts';
-import type { LeaderMoment } from '../../server/consensus/last-leader.ts';
-import type { FailedEntry } from '../../server/consensus/skipped-entries.ts';
-import type { PackedRegister } from '../../server/fsm/catalog/register-encoding.ts';
-import type { Body, Command, CommandKind } from '../../server/fsm/command.ts';
-import type { StateHead } from '../../server/fsm/core-state.ts';
-import type { PackedBatch, PackedMember } from '../../server/fsm/tables/notify-encoding.ts';
-import type { SegmentHead } from '../../server/storage/log-records.ts';
+import type { LeaderMoment } from '../../server/raft/consensus/last-leader.ts';
+import type { FailedEntry } from '../../server/raft/consensus/skipped-entries.ts';
+import type { SegmentHead } from '../../server/raft/storage/log-records.ts';
+import type { PackedRegister } from '../../server/state/fsm/catalog/register-encoding.ts';
+import type { Body, Command, CommandKind } from '../../server/state/fsm/command.ts';
+import type { StateHead } from '../../server/state/fsm/core-state.ts';
+import type { PackedBatch, PackedMember } from '../../server/state/fsm/tables/notify-encoding.ts';
 
 type RaftCommands = { [Kind in CommandKind as `Raft command ${Kind}`]: Body<Kind> };
 type RpcMethods = {

@@ -4,7 +4,7 @@
  * `ROLLCALL_FUZZ=1000000` sets the number of inputs, `ROLLCALL_FUZZ_SEED` repeats a run.
  */
 import { expect, test } from 'vitest';
-import { DnsHarness, encodeQuery, readResponse } from '../agent/dns/dns-harness.ts';
+import { DnsHarness, encodeQuery, readResponse } from '../agent/api/dns/dns-harness.ts';
 import { SeededRandom } from '../sim/machine/random.ts';
 
 const inputs = Number(process.env.ROLLCALL_FUZZ ?? 5_000);

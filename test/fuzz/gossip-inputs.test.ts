@@ -1,7 +1,7 @@
 /** Known hostile inputs: each one is counted, and the core keeps working. */
 import { expect, test } from 'vitest';
-import type { Gossip } from '../../agent/gossip/gossip.ts';
-import { localProtocolVersions } from '../../agent/gossip/members/local-node.ts';
+import type { Gossip } from '../../agent/gossip/core/gossip.ts';
+import { localProtocolVersions } from '../../agent/gossip/core/members/local-node.ts';
 import { noLabel } from '../../proto/gossip/label.ts';
 import { encodeMessage } from '../../proto/gossip/memberlist-codec.ts';
 import { type Alive, incarnationMax, type PacketMessage } from '../../proto/gossip/messages.ts';

@@ -3,11 +3,11 @@ import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { anonymousId } from '../../proto/acl/access.ts';
 import { AgentHarness } from '../agent/agent-harness.ts';
-import { shapeOf } from '../agent/http/harness.ts';
+import { shapeOf } from '../agent/api/http/harness.ts';
 import { until } from '../e2e/agents.ts';
 import { describeWithPeers, findProgram } from '../peers.ts';
 import { freePort } from '../ports.ts';
-import { signerOf, variable } from '../server/acl/fixtures.ts';
+import { signerOf, variable } from '../server/api/acl/fixtures.ts';
 
 /** Like the ids that Consul generates, these have no valid version digit. */
 const [root = '', accessor = '', shop = '', unknown = ''] = [...'abcd'].map((digit) =>

@@ -5,7 +5,7 @@ import { chown, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { hostClock } from '../../proto/host-clock.ts';
+import { hostClock } from '../../proto/runtime/host-clock.ts';
 import { PartialDeliveries } from '../../server/notify/senders/partial-deliveries.ts';
 import { until } from '../e2e/agents.ts';
 import { describeWithPeers, findProgram } from '../peers.ts';

@@ -11,7 +11,7 @@ import {
   type GossipStart,
   type GossipThreadMessage,
   startGossip,
-} from '../../agent/gossip-runtime/gossip-client.ts';
+} from '../../agent/gossip/runtime/gossip-client.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { describeWithPeers } from '../peers.ts';
 import { freePort } from '../ports.ts';

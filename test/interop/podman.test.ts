@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { hostLookup } from '../../checks/host/dns/lookup.ts';
 import { hostHttp } from '../../checks/host/network/http.ts';
 import { containerCheck } from '../../checks/types/container.ts';
-import { hostClock } from '../../proto/host-clock.ts';
+import { hostClock } from '../../proto/runtime/host-clock.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { define } from '../checks/fakes.ts';
 import { context } from '../checks/real-host.ts';

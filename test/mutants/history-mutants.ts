@@ -12,7 +12,7 @@ const bugs: readonly Mutant[] = [
   {
     name: 'acknowledgement-outlives-warning',
     bug: 'the acknowledgement of a warning still applies when it is critical',
-    file: 'server/fsm/problems/lifecycle.ts',
+    file: 'server/state/fsm/problems/lifecycle.ts',
     from: " || (isCritical && row.status === 'warning')",
     to: '',
   },

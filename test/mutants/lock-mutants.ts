@@ -1,8 +1,8 @@
 /** Bugs in keys, transactions, sessions and locks. */
 import type { Mutant } from './mutant.ts';
 
-const transaction = 'server/fsm/kv/transaction.ts';
-const sessions = 'server/fsm/kv/sessions.ts';
+const transaction = 'server/state/fsm/kv/transaction.ts';
+const sessions = 'server/state/fsm/kv/sessions.ts';
 const expiry = 'server/leader/session-expiry.ts';
 const test = 'test/sim/system/sessions.slow.test.ts';
 
@@ -11,7 +11,7 @@ export const lockMutants: readonly Mutant[] = [
     name: 'key-read-without-barrier',
     bug: 'a leader answers reads of keys without confirming that it is still the leader',
     locks: 'linearizability',
-    file: 'server/rpc/methods/kv.ts',
+    file: 'server/api/rpc/methods/kv.ts',
     from: "'kv.query': queryMethod(keyRead),",
     to: "'kv.query': { ...queryMethod(keyRead), readBarrier: undefined },",
   },
@@ -19,7 +19,7 @@ export const lockMutants: readonly Mutant[] = [
     name: 'transaction-read-on-follower',
     bug: 'a follower answers transactions that only read',
     locks: 'linearizability',
-    file: 'server/rpc/methods/kv.ts',
+    file: 'server/api/rpc/methods/kv.ts',
     from: '...byReadMode(),',
     to: "access: 'filtered', runsOn: 'any',",
   },
@@ -43,7 +43,7 @@ export const lockMutants: readonly Mutant[] = [
     name: 'transaction-repeated',
     bug: 'a server sends a transaction with an unknown outcome again',
     locks: 'linearizability',
-    file: 'server/rpc/methods/kv.ts',
+    file: 'server/api/rpc/methods/kv.ts',
     from: "idempotency: 'notIdempotent',",
     to: "idempotency: 'idempotent',",
   },
@@ -83,7 +83,7 @@ export const lockMutants: readonly Mutant[] = [
     name: 'renewal-by-deposed-leader',
     bug: 'a leader acknowledges a renewal without confirming that it is still the leader',
     locks: 'session expiry',
-    file: 'server/rpc/methods/sessions.ts',
+    file: 'server/api/rpc/methods/sessions.ts',
     from: '// A renewal must not wait behind large reads, or the session could expire.',
     to: 'readBarrier: undefined,',
   },
@@ -115,7 +115,7 @@ export const lockMutants: readonly Mutant[] = [
     name: 'lock-delay-lost-with-leader',
     bug: 'a new leader forgets the lock delays',
     locks: 'one holder',
-    file: 'server/fsm/kv/state.ts',
+    file: 'server/state/fsm/kv/state.ts',
     from: 'return term === now.term && endClusterMs <= now.clusterMs;',
     to: 'return term !== 0 && (term !== now.term || endClusterMs <= now.clusterMs);',
   },
@@ -147,7 +147,7 @@ export const lockMutants: readonly Mutant[] = [
     name: 'deletion-wakes-nobody',
     bug: 'a blocking query does not return when its key is deleted',
     locks: 'blocking query',
-    file: 'server/fsm/kv/key-store.ts',
+    file: 'server/state/fsm/kv/key-store.ts',
     from: '      indexes.wake(keyTopic(key));',
     to: 'if (after) indexes.wake(keyTopic(key));',
   },
@@ -155,7 +155,7 @@ export const lockMutants: readonly Mutant[] = [
     name: 'any-write-wakes-prefix',
     bug: 'a blocking query for a prefix returns for writes of other keys',
     locks: 'blocking query',
-    file: 'server/reads/kv.ts',
+    file: 'server/state/reads/kv.ts',
     from: 'keys.indexOfPrefix(key)',
     to: "keys.indexOfPrefix('')",
   },
@@ -178,7 +178,7 @@ export const lockMutants: readonly Mutant[] = [
   {
     name: 'restart-leaves-no-time-for-checks',
     bug: 'a session ends when its agent is back in time but has not registered its checks yet',
-    test: 'test/server/fsm/kv/sessions.test.ts',
+    test: 'test/server/state/fsm/kv/sessions.test.ts',
     file: sessions,
     from: "event.Kind === 'node.joined'",
     to: 'false',

@@ -33,7 +33,7 @@ const bugs: readonly Mutant[] = [
   {
     name: 'silence-ignored',
     bug: 'silenced problems are notified',
-    file: 'server/fsm/silences/planned-suppression.ts',
+    file: 'server/state/fsm/silences/planned-suppression.ts',
     from: '(silence) => activeUntil(silence, nowWallMs))',
     to: '() => null)',
   },
@@ -54,7 +54,7 @@ const bugs: readonly Mutant[] = [
   {
     name: 'restore-forgets-incidents',
     bug: 'a restore replaces the records of notifications with older ones',
-    file: 'server/fsm/tables/notify.ts',
+    file: 'server/state/fsm/tables/notify.ts',
     from: 'return new Map(present);',
     to: 'return new Map(restored);',
   },

@@ -5,8 +5,8 @@ export const pastMutants: readonly Mutant[] = [
   {
     name: 'trimmed-segment-as-damage',
     bug: 'a segment that is trimmed while it is read counts as a disk error',
-    test: 'test/proto/store/segment-reader.test.ts',
-    file: 'proto/store/segment-reader.ts',
+    test: 'test/proto/runtime/store/segment-reader.test.ts',
+    file: 'proto/runtime/store/segment-reader.ts',
     from: "if ((error as { code?: unknown }).code !== 'ENOENT') return readError(path, error);",
     to: "if ((error as { code?: unknown }).code !== 'no such code') return readError(path, error);",
   },
@@ -21,8 +21,8 @@ export const pastMutants: readonly Mutant[] = [
   {
     name: 'remove-hint-last',
     bug: 'a crash while a log is deleted leaves its hint file without the segments',
-    test: 'test/proto/store/segment-log.test.ts',
-    file: 'proto/store/segment-log.ts',
+    test: 'test/proto/runtime/store/segment-log.test.ts',
+    file: 'proto/runtime/store/segment-log.ts',
     from: 'for (const path of [hint, ...segments]) {',
     to: 'for (const path of [...segments, hint]) {',
   },

@@ -1,13 +1,13 @@
 /** Whole servers on a virtual network, each with its own disk, gossip view and clock. */
 import { ExpectedError } from '../../proto/errors.ts';
-import type { Clock, Timer } from '../../proto/host.ts';
-import type { RaftMessage } from '../../proto/raft.ts';
-import type { CallOptions, Rpc, RpcHandlers, RpcPeer } from '../../proto/rpc.ts';
+import type { RaftMessage } from '../../proto/raft/raft.ts';
+import type { CallOptions, Rpc, RpcHandlers, RpcPeer } from '../../proto/rpc/rpc.ts';
+import type { Clock, Timer } from '../../proto/runtime/host.ts';
+import { DataFolder } from '../../proto/runtime/store/data-dir.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
-import { DataFolder } from '../../proto/store/data-dir.ts';
-import type { Consensus } from '../../server/consensus/consensus.ts';
-import type { Authority } from '../../server/enrollment/authority.ts';
+import type { Authority } from '../../server/authority.ts';
 import type { NotifyPorts } from '../../server/notify/notify-task.ts';
+import type { Consensus } from '../../server/raft/consensus/consensus.ts';
 import { Server, type ServerConfig, type ServerTransport, type TransportHost } from '../../server/server.ts';
 import { VirtualClock } from '../sim/machine/clock.ts';
 import { SimDisk } from '../sim/machine/disk.ts';

@@ -1,7 +1,7 @@
 /** A gossip view that the test controls, and a silent logger. */
 
-import type { Logger } from '../../proto/logger.ts';
-import type { Observation } from '../../proto/rpc.ts';
+import type { Observation } from '../../proto/rpc/rpc.ts';
+import type { Logger } from '../../proto/runtime/logger.ts';
 import type { PingResult } from '../../proto/schema/member-report.ts';
 import type { GossipChange, GossipMember, GossipView } from '../../server/gossip-view.ts';
 

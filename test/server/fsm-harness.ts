@@ -1,23 +1,23 @@
 /** A state machine with its own log: the test commits commands and checks the events. */
 
 import { fullAccess } from '../../proto/acl/access.ts';
-import { encode } from '../../proto/codec.ts';
-import type { Membership } from '../../proto/raft.ts';
-import type { CatalogQuery, IdempotencyKey } from '../../proto/rpc.ts';
+import { encode } from '../../proto/encoding/codec.ts';
+import type { Membership } from '../../proto/raft/raft.ts';
+import type { CatalogQuery, IdempotencyKey } from '../../proto/rpc/rpc.ts';
+import { runAtOnce } from '../../proto/runtime/slices/scheduler.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import { isAboutProblem } from '../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { AgentIdentity, JournalRecord } from '../../proto/schema/journal.ts';
-import { runAtOnce } from '../../proto/slices/scheduler.ts';
-import { commandOf, planApply } from '../../server/fleet/plan.ts';
-import type { CommandBody } from '../../server/fsm/command.ts';
-import { type CommandResultOf, encodeCommand } from '../../server/fsm/command.ts';
-import { Fsm } from '../../server/fsm/fsm.ts';
-import type { CommandResult } from '../../server/fsm/outcome.ts';
-import { catalogRead } from '../../server/reads/catalog.ts';
-import { resultOf } from '../../server/reads/read.ts';
+import { commandOf, planApply } from '../../server/leader/fleet/plan.ts';
+import type { CommandBody } from '../../server/state/fsm/command.ts';
+import { type CommandResultOf, encodeCommand } from '../../server/state/fsm/command.ts';
+import { Fsm } from '../../server/state/fsm/fsm.ts';
+import type { CommandResult } from '../../server/state/fsm/outcome.ts';
+import { catalogRead } from '../../server/state/reads/catalog.ts';
+import { resultOf } from '../../server/state/reads/read.ts';
 import { declaredBy } from '../proto/failures.ts';
-import { type Definitions, sourcesOf } from './fleet/sources.ts';
+import { type Definitions, sourcesOf } from './leader/fleet/sources.ts';
 
 export const startMs = Date.parse('2026-11-22T03:12:00.000Z');
 

@@ -1,8 +1,8 @@
 /** Saves and restores snapshots of a `TestCluster` through RPC, as `rollcall snapshot` does. */
 import { deepEqual } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import type { Rpc } from '../../proto/rpc.ts';
-import { SnapshotReader } from '../../proto/store/snapshot-file.ts';
+import type { Rpc } from '../../proto/rpc/rpc.ts';
+import { SnapshotReader } from '../../proto/runtime/store/snapshot-file.ts';
 
 /** Returns the pieces. Rejects if the size or the checksum is wrong. */
 export async function saveSnapshot(rpc: Rpc, stale = false): Promise<Uint8Array[]> {

@@ -17,7 +17,7 @@ import { hostProcesses } from '../../checks/host/process/processes.ts';
 import type { RunReport } from '../../checks/reports.ts';
 import { CheckRunner } from '../../checks/runner.ts';
 import { checkTypes } from '../../checks/types/index.ts';
-import { hostClock } from '../../proto/host-clock.ts';
+import { hostClock } from '../../proto/runtime/host-clock.ts';
 import { define } from '../checks/fakes.ts';
 import {
   closedPort,

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { Command, Option } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
-import type { Policy } from '../../http/consul/acl-schemas.ts';
+import type { Policy } from '../../api/http/consul/acl-schemas.ts';
 import { apiOf, collect, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
 import { printTable } from '../output/table.ts';

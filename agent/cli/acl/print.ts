@@ -1,6 +1,6 @@
 /** Prints tokens and policies as Consul does. */
 
-import type { Policy, Token } from '../../http/consul/acl-schemas.ts';
+import type { Policy, Token } from '../../api/http/consul/acl-schemas.ts';
 import { printJson, type SharedOptions } from '../common-options.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 

@@ -2,7 +2,7 @@
 import { chmod, type FileHandle, mkdir, open, rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { messageOf } from '../../../proto/errors.ts';
-import type { Token } from '../../http/consul/acl-schemas.ts';
+import type { Token } from '../../api/http/consul/acl-schemas.ts';
 import { Exit, exitFailed } from '../terminal.ts';
 
 /**

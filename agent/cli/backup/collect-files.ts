@@ -1,17 +1,17 @@
 /** Finds and reads the files of a server that go into a backup: its configuration, the files that the configuration refers to, and its subscribers. */
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { dirname, isAbsolute, join, normalize } from 'node:path';
+import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { messageOf } from '../../../proto/errors.ts';
+import type { Backup, SavedFile } from '../../../proto/runtime/store/backup-file.ts';
 import { defaultFleetPolicy, refusalOf } from '../../../proto/schema/fleet-rights.ts';
 import { destinationRights, type NotifyDestination } from '../../../proto/schema/notify/applied.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
-import type { Backup, SavedFile } from '../../../proto/store/backup-file.ts';
-import { isRecord } from '../../../proto/type-guards.ts';
+import { adminTokenNames, enrollmentFiles, recoveryTokenName } from '../../config/enrollment-paths.ts';
 import { loadConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problems.ts';
 import { readText } from '../../config/sources/files.ts';
 import { toPlain } from '../../config/sources/source-tree.ts';
-import { adminTokenNames, enrollmentFiles, recoveryTokenName } from '../../enrollment/files.ts';
 import { isInside } from '../enrollment/host-files.ts';
 import type { Io } from '../terminal.ts';
 import { asAgentUser, hostForFiles, serviceWith } from '../validate/as-service.ts';

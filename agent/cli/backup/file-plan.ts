@@ -5,13 +5,13 @@
 import type { Stats } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
-import type { Backup, SavedFile } from '../../../proto/store/backup-file.ts';
-import { writeError } from '../../../proto/store/disk-errors.ts';
+import type { Backup, SavedFile } from '../../../proto/runtime/store/backup-file.ts';
+import { writeError } from '../../../proto/runtime/store/disk-errors.ts';
+import { enrollmentFileName } from '../../config/enrollment-paths.ts';
 import { withoutHostSettings } from '../../config/host-settings.ts';
 import { isConfigName } from '../../config/sources/files.ts';
 import type { AgentFlags } from '../../config/sources/flags.ts';
 import { thisHost } from '../../config/sources/host-addresses.ts';
-import { enrollmentFileName } from '../../enrollment/files.ts';
 import { isInside } from '../enrollment/host-files.ts';
 import { Accounts } from './accounts.ts';
 

@@ -8,10 +8,11 @@
 
 import { fingerprintOf } from '../../../proto/enrollment/join-token.ts';
 import { messageOf } from '../../../proto/errors.ts';
-import { hostClock } from '../../../proto/host-clock.ts';
-import { hostRandom } from '../../../proto/host-random.ts';
-import type { Backup } from '../../../proto/store/backup-file.ts';
-import { DataFolder } from '../../../proto/store/data-dir.ts';
+import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
+import { hostRandom } from '../../../proto/runtime/host-random.ts';
+import type { Backup } from '../../../proto/runtime/store/backup-file.ts';
+import { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import {
   requireFreeName,
@@ -19,18 +20,17 @@ import {
   restoringKey,
   type SavedCluster,
   serverNamesOf,
-} from '../../../server/consensus/restore-cluster.ts';
-import { addressToSave, savedAddressPath } from '../../address/saved-address.ts';
+} from '../../../server/raft/consensus/restore-cluster.ts';
+import { addressToSave, savedAddressPath } from '../../config/address/saved-address.ts';
 import { type EnrollmentPlan, planEnrollment } from '../../config/enrollment-file.ts';
 import type { AgentFlags } from '../../config/sources/flags.ts';
-import { loadAuthority } from '../../daemon/authority.ts';
-import { publicKeyOf } from '../../daemon/own-certificate.ts';
-import { quoted } from '../../enrollment/advice.ts';
-import { pinnedCa, readGreeting } from '../../enrollment/connect.ts';
-import { type InvitationList, invitingMs } from '../../enrollment/invitations.ts';
-import { keyringPathIn, ringOf, saveKeyring } from '../../gossip-runtime/keyring-file.ts';
-import { RealDisk } from '../../host/disk.ts';
-import { folderLock, lockOwner } from '../../host/folder-lock.ts';
+import { keyringPathIn, ringOf, saveKeyring } from '../../gossip/runtime/keyring-file.ts';
+import { quoted } from '../../link/enrollment/advice.ts';
+import { pinnedCa, readGreeting } from '../../link/enrollment/connect.ts';
+import { type InvitationList, invitingMs } from '../../link/enrollment/invitations.ts';
+import { loadAuthority } from '../../run/daemon/authority.ts';
+import { folderLock, lockOwner } from '../../run/daemon/folder-lock.ts';
+import { publicKeyOf } from '../../run/daemon/own-certificate.ts';
 import { printJson, type SharedOptions } from '../common-options.ts';
 import { HostFiles } from '../enrollment/host-files.ts';
 import { addressAdvice, startAdvice, tokenAdvice } from '../enrollment/host-options.ts';

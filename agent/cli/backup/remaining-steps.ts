@@ -1,9 +1,9 @@
 /** Says what an operator must still do after a restore, so that the same people are told of failures as before. */
 import { existsSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
-import type { Backup } from '../../../proto/store/backup-file.ts';
-import type { State } from '../../../server/fsm/state.ts';
-import { quoted } from '../../enrollment/advice.ts';
+import type { Backup } from '../../../proto/runtime/store/backup-file.ts';
+import type { State } from '../../../server/state/fsm/state.ts';
+import { quoted } from '../../link/enrollment/advice.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 import { environmentOfAgent } from '../validate/as-service.ts';
 import { restoredPath } from './file-plan.ts';

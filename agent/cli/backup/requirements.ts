@@ -4,9 +4,9 @@
  */
 import { open, stat } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
-import type { Requirement } from '../../../proto/store/backup-file.ts';
+import { isRecord } from '../../../proto/encoding/type-guards.ts';
+import type { Requirement } from '../../../proto/runtime/store/backup-file.ts';
 import { formatAddress, isLoopback, parseAddress } from '../../../proto/text/address.ts';
-import { isRecord } from '../../../proto/type-guards.ts';
 import { referenceMarks } from '../../config/sources/env-and-file-refs.ts';
 import { openConnection } from '../http-request.ts';
 import type { Io } from '../terminal.ts';

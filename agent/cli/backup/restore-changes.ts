@@ -4,12 +4,12 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { AclToken } from '../../../proto/schema/acl.ts';
-import { partsOf } from '../../../server/fleet/notify-plan.ts';
-import { Change } from '../../../server/fsm/change.ts';
-import { joinTokenState } from '../../../server/fsm/enrollment/rules.ts';
-import { restoreSnapshot } from '../../../server/fsm/restore-snapshot.ts';
-import { lastEnd } from '../../../server/fsm/silences/table.ts';
-import type { State } from '../../../server/fsm/state.ts';
+import { partsOf } from '../../../server/leader/fleet/notify-plan.ts';
+import { Change } from '../../../server/state/fsm/change.ts';
+import { joinTokenState } from '../../../server/state/fsm/enrollment/rules.ts';
+import { restoreSnapshot } from '../../../server/state/fsm/restore-snapshot.ts';
+import { lastEnd } from '../../../server/state/fsm/silences/table.ts';
+import type { State } from '../../../server/state/fsm/state.ts';
 
 export interface RestoreChange {
   /** `returns`: only the snapshot has it. `disappears`: the restore deletes it. `changes`: it gets its content from the snapshot. */

@@ -1,8 +1,8 @@
 /** Puts the files of a backup on a new host, and can take that back if the configuration turns out not to work there. */
 import { chmod, chown, mkdir, rename, rm, rmdir, stat } from 'node:fs/promises';
-import { writeFileAtomically } from '../../../proto/store/atomic-file.ts';
-import { writeError } from '../../../proto/store/disk-errors.ts';
-import { RealDisk } from '../../host/disk.ts';
+import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
+import { writeFileAtomically } from '../../../proto/runtime/store/atomic-file.ts';
+import { writeError } from '../../../proto/runtime/store/disk-errors.ts';
 import { Accounts } from './accounts.ts';
 import type { FileAccess, FileChange, FilePlan } from './file-plan.ts';
 

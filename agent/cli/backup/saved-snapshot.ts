@@ -1,10 +1,10 @@
 /** Loads a snapshot into memory, which verifies all of it. */
 import { Readable } from 'node:stream';
 import { messageOf } from '../../../proto/errors.ts';
-import { type ArchiveHandler, readArchive } from '../../../proto/store/snapshot-archive.ts';
-import type { SnapshotHeader } from '../../../proto/store/snapshot-file.ts';
-import type { SavedCluster } from '../../../server/consensus/restore-cluster.ts';
-import { StateBuilder } from '../../../server/fsm/snapshot.ts';
+import { type ArchiveHandler, readArchive } from '../../../proto/runtime/store/snapshot-archive.ts';
+import type { SnapshotHeader } from '../../../proto/runtime/store/snapshot-file.ts';
+import type { SavedCluster } from '../../../server/raft/consensus/restore-cluster.ts';
+import { StateBuilder } from '../../../server/state/fsm/snapshot.ts';
 import type { Api } from '../http-api.ts';
 import { Exit, exitFailed } from '../terminal.ts';
 

@@ -1,7 +1,7 @@
 /** Finds the instances of the systemd service `rollcall-subscriber@` on a server, for a backup. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Backup } from '../../../proto/store/backup-file.ts';
+import type { Backup } from '../../../proto/runtime/store/backup-file.ts';
 import type { Io } from '../terminal.ts';
 import { namesIn, readUnit, unitFoldersOf } from '../validate/service-unit.ts';
 import { Accounts } from './accounts.ts';

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { Command } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
-import type { Token } from '../../http/consul/acl-schemas.ts';
+import type { Token } from '../../api/http/consul/acl-schemas.ts';
 import { addPolicyCommands } from '../acl/policies.ts';
 import { printToken } from '../acl/print.ts';
 import { addTokenCommands } from '../acl/tokens.ts';

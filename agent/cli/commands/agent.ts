@@ -18,7 +18,7 @@ export function command(io: Io): Command {
     // The agent's code is loaded while a child process reads the configuration.
     const [config, { runAgent }] = await Promise.all([
       loadOrExit(request, io),
-      import('../../daemon/run-agent.ts'),
+      import('../../run/daemon/run-agent.ts'),
     ]);
     const { exitCode, reason } = await runAgent(config, () => loadConfigInChild(request));
     if (exitCode !== 0) throw new Exit(exitCode, reason);

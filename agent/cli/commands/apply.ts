@@ -4,11 +4,11 @@
  */
 
 import { Command } from 'commander';
+import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { fleetKindNames } from '../../../proto/schema/constants.ts';
-import { isRecord } from '../../../proto/type-guards.ts';
+import type { ApiApplyResult } from '../../api/http/fleet/apply-schemas.ts';
 import { readFleetFiles } from '../../config/definitions/fleet-files.ts';
 import { formatProblem } from '../../config/problems.ts';
-import type { ApiApplyResult } from '../../http/fleet/apply-schemas.ts';
 import { apiOf, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
 import { changeHider, withHiddenSecrets } from '../definition-secrets.ts';
 import { parseJson } from '../http-api.ts';

@@ -6,13 +6,13 @@ import { Command } from 'commander';
 import { fingerprintOf } from '../../../proto/enrollment/join-token.ts';
 import { messageOf } from '../../../proto/errors.ts';
 import { keyToBase64 } from '../../../proto/gossip/encryption.ts';
-import { writeFileAtomically } from '../../../proto/store/atomic-file.ts';
-import { type Backup, packBackup, unpackBackup } from '../../../proto/store/backup-file.ts';
+import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
+import { writeFileAtomically } from '../../../proto/runtime/store/atomic-file.ts';
+import { type Backup, packBackup, unpackBackup } from '../../../proto/runtime/store/backup-file.ts';
 import { programVersion } from '../../../proto/version.ts';
-import { loadAuthority } from '../../daemon/authority.ts';
-import { enrollmentFileName } from '../../enrollment/files.ts';
-import { keyringPathIn, loadKeyring } from '../../gossip-runtime/keyring-file.ts';
-import { RealDisk } from '../../host/disk.ts';
+import { enrollmentFileName } from '../../config/enrollment-paths.ts';
+import { keyringPathIn, loadKeyring } from '../../gossip/runtime/keyring-file.ts';
+import { loadAuthority } from '../../run/daemon/authority.ts';
 import {
   collectFiles,
   readConfiguration,

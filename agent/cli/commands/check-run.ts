@@ -3,8 +3,8 @@
  * scheduled run.
  */
 import { Command } from 'commander';
-import type { ApiCheckRun } from '../../http/consul/agent-checks-schemas.ts';
-import type { ApiLocalCheck } from '../../http/consul/row-schemas.ts';
+import type { ApiCheckRun } from '../../api/http/consul/agent-checks-schemas.ts';
+import type { ApiLocalCheck } from '../../api/http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, HttpError, parseJson, pathSegment } from '../http-api.ts';
 import { list, unknownName } from '../names.ts';

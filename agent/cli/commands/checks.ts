@@ -5,7 +5,7 @@ import { serfHealth } from '../../../proto/schema/constants.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { shownCheckId, storedCheckId } from '../../../proto/text/plain-words.ts';
-import type { ApiLocalCheck, ApiCheck as CatalogCheck } from '../../http/consul/row-schemas.ts';
+import type { ApiLocalCheck, ApiCheck as CatalogCheck } from '../../api/http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, HttpError } from '../http-api.ts';
 import { awaySentences, isOutdated, kindColumn, readAwayHosts, readFailedNodes } from '../listed-nodes.ts';

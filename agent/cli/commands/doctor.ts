@@ -2,9 +2,9 @@
 
 import { stat } from 'node:fs/promises';
 import { Command } from 'commander';
+import { critical, type Diagnosis, type Finding, warning } from '../../../proto/schema/doctor-finding.ts';
 import { type LoadRequest, type LoadResult, loadConfig } from '../../config/load.ts';
 import { formatProblem, type Problem } from '../../config/problems.ts';
-import { critical, type Diagnosis, type Finding, warning } from '../../doctor/finding.ts';
 import { apiOf, connectionGroup, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { findEnrolledConfig } from '../enrollment/local-tokens.ts';
 import { HttpError, parseJson } from '../http-api.ts';
@@ -77,7 +77,7 @@ async function askAgent(options: SharedOptions, io: Io): Promise<Diagnosis> {
 
 async function examineHost(flags: Parameters<typeof requestOf>[0], io: Io): Promise<Diagnosis> {
   // Import this before switching to the agent's user, who may not be able to read this program's files.
-  const { diagnose } = await import('../../doctor/diagnose.ts');
+  const { diagnose } = await import('../../run/doctor/diagnose.ts');
   const { config, problems, unit } = await loadAsAgent(requestOf(flags), io);
   const asFinding = (problem: Problem) => ({
     Subject: 'config',

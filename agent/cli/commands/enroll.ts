@@ -8,10 +8,10 @@ import { keyFromBase64 } from '../../../proto/gossip/encryption.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { type ProfileChange, planEnrollment } from '../../config/enrollment-file.ts';
 import { loadConfig } from '../../config/load.ts';
-import { examineReachability } from '../../doctor/reachability.ts';
-import { askToRejoin } from '../../enrollment/ask-to-rejoin.ts';
-import { formatServerList } from '../../enrollment/server-list.ts';
-import { lockOwner } from '../../host/folder-lock.ts';
+import { askToRejoin } from '../../link/enrollment/ask-to-rejoin.ts';
+import { formatServerList } from '../../link/enrollment/server-list.ts';
+import { lockOwner } from '../../run/daemon/folder-lock.ts';
+import { examineReachability } from '../../run/doctor/reachability.ts';
 import { durationMs } from '../common-options.ts';
 import { findCluster } from '../enrollment/ask-servers.ts';
 import {

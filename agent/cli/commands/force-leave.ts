@@ -4,9 +4,9 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
+import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { remoteAgentAdvice } from '../../../proto/text/remote-advice.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
-import { isRecord } from '../../../proto/type-guards.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, HttpError, pathSegment } from '../http-api.ts';
 import { readUnreachable, stateOf } from '../member-list.ts';

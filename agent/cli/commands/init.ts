@@ -2,14 +2,19 @@
 import { randomBytes } from 'node:crypto';
 import { Command } from 'commander';
 import { fingerprintOf, formatJoinToken, makeJoinSecret } from '../../../proto/enrollment/join-token.ts';
-import { hostRandom } from '../../../proto/host-random.ts';
+import { hostRandom } from '../../../proto/runtime/host-random.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
-import { addressToSave, savedAddressPath } from '../../address/saved-address.ts';
+import { addressToSave, savedAddressPath } from '../../config/address/saved-address.ts';
 import { type EnrollmentPlan, planEnrollment } from '../../config/enrollment-file.ts';
-import { type InitFile, type InitialRole, initialServerUses, loadAuthority } from '../../daemon/authority.ts';
-import { publicKeyOf } from '../../daemon/own-certificate.ts';
-import { createCa } from '../../enrollment/x509.ts';
-import { lockOwner } from '../../host/folder-lock.ts';
+import { createCa } from '../../link/enrollment/x509.ts';
+import {
+  type InitFile,
+  type InitialRole,
+  initialServerUses,
+  loadAuthority,
+} from '../../run/daemon/authority.ts';
+import { lockOwner } from '../../run/daemon/folder-lock.ts';
+import { publicKeyOf } from '../../run/daemon/own-certificate.ts';
 import { printJson, type SharedOptions, withFormat } from '../common-options.ts';
 import { HostFiles } from '../enrollment/host-files.ts';
 import {

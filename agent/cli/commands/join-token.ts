@@ -13,7 +13,7 @@ import {
 } from '../../../proto/enrollment/join-token.ts';
 import type { ApiRevokedHosts } from '../../../proto/schema/api/join-tokens.ts';
 import { servicesText } from '../../../proto/text/service-pattern.ts';
-import type { CreatedJoinToken } from '../../http/enrollment/join-tokens-schemas.ts';
+import type { CreatedJoinToken } from '../../api/http/enrollment/join-tokens-schemas.ts';
 import {
   apiOf,
   durationMs,

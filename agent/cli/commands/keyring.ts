@@ -1,11 +1,11 @@
 /** `rollcall keyring …` */
 import { Command } from 'commander';
 import { joinNames } from '../../../proto/text/join-names.ts';
-import type { Rotation } from '../../http/consul/keyring-schemas.ts';
+import type { Rotation } from '../../api/http/consul/keyring-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import { followRotation } from '../follow-key-rotation.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
-import { followRotation } from '../follow-key-rotation.ts';
 
 interface RotateOptions extends SharedOptions {
   readonly to?: string;

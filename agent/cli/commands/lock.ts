@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import { Command, Option } from 'commander';
 import { allowOption, tokenOptionsFor } from '../../../proto/acl/refusal-advice.ts';
 import { messageOf } from '../../../proto/errors.ts';
-import { hostClock } from '../../../proto/host-clock.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import { fitsUrl, urlRule } from '../../../proto/schema/kv.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';

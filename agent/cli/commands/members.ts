@@ -3,8 +3,8 @@
 import { Command, Option } from 'commander';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { remoteAgentAdvice } from '../../../proto/text/remote-advice.ts';
-import { versionWarnings } from '../../doctor/versions.ts';
-import { versionFromTags } from '../../gossip-runtime/member-tags.ts';
+import { versionFromTags } from '../../gossip/runtime/member-tags.ts';
+import { versionWarnings } from '../../link/servers/upgrade-status.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
 import {

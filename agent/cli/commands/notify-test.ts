@@ -16,7 +16,7 @@ import { loadConfig } from '../../config/load.ts';
 import { formatProblem, type Problem } from '../../config/problems.ts';
 import { collectSecrets } from '../../config/sources/env-and-file-refs.ts';
 import { toPlain, valueAt } from '../../config/sources/source-tree.ts';
-import { realReceiverHost } from '../../daemon/receiver-host.ts';
+import { realReceiverHost } from '../../run/daemon/receiver-host.ts';
 import { apiOf, collect, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
 import { defaultConfigDir } from '../enrollment/local-tokens.ts';
 import { parseJson } from '../http-api.ts';

@@ -1,6 +1,6 @@
 /** `rollcall operator finalize-upgrade` */
 import { Command } from 'commander';
-import type { Finalization } from '../../http/consul/operator-schemas.ts';
+import type { Finalization } from '../../api/http/consul/operator-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { parseJson } from '../http-api.ts';
 import type { Io } from '../terminal.ts';

@@ -2,7 +2,7 @@
 
 import { Command } from 'commander';
 import { suggest } from '../../../proto/text/suggest.ts';
-import type { RaftServer } from '../../http/consul/operator-schemas.ts';
+import type { RaftServer } from '../../api/http/consul/operator-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';

@@ -3,8 +3,10 @@ import { readFile } from 'node:fs/promises';
 import { Command } from 'commander';
 import { z } from 'zod';
 import { messageOf } from '../../../proto/errors.ts';
-import type { Disk } from '../../../proto/host.ts';
-import { hostRandom } from '../../../proto/host-random.ts';
+import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
+import { MemoryDisk } from '../../../proto/runtime/disk/memory-disk.ts';
+import type { Disk } from '../../../proto/runtime/host.ts';
+import { hostRandom } from '../../../proto/runtime/host-random.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
 import {
   type DiskReport,
@@ -13,9 +15,7 @@ import {
   oldLogFolder,
   type RemainingServers,
   recover,
-} from '../../../server/consensus/recover-quorum.ts';
-import { RealDisk } from '../../host/disk.ts';
-import { MemoryDisk } from '../../host/memory-disk.ts';
+} from '../../../server/raft/consensus/recover-quorum.ts';
 import { printJson, type SharedOptions, withFormat } from '../common-options.ts';
 import { openStoppedServer } from '../stopped-server.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';

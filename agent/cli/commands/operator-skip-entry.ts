@@ -1,7 +1,7 @@
 /** `rollcall operator skip-entry`: lets a stopped server start without the Raft entry that it cannot apply. */
 import { Command } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
-import { SkippedEntries } from '../../../server/consensus/skipped-entries.ts';
+import { SkippedEntries } from '../../../server/raft/consensus/skipped-entries.ts';
 import { openStoppedServer } from '../stopped-server.ts';
 import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
 

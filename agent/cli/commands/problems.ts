@@ -1,11 +1,11 @@
 /** `rollcall problems`: what is wrong now, and who was notified. */
 import { Command, Option } from 'commander';
-import { combineProblems, countProblems, notifiedText } from '../../../proto/problem-summary.ts';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { ProblemCounts } from '../../../proto/schema/lists.ts';
 import { type NodeKind, nodeKindNames, nodeKinds } from '../../../proto/schema/node-kind.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
+import { combineProblems, countProblems, notifiedText } from '../../../proto/text/problem-summary.ts';
 import {
   countText,
   expectedText,
@@ -13,7 +13,7 @@ import {
   nodesText,
   outputOf,
   remoteViewNote,
-} from '../../text/problems.ts';
+} from '../../api/text/problems.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
 import { awaySentences, readExpectedHosts, readKinds } from '../listed-nodes.ts';

@@ -1,7 +1,7 @@
 /** `rollcall query NAME [PAYLOAD]`: sends a Serf query and prints the responses. */
 
 import { Command } from 'commander';
-import type { QueryResponses } from '../../http/consul/serf-query-schemas.ts';
+import type { QueryResponses } from '../../api/http/consul/serf-query-schemas.ts';
 import { apiOf, collect, printJson, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
 import { parseJson, pathSegment, type Query } from '../http-api.ts';
 import { requireNode } from '../names.ts';

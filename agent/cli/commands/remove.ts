@@ -2,7 +2,7 @@
 
 import { Argument, Command } from 'commander';
 import { fleetKindNames } from '../../../proto/schema/constants.ts';
-import type { ApiApplyResult } from '../../http/fleet/apply-schemas.ts';
+import type { ApiApplyResult } from '../../api/http/fleet/apply-schemas.ts';
 import { apiOf, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
 import { withHiddenSecrets } from '../definition-secrets.ts';
 import { parseJson } from '../http-api.ts';

@@ -10,7 +10,7 @@ import {
   notesOf,
   periodText,
   reportCsv,
-} from '../../text/report.ts';
+} from '../../api/text/report.ts';
 import { type AgentOptions, apiOf, printJson, withConnection } from '../common-options.ts';
 import { HttpError } from '../http-api.ts';
 import { similarNames, warnIfHidden } from '../names.ts';

@@ -3,8 +3,8 @@
 import { Command, InvalidArgumentError } from 'commander';
 import { tokenOptionsFor } from '../../../proto/acl/refusal-advice.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
-import type { AddedSilence, ApiSilence } from '../../http/notify/silences-schemas.ts';
-import { countText } from '../../text/problems.ts';
+import type { AddedSilence, ApiSilence } from '../../api/http/notify/silences-schemas.ts';
+import { countText } from '../../api/text/problems.ts';
 import {
   apiOf,
   collect,

@@ -9,9 +9,9 @@ import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { Command } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
-import { type ArchiveHandler, writeArchive } from '../../../proto/store/snapshot-archive.ts';
-import { SnapshotReader } from '../../../proto/store/snapshot-file.ts';
-import { RealDisk } from '../../host/disk.ts';
+import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
+import { type ArchiveHandler, writeArchive } from '../../../proto/runtime/store/snapshot-archive.ts';
+import { SnapshotReader } from '../../../proto/runtime/store/snapshot-file.ts';
 import { encryptionMarkBytes, isEncrypted } from '../backup/encryption.ts';
 import {
   type ConfirmOptions,

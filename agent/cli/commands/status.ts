@@ -1,10 +1,10 @@
 /** `rollcall status`: the overview of the cluster, with its servers, its hosts and services, and the open problems. */
 import { Command } from 'commander';
-import { countProblems } from '../../../proto/problem-summary.ts';
 import { consulServiceName } from '../../../proto/schema/constants.ts';
 import type { ListPage } from '../../../proto/schema/lists.ts';
-import type { ClusterStatus } from '../../http/ui/cluster-status-schemas.ts';
-import { remoteViewNote } from '../../text/problems.ts';
+import { countProblems } from '../../../proto/text/problem-summary.ts';
+import type { ClusterStatus } from '../../api/http/ui/cluster-status-schemas.ts';
+import { remoteViewNote } from '../../api/text/problems.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
 import { awaySentences, readKinds } from '../listed-nodes.ts';

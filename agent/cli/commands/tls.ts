@@ -11,7 +11,7 @@ import {
   createCa,
   issueCertificate,
   type KeyPair,
-} from '../../enrollment/x509.ts';
+} from '../../link/enrollment/x509.ts';
 import { collect, wholeNumber } from '../common-options.ts';
 import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
 

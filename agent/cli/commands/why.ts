@@ -5,8 +5,8 @@ import { builtInChecks, isLivenessCheckId } from '../../../proto/schema/built-in
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
 import { isFailureEvidence } from '../../../proto/text/failure-sentence.ts';
-import { quoted } from '../../enrollment/advice.ts';
-import type { ApiCheck } from '../../http/consul/row-schemas.ts';
+import type { ApiCheck } from '../../api/http/consul/row-schemas.ts';
+import { quoted } from '../../link/enrollment/advice.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { readLocal, searchLog } from '../events/event-client.ts';
 import { type Api, HttpError } from '../http-api.ts';

@@ -20,9 +20,9 @@ import {
   reasonOf,
   verifying,
   withServer,
-} from '../../enrollment/connect.ts';
-import { type EnrollmentDialer, withRemoteServer } from '../../enrollment/connect-remote.ts';
-import type { KeyPair } from '../../enrollment/x509.ts';
+} from '../../link/enrollment/connect.ts';
+import { type EnrollmentDialer, withRemoteServer } from '../../link/enrollment/connect-remote.ts';
+import type { KeyPair } from '../../link/enrollment/x509.ts';
 import { shortDuration } from '../output/age.ts';
 
 export interface Cluster {

@@ -5,11 +5,11 @@ import { fingerprintOf, type JoinToken } from '../../../proto/enrollment/join-to
 import { isExpected } from '../../../proto/errors.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import type { EnrollmentPlan, PlanRequest, ProfileChange } from '../../config/enrollment-file.ts';
-import { isCertificateFor } from '../../daemon/own-certificate.ts';
-import { enrollCopy, moveToNewCluster, otherNameAdvice } from '../../enrollment/advice.ts';
-import { isDue, validityOf } from '../../enrollment/renewal.ts';
-import { selfSign } from '../../enrollment/x509.ts';
-import { lockOwner } from '../../host/folder-lock.ts';
+import { enrollCopy, moveToNewCluster, otherNameAdvice } from '../../link/enrollment/advice.ts';
+import { isDue, validityOf } from '../../link/enrollment/renewal.ts';
+import { selfSign } from '../../link/enrollment/x509.ts';
+import { lockOwner } from '../../run/daemon/folder-lock.ts';
+import { isCertificateFor } from '../../run/daemon/own-certificate.ts';
 import { Exit, exitFailed, stripControlChars } from '../terminal.ts';
 import { type Cluster, requestEnrollment } from './ask-servers.ts';
 import type { HostFiles } from './host-files.ts';

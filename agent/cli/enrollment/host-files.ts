@@ -10,23 +10,23 @@ import { dirname, join, relative } from 'node:path';
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import type { Role } from '../../../proto/enrollment/join-token.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
-import { hostRandom } from '../../../proto/host-random.ts';
+import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
+import { hostRandom } from '../../../proto/runtime/host-random.ts';
+import { writeFileAtomically } from '../../../proto/runtime/store/atomic-file.ts';
+import { inspectDataDir, type Meta } from '../../../proto/runtime/store/data-dir.ts';
+import { writeError } from '../../../proto/runtime/store/disk-errors.ts';
 import type { EnrollingHost } from '../../../proto/schema/rpc/enrollment.ts';
-import { writeFileAtomically } from '../../../proto/store/atomic-file.ts';
-import { inspectDataDir, type Meta } from '../../../proto/store/data-dir.ts';
-import { writeError } from '../../../proto/store/disk-errors.ts';
 import { makeSecret } from '../../../proto/text/own-secrets.ts';
-import { existingFolder } from '../../doctor/rights.ts';
 import {
   adminTokenNames,
   type EnrollmentFiles,
   enrollmentFileName,
   enrollmentFiles,
   recoveryTokenName,
-} from '../../enrollment/files.ts';
-import { RealDisk } from '../../host/disk.ts';
-import { folderLock } from '../../host/folder-lock.ts';
-import { makeDataDirPrivate } from '../../host/private-data-dir.ts';
+} from '../../config/enrollment-paths.ts';
+import { folderLock } from '../../run/daemon/folder-lock.ts';
+import { makeDataDirPrivate } from '../../run/daemon/private-data-dir.ts';
+import { existingFolder } from '../../run/doctor/rights.ts';
 
 export interface HostSecrets {
   /** The private key, as PEM. */

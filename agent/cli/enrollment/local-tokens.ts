@@ -7,7 +7,7 @@
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { mkdir, rm, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { adminTokenNames, enrollmentFileName, recoveryTokenName } from '../../enrollment/files.ts';
+import { adminTokenNames, enrollmentFileName, recoveryTokenName } from '../../config/enrollment-paths.ts';
 import { defaultHttpAddress } from '../http-api.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
 import type { OwnAgent } from './own-agent.ts';

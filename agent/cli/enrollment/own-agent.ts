@@ -1,7 +1,7 @@
 /** Verifies that the other side of a connection is the agent of this host. `agent-proof.ts` explains the proof. */
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
-import { challengeHeader, enrolledHeader, proofFor, proofHeader } from '../../http/access/agent-proof.ts';
+import { challengeHeader, enrolledHeader, proofFor, proofHeader } from '../../api/http/access/agent-proof.ts';
 import { connectionError } from '../http-request.ts';
 import { Exit, exitFailed } from '../terminal.ts';
 

@@ -5,10 +5,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { isAboutProblem } from '../../../proto/schema/constants.ts';
 import type { EventKind, HealthEvent } from '../../../proto/schema/event.ts';
-import type { Client } from '../../client/client.ts';
-import { ConnectionError, RequestError } from '../../client/errors.ts';
-import type { EventSelection } from '../../client/query.ts';
-import { type Gap, isRewind, type LogRecord } from '../../client/records.ts';
+import type { Client } from '../../api/client/client.ts';
+import { ConnectionError, RequestError } from '../../api/client/errors.ts';
+import type { EventSelection } from '../../api/client/query.ts';
+import { type Gap, isRewind, type LogRecord } from '../../api/client/records.ts';
 import { identityOf, type ReceivedProblems } from './received-problems.ts';
 
 /** Returns a client that has not read anything yet, because the servers may have started a new event log. */

@@ -9,8 +9,8 @@ import {
   type EventSelection,
   type LocalEvent,
   RequestError,
-} from '../../client/index.ts';
-import type { ApiFoundEvents } from '../../http/events/event-routes-schemas.ts';
+} from '../../api/client/index.ts';
+import type { ApiFoundEvents } from '../../api/http/events/event-routes-schemas.ts';
 import { type Api, HttpError, unreachable } from '../http-api.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 

@@ -2,7 +2,7 @@
 
 import { startProcess } from '../../../checks/host/process/start-process.ts';
 import { messageOf } from '../../../proto/errors.ts';
-import { lazyImport } from '../../../proto/lazy-import.ts';
+import { lazyImport } from '../../../proto/runtime/lazy-import.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
 import { escapeControlChars } from '../../../proto/text/control-chars.ts';

@@ -1,9 +1,9 @@
 /** Runs the command of `--exec` for one event after the other. Retries each event until the command succeeds. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
-import { Backoff } from '../../../proto/tasks.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 import { type ExecResult, runEventCommand } from './exec-hook.ts';
 

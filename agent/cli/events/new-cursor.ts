@@ -4,7 +4,7 @@
  */
 import { messageOf } from '../../../proto/errors.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import type { Cursor } from '../../http/events/cursors-schemas.ts';
+import type { Cursor } from '../../api/http/events/cursors-schemas.ts';
 import { type Api, HttpError, parseJson, pathSegment } from '../http-api.ts';
 import type { Io } from '../terminal.ts';
 

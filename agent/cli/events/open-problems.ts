@@ -1,7 +1,7 @@
 /** The events of `rollcall events --open --follow`: the open problems, and then all later events. */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import type { EventSelection } from '../../client/query.ts';
-import type { LogRecord } from '../../client/records.ts';
+import type { EventSelection } from '../../api/client/query.ts';
+import type { LogRecord } from '../../api/client/records.ts';
 import type { Api } from '../http-api.ts';
 import type { Io } from '../terminal.ts';
 import { withClosedGaps } from './close-gaps.ts';

@@ -7,10 +7,14 @@ import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { LRUCache } from 'lru-cache';
 import { messageOf } from '../../../proto/errors.ts';
+import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
+import { readJson, writeFileAtomically } from '../../../proto/runtime/store/atomic-file.ts';
+import {
+  verifiedContent,
+  withChecksum,
+  wrongChecksumText,
+} from '../../../proto/runtime/store/json-checksum.ts';
 import type { HealthEvent, ProblemEvidence } from '../../../proto/schema/event.ts';
-import { readJson, writeFileAtomically } from '../../../proto/store/atomic-file.ts';
-import { verifiedContent, withChecksum, wrongChecksumText } from '../../../proto/store/json-checksum.ts';
-import { RealDisk } from '../../host/disk.ts';
 import type { Io } from '../terminal.ts';
 
 /** Number of ends that are remembered. */

@@ -9,9 +9,9 @@
  *   lock delay             another session may have the lock
  */
 import { messageOf } from '../../../proto/errors.ts';
-import type { Clock, Timer } from '../../../proto/host.ts';
-import { sleep } from '../../../proto/notifier.ts';
-import { every } from '../../../proto/tasks.ts';
+import type { Clock, Timer } from '../../../proto/runtime/host.ts';
+import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
+import { every } from '../../../proto/runtime/tasks/tasks.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import type { Lock } from './lock.ts';
 

@@ -1,9 +1,9 @@
 /** Formats the `Evidence` of an event for the terminal. */
 
+import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import type { FailedProbe, FailureEvidence, GossipDetails } from '../../../proto/schema/failure.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { failureSentence, isFailureEvidence } from '../../../proto/text/failure-sentence.ts';
-import { isRecord } from '../../../proto/type-guards.ts';
 import { plainDisplay, stripControlChars } from '../terminal.ts';
 import { wrap } from './width.ts';
 

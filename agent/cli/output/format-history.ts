@@ -1,8 +1,8 @@
 /** Prints the history of a node, service or check: a summary, a timeline and a table of status changes. */
 
 import { formatDuration } from '../../../proto/text/duration.ts';
-import type { ApiHistory } from '../../http/events/history-schemas.ts';
-import { formatUptime } from '../../text/report.ts';
+import type { ApiHistory } from '../../api/http/events/history-schemas.ts';
+import { formatUptime } from '../../api/text/report.ts';
 import { type Display, isTerminal, plainDisplay, stripControlChars } from '../terminal.ts';
 import { timeOrAge } from './age.ts';
 import { firstLine, formatTable } from './table.ts';

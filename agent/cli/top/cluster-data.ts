@@ -9,8 +9,8 @@ import type { ApiProblemPage } from '../../../proto/schema/api/lists.ts';
 import { kindsWithoutProblems } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { ListedCheck, ListedNode, ListPage } from '../../../proto/schema/lists.ts';
-import type { ClusterStatus } from '../../http/ui/cluster-status-schemas.ts';
-import type { GossipStatus } from '../../http/ui/gossip-status-schemas.ts';
+import type { ClusterStatus } from '../../api/http/ui/cluster-status-schemas.ts';
+import type { GossipStatus } from '../../api/http/ui/gossip-status-schemas.ts';
 import type { Api } from '../http-api.ts';
 import {
   asMembers,

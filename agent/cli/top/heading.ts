@@ -1,6 +1,6 @@
 /** The first lines of `rollcall top`: leader, counts, and a banner while the data is not current. */
-import type { ClusterStatus } from '../../http/ui/cluster-status-schemas.ts';
-import { remoteTrouble } from '../../text/problems.ts';
+import type { ClusterStatus } from '../../api/http/ui/cluster-status-schemas.ts';
+import { remoteTrouble } from '../../api/text/problems.ts';
 import { summaryOf } from '../commands/problems.ts';
 import { clockTime, staleSince } from '../output/age.ts';
 import { paint, paintStatus } from '../output/colors.ts';

@@ -1,7 +1,8 @@
 /** The lists of `rollcall top`. */
-import { notifiedText } from '../../../proto/problem-summary.ts';
+
 import { shownCheckId } from '../../../proto/text/plain-words.ts';
-import { outputOf } from '../../text/problems.ts';
+import { notifiedText } from '../../../proto/text/problem-summary.ts';
+import { outputOf } from '../../api/text/problems.ts';
 import { isOutdated } from '../listed-nodes.ts';
 import { addressOf, remoteCells, remoteHeader, stateOf, typeOf } from '../member-list.ts';
 import { ago } from '../output/age.ts';

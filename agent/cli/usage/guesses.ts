@@ -5,7 +5,7 @@
 
 import type { Command, CommanderError } from 'commander';
 import { suggest } from '../../../proto/text/suggest.ts';
-import { quoted } from '../../enrollment/advice.ts';
+import { quoted } from '../../link/enrollment/advice.ts';
 import { connectionGroup } from '../common-options.ts';
 import { runsProgram } from './argument-rules.ts';
 

@@ -3,9 +3,9 @@
  * endpoint of Gatus, to which a program reports its own result, becomes a cron job.
  */
 import { z } from 'zod';
+import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { type FleetKind, parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
-import { isRecord } from '../../../proto/type-guards.ts';
 import { formatPath, type Path } from '../sources/source-tree.ts';
 import { alertingOf, type DefaultAlerts } from './alerts.ts';
 import { Untranslatable } from './condition.ts';

@@ -4,7 +4,7 @@
  * counts when two polls in a row see the same files, so that the agent does not load a file that is still
  * being written.
  */
-import type { Clock, Timer } from '../../../proto/host.ts';
+import type { Clock, Timer } from '../../../proto/runtime/host.ts';
 
 const pollMs = 2_000;
 

@@ -4,7 +4,7 @@
  * caller, and shown as a critical check.
  */
 import { messageOf } from '../../../proto/errors.ts';
-import type { Logger } from '../../../proto/logger.ts';
+import type { Logger } from '../../../proto/runtime/logger.ts';
 import type { AgentConfig } from '../agent-config.ts';
 import type { ConfigDifference } from './config-diff.ts';
 

@@ -8,9 +8,9 @@ import {
   type Family,
   howToChooseAnother,
   serverHostsOf,
-} from '../../address/choose-address.ts';
-import type { HostNetwork } from '../../address/host-network.ts';
-import { readSavedAddress } from '../../address/saved-address.ts';
+} from '../address/choose-address.ts';
+import type { HostNetwork } from '../address/host-network.ts';
+import { readSavedAddress } from '../address/saved-address.ts';
 import { defaultPlace } from '../defaults.ts';
 import type { Problems } from '../problems.ts';
 import {

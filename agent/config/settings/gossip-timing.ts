@@ -1,7 +1,7 @@
 /** Consul's `gossip_lan` block. Each key overrides one timing value of the preset that `gossip_profile` selects. */
 import { z } from 'zod';
 import { formatDuration } from '../../../proto/text/duration.ts';
-import { type GossipConfig, type GossipProfileName, gossipProfiles } from '../../gossip/config.ts';
+import { type GossipConfig, type GossipProfileName, gossipProfiles } from '../../gossip/core/config.ts';
 import type { Problems } from '../problems.ts';
 import { setting } from '../setting.ts';
 import { placeOfValue, type SourceObject, toPlain, valueAt } from '../sources/source-tree.ts';

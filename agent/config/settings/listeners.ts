@@ -1,8 +1,8 @@
 /** Addresses and ports on which the agent listens. */
 import { isIP } from 'node:net';
 import { assert } from '../../../proto/assert.ts';
-import type { Endpoint } from '../../../proto/host.ts';
 import { remoteUrlProblem } from '../../../proto/remote/url.ts';
+import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { isUnspecified } from '../../../proto/text/address.ts';
 import { block, combined, setting, value } from '../setting.ts';
 import { remoteBlock } from './remote.ts';

@@ -1,6 +1,6 @@
 /**
  * The `tls` block, as in Consul: `internal_rpc` and `https` override `defaults`. This file only handles paths and rules;
- * `agent/daemon/tls-reloader.ts` reads the certificates.
+ * `agent/run/daemon/tls-reloader.ts` reads the certificates.
  */
 
 import { resolve as resolvePath } from 'node:path';

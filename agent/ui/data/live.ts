@@ -7,7 +7,7 @@ import { computed, signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
 import { messageOf } from '../../../proto/errors.ts';
 import type { ListedNode, ListPage } from '../../../proto/schema/lists.ts';
-import type { ApiFoundEvents } from '../../http/events/event-routes-schemas.ts';
+import type { ApiFoundEvents } from '../../api/http/events/event-routes-schemas.ts';
 import { deniesByDefault, isTokenUnknown, needsToken, request, requestInTurn } from './api.ts';
 import { trouble } from './status.ts';
 

@@ -1,6 +1,6 @@
 /** What the token allows, so that the page offers only actions that can succeed. It offers none until it knows. */
 import { computed, signal } from '@preact/signals';
-import type { Rights } from '../../http/ui/cluster-status-schemas.ts';
+import type { Rights } from '../../api/http/ui/cluster-status-schemas.ts';
 import { ApiError, isReadOnly, isTokenUnknown, request } from './api.ts';
 
 /** The rights are read again at this interval, because a token can be changed or deleted, or can expire. */

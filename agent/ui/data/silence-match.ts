@@ -1,9 +1,9 @@
 /** Which silence applies to a failure. */
 
+import { ownValue } from '../../../proto/encoding/type-guards.ts';
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
 import { matchesGlob } from '../../../proto/text/glob.ts';
-import { ownValue } from '../../../proto/type-guards.ts';
-import type { ApiSilence } from '../../http/notify/silences-schemas.ts';
+import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 
 /**
  * Returns the active silence that matches a check, or the node itself if `check` is undefined. As on the servers, a

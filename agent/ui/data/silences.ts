@@ -1,6 +1,6 @@
 /** Silences (`/v1/silences`): matching problems send no notifications. */
 import { signal } from '@preact/signals';
-import type { ApiSilence } from '../../http/notify/silences-schemas.ts';
+import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 import { request } from './api.ts';
 import { reload } from './live.ts';
 

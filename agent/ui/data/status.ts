@@ -3,7 +3,7 @@
  * current.
  */
 import { computed, signal } from '@preact/signals';
-import type { ClusterStatus, ServerState } from '../../http/ui/cluster-status-schemas.ts';
+import type { ClusterStatus, ServerState } from '../../api/http/ui/cluster-status-schemas.ts';
 import { request } from './api.ts';
 import { root } from './root.ts';
 import { describeTrouble, type Trouble } from './trouble.ts';

@@ -1,6 +1,6 @@
 /** Explains why the page may be out of date: the agent does not respond, or the servers have no leader. */
-import type { ClusterStatus } from '../../http/ui/cluster-status-schemas.ts';
-import { remoteTrouble } from '../../text/problems.ts';
+import type { ClusterStatus } from '../../api/http/ui/cluster-status-schemas.ts';
+import { remoteTrouble } from '../../api/text/problems.ts';
 
 export interface Trouble {
   readonly kind: 'agent gone' | 'no quorum' | 'no leader';

@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { Availability } from '../../../proto/schema/status-page.ts';
 import { Calendar, localTimezone } from '../../../proto/text/period.ts';
-import type { ApiHistory, ApiSpan } from '../../http/events/history-schemas.ts';
+import type { ApiHistory, ApiSpan } from '../../api/http/events/history-schemas.ts';
 import { withParams } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
 import { useMore } from '../parts/more.tsx';

@@ -1,7 +1,7 @@
 /** Events from the whole event log, one page at a time. The newest page gets new events as they happen. */
 import { useState } from 'preact/hooks';
 import { kindsWithoutProblems } from '../../../proto/schema/constants.ts';
-import type { ApiFoundEvents } from '../../http/events/event-routes-schemas.ts';
+import type { ApiFoundEvents } from '../../api/http/events/event-routes-schemas.ts';
 import { type Params, requestInTurn, withParams } from '../data/api.ts';
 import { useLive } from '../data/live.ts';
 import { At } from '../parts/since.tsx';

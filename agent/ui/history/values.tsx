@@ -3,7 +3,7 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
-import type { ApiValue, CheckValues } from '../../http/ui/check-values-schemas.ts';
+import type { ApiValue, CheckValues } from '../../api/http/ui/check-values-schemas.ts';
 import { hasRuns } from '../data/lists.ts';
 import { usePolled } from '../data/polled.ts';
 import { type Chart, drawChart, formatValue, height, width } from '../text/chart.ts';

@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
 import { nodeKindNames } from '../../../proto/schema/node-kind.ts';
-import type { ApiCheck } from '../../http/consul/row-schemas.ts';
+import type { ApiCheck } from '../../api/http/consul/row-schemas.ts';
 import { request } from '../data/api.ts';
 import { hasRuns, useList, useProblems } from '../data/lists.ts';
 import { CheckHistory } from '../history/history.tsx';

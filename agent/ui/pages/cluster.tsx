@@ -1,4 +1,4 @@
-import type { AutopilotState } from '../../http/consul/operator-schemas.ts';
+import type { AutopilotState } from '../../api/http/consul/operator-schemas.ts';
 import { usePolled } from '../data/polled.ts';
 import { status } from '../data/status.ts';
 import { Gossip, memberColumns } from '../parts/gossip.tsx';

@@ -1,5 +1,5 @@
 /** The lists of all services, nodes and checks. */
-import { kindTitles } from '../../text/report.ts';
+import { kindTitles } from '../../api/text/report.ts';
 import { FilteredList } from '../parts/filtered-list.tsx';
 import { FleetCounts } from '../parts/fleet-counts.tsx';
 import { useFleetMap } from '../parts/fleet-map.tsx';

@@ -1,6 +1,6 @@
 import type { ListedNode } from '../../../proto/schema/lists.ts';
 import { shutdownText } from '../../../proto/text/shutdown-text.ts';
-import { kindTitles } from '../../text/report.ts';
+import { kindTitles } from '../../api/text/report.ts';
 import { useList } from '../data/lists.ts';
 import { FailureStorySection } from '../history/failure.tsx';
 import { AvailabilityHistory } from '../history/history.tsx';

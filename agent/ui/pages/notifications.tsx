@@ -1,7 +1,7 @@
 /** The notifications page: the receivers, the silences, and the notifications that were sent or have failed. */
 
 import type { ApiNotification, NotifyStatus } from '../../../proto/schema/api/notify.ts';
-import type { ApiSilence } from '../../http/notify/silences-schemas.ts';
+import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 import { request } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayOperate } from '../data/rights.ts';

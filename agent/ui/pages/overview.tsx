@@ -2,7 +2,7 @@
 
 import { useState } from 'preact/hooks';
 import { eventKinds } from '../../../proto/schema/constants.ts';
-import { countText, expectedText, headlineOf } from '../../text/problems.ts';
+import { countText, expectedText, headlineOf } from '../../api/text/problems.ts';
 import { problemCounts, useAllProblems, useList } from '../data/lists.ts';
 import { isStale } from '../data/live.ts';
 import { EventList } from '../history/event-list.tsx';

@@ -1,9 +1,9 @@
 /** Who was notified of problems, and the button that acknowledges them. */
 import { useState } from 'preact/hooks';
-import { notifiedText } from '../../../proto/problem-summary.ts';
 import type { ApiProblemPage } from '../../../proto/schema/api/lists.ts';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import type { ProblemGroup } from '../../../proto/schema/lists.ts';
+import { notifiedText } from '../../../proto/text/problem-summary.ts';
 import { type Params, request } from '../data/api.ts';
 import { problemsPath } from '../data/lists.ts';
 import { reload } from '../data/live.ts';

@@ -2,8 +2,8 @@
 
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { AddedSilence } from '../../http/notify/silences-schemas.ts';
-import type { NodeCheckRun } from '../../http/ui/node-actions-schemas.ts';
+import type { AddedSilence } from '../../api/http/notify/silences-schemas.ts';
+import type { NodeCheckRun } from '../../api/http/ui/node-actions-schemas.ts';
 import { request } from '../data/api.ts';
 import { mayChangeNodes, mayMaintain, maySilence } from '../data/rights.ts';
 import { reloadSilences } from '../data/silences.ts';

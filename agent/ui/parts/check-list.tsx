@@ -1,6 +1,6 @@
 /** Lists checks of one node, each with its newest output and a status bar of its last 24 hours. */
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
-import type { ApiCheck } from '../../http/consul/row-schemas.ts';
+import type { ApiCheck } from '../../api/http/consul/row-schemas.ts';
 import { usePolled } from '../data/polled.ts';
 import { agentNowWallMs } from '../data/status.ts';
 import { useHistory } from '../history/history.tsx';

@@ -1,5 +1,5 @@
 import type { FleetMap } from '../../../proto/schema/lists.ts';
-import { countText, nodesText } from '../../text/problems.ts';
+import { countText, nodesText } from '../../api/text/problems.ts';
 import { problemCounts } from '../data/lists.ts';
 import { status } from '../data/status.ts';
 

@@ -3,8 +3,8 @@
  */
 
 import { listedNamesMax } from '../../../proto/schema/limits.ts';
-import type { GossipStatus } from '../../http/ui/gossip-status-schemas.ts';
-import { isLiveAgent } from '../../text/problems.ts';
+import type { GossipStatus } from '../../api/http/ui/gossip-status-schemas.ts';
+import { isLiveAgent } from '../../api/text/problems.ts';
 import { useList } from '../data/lists.ts';
 import { usePolled } from '../data/polled.ts';
 import { status } from '../data/status.ts';

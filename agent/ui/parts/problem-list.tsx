@@ -5,7 +5,7 @@ import type { ApiProblemPage } from '../../../proto/schema/api/lists.ts';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import { nodeKindNames } from '../../../proto/schema/node-kind.ts';
 import { ownerOf, partOf } from '../../../proto/text/problem-sentence.ts';
-import { countText, outputOf } from '../../text/problems.ts';
+import { countText, outputOf } from '../../api/text/problems.ts';
 import type { Params } from '../data/api.ts';
 import { useProblems } from '../data/lists.ts';
 import { checkHref, href, nodeHref, serviceHref } from '../route.ts';

@@ -1,6 +1,6 @@
 /** Shows how a remote host is connected to the servers, and the hosts of a site. */
 import type { ListedNode, ListPage, RemoteHost } from '../../../proto/schema/lists.ts';
-import { countText } from '../../text/problems.ts';
+import { countText } from '../../api/text/problems.ts';
 import { type Params, withParams } from '../data/api.ts';
 import { useLive } from '../data/live.ts';
 import { nodeHref } from '../route.ts';

@@ -1,6 +1,6 @@
 /** Geometry of a chart: values to coordinates, without a library. */
 import { parseRange } from '../../../proto/text/nagios-range.ts';
-import type { ApiValue } from '../../http/ui/check-values-schemas.ts';
+import type { ApiValue } from '../../api/http/ui/check-values-schemas.ts';
 
 type Point = ApiValue['Periods'][number]['Points'][number];
 

@@ -2,7 +2,7 @@
  * Combines the events of a start into one line. When an agent restarts, the log has an event for each of its services
  * and one or two for each of its checks, which would push everything else out of a list.
  */
-import type { ApiFoundEvents } from '../../http/events/event-routes-schemas.ts';
+import type { ApiFoundEvents } from '../../api/http/events/event-routes-schemas.ts';
 
 export type FoundEvent = ApiFoundEvents['Events'][number];
 

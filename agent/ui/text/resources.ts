@@ -1,7 +1,7 @@
 /** Selects the checks and values that describe the disks, memory and load of a host. */
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
 import { violatesRange } from '../../../proto/text/nagios-range.ts';
-import type { ApiValue } from '../../http/ui/check-values-schemas.ts';
+import type { ApiValue } from '../../api/http/ui/check-values-schemas.ts';
 
 /** The title for each type of check, in the order in which the page shows them. */
 export const resourceTitles: Readonly<Record<string, string>> = {

@@ -1,6 +1,6 @@
 /** Resolves host names with the name server that is set in a check's definition, instead of the host's name servers. */
 import { isIP } from 'node:net';
-import type { Endpoint } from '../../../proto/host.ts';
+import type { Endpoint } from '../../../proto/runtime/host.ts';
 import type { Lookup } from './lookup.ts';
 import { hostResolver } from './resolver.ts';
 

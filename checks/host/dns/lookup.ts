@@ -9,10 +9,10 @@
 import dns from 'node:dns';
 import os from 'node:os';
 import { setTimeout } from 'node:timers/promises';
-import type { Endpoint } from '../../../proto/host.ts';
-import { hostClock } from '../../../proto/host-clock.ts';
-import type { LightAbortSignal } from '../../../proto/light-abort.ts';
-import { sharePending } from '../../../proto/share-pending.ts';
+import type { Endpoint } from '../../../proto/runtime/host.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
+import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
+import { sharePending } from '../../../proto/runtime/tasks/share-pending.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import { orNullAfter } from '../../types/timeout.ts';
 import { unlessAborted } from '../network/deadline.ts';

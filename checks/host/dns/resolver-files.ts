@@ -2,8 +2,8 @@
 
 import { readFile, stat } from 'node:fs/promises';
 import { isIP } from 'node:net';
-import type { Endpoint } from '../../../proto/host.ts';
-import { sharePending } from '../../../proto/share-pending.ts';
+import type { Endpoint } from '../../../proto/runtime/host.ts';
+import { sharePending } from '../../../proto/runtime/tasks/share-pending.ts';
 import { findOpenFileError } from '../../open-file-limits.ts';
 
 export interface Address {

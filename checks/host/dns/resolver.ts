@@ -5,8 +5,8 @@
 
 import type dns from 'node:dns';
 import { isIPv6 } from 'node:net';
-import { NetworkError, type Resolver } from '../../../proto/check-host.ts';
-import type { LightAbortSignal } from '../../../proto/light-abort.ts';
+import { NetworkError, type Resolver } from '../../../proto/runtime/check-host.ts';
+import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import { exchangeWith } from '../network/datagrams.ts';
 import { withinDeadline } from '../network/deadline.ts';

@@ -2,8 +2,8 @@
 import { X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import { LRUCache } from 'lru-cache';
-import type { CertificateFacts } from '../../../proto/check-host.ts';
-import type { LightAbortSignal } from '../../../proto/light-abort.ts';
+import type { CertificateFacts } from '../../../proto/runtime/check-host.ts';
+import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import { rethrowAsLocal } from './tls-options.ts';
 import { trustedCertificates } from './trusted-cas.ts';

@@ -1,8 +1,8 @@
 /** A UDP socket for a protocol with requests and responses. */
 
 import dgram from 'node:dgram';
-import type { DatagramExchange, DatagramSocket } from '../../../proto/check-host.ts';
-import { LightAbortController, type LightAbortSignal } from '../../../proto/light-abort.ts';
+import type { DatagramExchange, DatagramSocket } from '../../../proto/runtime/check-host.ts';
+import { LightAbortController, type LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import type { Address } from '../dns/lookup.ts';
 import { unlessAborted } from './deadline.ts';
 

@@ -1,9 +1,9 @@
 /** One timeout for a whole network operation of a check, from the DNS lookup to the last byte. */
 
-import { NetworkError } from '../../../proto/check-host.ts';
-import { hostClock } from '../../../proto/host-clock.ts';
-import { LightAbortController, type LightAbortSignal } from '../../../proto/light-abort.ts';
-import { afterRunning } from '../../../proto/running-time.ts';
+import { NetworkError } from '../../../proto/runtime/check-host.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
+import { LightAbortController, type LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
+import { afterRunning } from '../../../proto/runtime/tasks/running-time.ts';
 
 export interface Deadline {
   readonly timeoutMs: number;

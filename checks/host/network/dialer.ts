@@ -8,8 +8,8 @@ import {
   type Dialer,
   type DialRequest,
   NetworkError,
-} from '../../../proto/check-host.ts';
-import type { LightAbortSignal } from '../../../proto/light-abort.ts';
+} from '../../../proto/runtime/check-host.ts';
+import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import type { Address, Lookup } from '../dns/lookup.ts';
 import { certificateOf, earlierOf } from './certificates.ts';

@@ -1,5 +1,5 @@
 /** Runs several attempts in parallel, with delayed starts. */
-import { LightAbortController, type LightAbortSignal } from '../../../proto/light-abort.ts';
+import { LightAbortController, type LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 
 export type Attempt<Result> = (signal: LightAbortSignal) => Promise<Result>;
 

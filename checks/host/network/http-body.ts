@@ -2,8 +2,8 @@
 
 import { pipeline } from 'node:stream';
 import zlib from 'node:zlib';
-import { type HttpResponse, NetworkError } from '../../../proto/check-host.ts';
-import type { LightAbortSignal } from '../../../proto/light-abort.ts';
+import { type HttpResponse, NetworkError } from '../../../proto/runtime/check-host.ts';
+import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import { unlessAborted } from './deadline.ts';
 
 /** zlib option that decompresses a truncated body as far as possible instead of failing. */

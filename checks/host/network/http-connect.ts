@@ -1,9 +1,9 @@
 /** Opens the connection for an HTTP request, directly or through a proxy. */
 
 import { isIP, type Socket } from 'node:net';
-import { NetworkError } from '../../../proto/check-host.ts';
-import type { Endpoint } from '../../../proto/host.ts';
-import type { LightAbortSignal } from '../../../proto/light-abort.ts';
+import { NetworkError } from '../../../proto/runtime/check-host.ts';
+import type { Endpoint } from '../../../proto/runtime/host.ts';
+import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import type { Lookup } from '../dns/lookup.ts';

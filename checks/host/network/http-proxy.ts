@@ -4,9 +4,9 @@
  */
 
 import { BlockList, isIP, type Socket } from 'node:net';
-import { NetworkError } from '../../../proto/check-host.ts';
-import { requestTunnel } from '../../../proto/http-tunnel.ts';
-import type { LightAbortSignal } from '../../../proto/light-abort.ts';
+import { NetworkError } from '../../../proto/runtime/check-host.ts';
+import { requestTunnel } from '../../../proto/runtime/network/http-tunnel.ts';
+import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import { unlessAborted } from './deadline.ts';
 
 /** Returns the proxy to use for a URL, or null to connect directly. */

@@ -12,9 +12,9 @@ import {
   type HttpRequest,
   type HttpResponse,
   NetworkError,
-} from '../../../proto/check-host.ts';
-import { basicAuthorization, proxyHeaders } from '../../../proto/http-tunnel.ts';
-import type { LightAbortSignal } from '../../../proto/light-abort.ts';
+} from '../../../proto/runtime/check-host.ts';
+import { basicAuthorization, proxyHeaders } from '../../../proto/runtime/network/http-tunnel.ts';
+import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import { afterPoll } from '../after-poll.ts';
 import type { Lookup } from '../dns/lookup.ts';

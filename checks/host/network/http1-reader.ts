@@ -3,7 +3,7 @@
  * Node's parser (llhttp, also used by undici) rejects some responses that Go accepts, even in its lenient mode: for example two
  * equal Content-Length headers, or a space in the name of a header. http-parser-js differs from Go in other points.
  */
-import { NetworkError } from '../../../proto/check-host.ts';
+import { NetworkError } from '../../../proto/runtime/check-host.ts';
 
 /** Maximum size of the status line and headers of a response, equal to Go's `MaxResponseHeaderBytes`. */
 const headBytesMax = 10_485_760;

@@ -7,7 +7,7 @@ import {
   type Http2Request,
   type Http2Response,
   NetworkError,
-} from '../../../proto/check-host.ts';
+} from '../../../proto/runtime/check-host.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import type { Lookup } from '../dns/lookup.ts';
 import { unlessAborted, withinDeadline } from './deadline.ts';

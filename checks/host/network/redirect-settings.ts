@@ -1,5 +1,5 @@
 /** Decides which names and credentials of an HTTP check go with a request after a redirect. */
-import type { HttpRequest } from '../../../proto/check-host.ts';
+import type { HttpRequest } from '../../../proto/runtime/check-host.ts';
 
 /**
  * Returns `request` with the settings that its server may get. `request` still has all settings of the definition, and

@@ -3,7 +3,7 @@
  * small response.
  */
 import type { Socket } from 'node:net';
-import type { LightAbortSignal } from '../../../proto/light-abort.ts';
+import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import { afterPoll } from '../after-poll.ts';
 
 /**

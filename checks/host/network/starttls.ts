@@ -1,8 +1,8 @@
 /** Asks a server to switch a connection to TLS, for protocols that begin without it. */
 
 import type { Socket } from 'node:net';
-import { NetworkError } from '../../../proto/check-host.ts';
-import type { LightAbortSignal } from '../../../proto/light-abort.ts';
+import { NetworkError } from '../../../proto/runtime/check-host.ts';
+import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import type { StarttlsProtocol } from '../../../proto/schema/definitions.ts';
 import { chunksOf } from './socket-chunks.ts';
 

@@ -1,7 +1,7 @@
 /** Converts TLS settings of a check definition to Node's options. */
 import type { ConnectionOptions } from 'node:tls';
-import { NetworkError } from '../../../proto/check-host.ts';
-import type { LightAbortSignal } from '../../../proto/light-abort.ts';
+import { NetworkError } from '../../../proto/runtime/check-host.ts';
+import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import { findOpenFileError } from '../../open-file-limits.ts';
 import { type KeyKind, verifyOptions } from './tls-context.ts';

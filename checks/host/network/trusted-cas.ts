@@ -3,7 +3,7 @@
 import { X509Certificate } from 'node:crypto';
 import type tls from 'node:tls';
 import { LRUCache } from 'lru-cache';
-import type { LightAbortSignal } from '../../../proto/light-abort.ts';
+import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import { cachedFile } from '../dns/resolver-files.ts';
 import { readTextFile } from '../path-access.ts';

@@ -10,7 +10,7 @@
 import { createHash } from 'node:crypto';
 import { mkdir, rmdir, writeFile } from 'node:fs/promises';
 import { posix } from 'node:path';
-import type { ControlGroup } from '../../../proto/check-host.ts';
+import type { ControlGroup } from '../../../proto/runtime/check-host.ts';
 import { parseMountinfo } from '../mounts.ts';
 import { readKernelFile } from '../read-kernel-file.ts';
 

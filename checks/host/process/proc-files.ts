@@ -6,7 +6,7 @@
  */
 
 import { spawn } from 'node:child_process';
-import { hostClock } from '../../../proto/host-clock.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import { unlessOutOfFiles } from '../../open-file-limits.ts';
 import { defaultPath } from '../../script/verify-program.ts';
 import { orNullAfter } from '../../types/timeout.ts';

@@ -6,8 +6,8 @@ import type {
   RunningProcess,
   ScriptProcess,
   ScriptProcesses,
-} from '../../../proto/check-host.ts';
-import { sharePending } from '../../../proto/share-pending.ts';
+} from '../../../proto/runtime/check-host.ts';
+import { sharePending } from '../../../proto/runtime/tasks/share-pending.ts';
 import { unlessOutOfFiles } from '../../open-file-limits.ts';
 import { ProcFiles } from './proc-files.ts';
 

@@ -3,8 +3,8 @@
  * event's ID, its filters and the user's own payload (`docs/internals/gossip-protocol.md`, Consul). Other events that begin with
  * `consul:` are internal to Consul.
  */
-import { decodeUntrusted, encode } from '../../codec.ts';
-import { isRecord } from '../../type-guards.ts';
+import { decodeUntrusted, encode } from '../../encoding/codec.ts';
+import { isRecord } from '../../encoding/type-guards.ts';
 
 export const consulPrefix = 'consul:';
 export const consulEventPrefix = `${consulPrefix}event:`;

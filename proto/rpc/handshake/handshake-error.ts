@@ -4,7 +4,7 @@
  * wrong gossip keys.
  */
 
-import { decodeUntrusted, encode } from '../../codec.ts';
+import { decodeUntrusted, encode } from '../../encoding/codec.ts';
 import { type ErrorCode, ExpectedError, errorCodes, isExpected, messageOf } from '../../errors.ts';
 import { inputLimits } from '../input-limits.ts';
 

@@ -18,12 +18,12 @@
  * Before it sends its proof, each side can reject a server whose ID is used by another connected process (`admit`).
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import { encode } from '../../codec.ts';
-import type { Clock, Random } from '../../host.ts';
-import type { ServerSummary } from '../../raft.ts';
-import type { RpcPeer } from '../../rpc.ts';
+import { encode } from '../../encoding/codec.ts';
+import type { ServerSummary } from '../../raft/raft.ts';
+import type { Clock, Random } from '../../runtime/host.ts';
 import type { ByteStream, PeerCertificate } from '../byte-stream.ts';
 import { encodeFrame, type Frame, type FrameReader } from '../frames.ts';
+import type { RpcPeer } from '../rpc.ts';
 import { decodeObject, encodeHandshakeError, HandshakeError } from './handshake-error.ts';
 import { HandshakeReader } from './handshake-reader.ts';
 

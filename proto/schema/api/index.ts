@@ -1,4 +1,4 @@
-/** The schemas to which the routes in `proto/forwarded-routes.ts` refer by name. */
+/** The schemas to which the routes in `proto/rpc/forwarded-routes.ts` refer by name. */
 export * from './allowed-services.ts';
 export * from './fleet.ts';
 export * from './join-tokens.ts';

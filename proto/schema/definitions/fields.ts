@@ -1,7 +1,7 @@
 /** Fields of many definitions: durations, sizes, thresholds, addresses, TLS. */
 import { z } from 'zod';
 import { messageOf } from '../../errors.ts';
-import type { Endpoint } from '../../host.ts';
+import type { Endpoint } from '../../runtime/host.ts';
 import { parseAddress } from '../../text/address.ts';
 import { durationRule, parseDuration } from '../../text/duration.ts';
 import type { Path } from './problem.ts';

@@ -3,8 +3,8 @@
  * unresolved, because each server resolves them for itself.
  */
 
+import { isRecord } from '../../encoding/type-guards.ts';
 import type { Path } from '../../text/key-path.ts';
-import { isRecord } from '../../type-guards.ts';
 import { isJson } from '../evidence.ts';
 import { type FleetRight, referencesIn } from '../fleet-rights.ts';
 import { type NotifySettings, notifySchema, type ReceiverConfig } from './settings.ts';

@@ -1,10 +1,10 @@
 /**
  * The schema and the maximum size of each answer that an agent gives to a server. A server can call only the methods in this list on an
- * agent; see `server/rpc/agent-connection.ts`.
+ * agent; see `server/api/rpc/agent-connection.ts`.
  */
 import { z } from 'zod';
-import type { RpcCalls, ValueSeries } from '../../rpc.ts';
-import { isRecord } from '../../type-guards.ts';
+import { isRecord } from '../../encoding/type-guards.ts';
+import type { RpcCalls, ValueSeries } from '../../rpc/rpc.ts';
 import { boundedCheckId, boundedName, shortenedTo, unixMs } from '../bounded.ts';
 import { nameLengthMax, unixMsMax, valueSeriesMax } from '../limits.ts';
 import { checkStatus } from '../status.ts';

@@ -1,9 +1,9 @@
 /** Status of a server, and what servers ask of each other. */
 
 import { z } from 'zod';
-import type { Endpoint } from '../../host.ts';
-import type { HistorySummary, SnapshotMeta } from '../../raft.ts';
-import type { PackedMessage } from '../../raft-encoding.ts';
+import type { PackedMessage } from '../../raft/encoding.ts';
+import type { HistorySummary, SnapshotMeta } from '../../raft/raft.ts';
+import type { Endpoint } from '../../runtime/host.ts';
 import { call, message, type Nothing, noParams } from './wire.ts';
 
 export interface ServerStatus {

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { Refusal, RejoinRefusal, RejoinRequest } from '../../enrollment/exchange.ts';
 import { roles } from '../../enrollment/join-token.ts';
-import { enrollmentRoutes } from '../../forwarded-routes.ts';
+import { enrollmentRoutes } from '../../rpc/forwarded-routes.ts';
 import { servicePatterns } from '../api/allowed-services.ts';
 import type { ApiJoinToken } from '../api/join-tokens.ts';
 import { rpcOfRoutes } from './forwarded.ts';

@@ -4,7 +4,7 @@
  */
 
 import { z } from 'zod';
-import { fleetRoutes } from '../../forwarded-routes.ts';
+import { fleetRoutes } from '../../rpc/forwarded-routes.ts';
 import { type appliedKinds, checkStatuses, fleetKinds, reportedLengthMax } from '../constants.ts';
 import type { FleetCheckDefinition, FleetKind } from '../definitions/fleet.ts';
 import { rpcOfRoutes } from './forwarded.ts';

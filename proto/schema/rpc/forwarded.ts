@@ -1,6 +1,6 @@
-/** Derives the RPC methods of the routes in `proto/forwarded-routes.ts`. */
+/** Derives the RPC methods of the routes in `proto/rpc/forwarded-routes.ts`. */
 import { z } from 'zod';
-import type { ForwardedOperation } from '../../forwarded-routes.ts';
+import type { ForwardedOperation } from '../../rpc/forwarded-routes.ts';
 import { QueryParameters } from '../../text/query-parameters.ts';
 import * as schemas from '../api/index.ts';
 import type { JsonNamed, Parameter, ValuesOf } from '../api/operation.ts';

@@ -2,7 +2,7 @@
  * RPC methods that return one page of a list (of checks, nodes, services and so on), together with counts for the whole
  * list. Only rows that the ACL token may read are listed and counted.
  */
-import { listRoutes } from '../../forwarded-routes.ts';
+import { listRoutes } from '../../rpc/forwarded-routes.ts';
 import type { ProblemCounts, ProblemGroup } from '../lists.ts';
 import type { NodeKind } from '../node-kind.ts';
 import { rpcOfRoutes } from './forwarded.ts';

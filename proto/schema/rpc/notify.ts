@@ -1,7 +1,7 @@
 /** Notifications: what was delivered, what waits, and what failed. */
 
 import { z } from 'zod';
-import { notifyRoutes } from '../../forwarded-routes.ts';
+import { notifyRoutes } from '../../rpc/forwarded-routes.ts';
 import type { SampleResult } from '../api/notify.ts';
 import { appliedNotifyMax } from '../notify/applied.ts';
 import { rpcOfRoutes } from './forwarded.ts';

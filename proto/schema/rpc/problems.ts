@@ -100,7 +100,7 @@ export interface Problem extends ProblemSubject {
   readonly isMarked: boolean;
   /**
    * The keys of the problems that keep a service's instances out of service discovery. Only problems of the kind
-   * `service` have causes, except in the lists for people; see `server/lists/link-causes.ts`.
+   * `service` have causes, except in the lists for people; see `server/state/reads/link-causes.ts`.
    */
   readonly causes: readonly string[];
   /**

@@ -3,7 +3,7 @@
  * notifications.
  */
 import { z } from 'zod';
-import type { DiskSpace } from '../../host.ts';
+import type { DiskSpace } from '../../runtime/host.ts';
 import type { NotifyFindings } from './notify.ts';
 import { call, noParams } from './wire.ts';
 

@@ -1,6 +1,6 @@
 /** Snapshots for operators. */
 import { z } from 'zod';
-import type { SnapshotMeta } from '../../raft.ts';
+import type { SnapshotMeta } from '../../raft/raft.ts';
 import { restoreId, someBytes } from '../command.ts';
 import type { ReadMetadata } from './read.ts';
 import { call, type Nothing, stream } from './wire.ts';

@@ -3,7 +3,7 @@
  * Alertmanager cluster do not share them. So rollcall posts every alert to every instance, and posts it again every
  * minute, even for a while after the alert is resolved.
  */
-import { NetworkError } from '../../../proto/check-host.ts';
+import { NetworkError } from '../../../proto/runtime/check-host.ts';
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';

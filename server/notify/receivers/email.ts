@@ -1,7 +1,7 @@
 /** Sends notifications as mail over SMTP. All mails about one incident form one thread in the mail client. */
 import { domainToASCII } from 'node:url';
 import type { NodemailerError, SendMailOptions } from 'nodemailer';
-import { lazyImport } from '../../../proto/lazy-import.ts';
+import { lazyImport } from '../../../proto/runtime/lazy-import.ts';
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
 import { parseAddress } from '../../../proto/text/address.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';

@@ -1,7 +1,7 @@
 /** The interfaces through which notification receivers use the network, the clock and the processes of this machine. */
 import type { Socket } from 'node:net';
 import type { SecureContext } from 'node:tls';
-import type { Clock, Endpoint, Spawner } from '../../../proto/host.ts';
+import type { Clock, Endpoint, Spawner } from '../../../proto/runtime/host.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import type { ReceiverOf, ReceiverType } from '../../../proto/schema/notify/receivers.ts';
 import { type Redact, redactor } from '../../../proto/text/redact.ts';

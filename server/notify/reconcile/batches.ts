@@ -3,7 +3,7 @@
  * a batch waits for further problems. Times are cluster time in milliseconds.
  */
 
-import type { Incident } from '../../fsm/tables/notify.ts';
+import type { Incident } from '../../state/fsm/tables/notify.ts';
 import { alertBytesMax } from '../alert-list.ts';
 import { earliest, never } from '../now.ts';
 import { outageOf } from '../suppression/outage-guard.ts';

@@ -5,8 +5,8 @@
 
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
-import type { Incident, Member } from '../../fsm/tables/notify.ts';
-import { mayStateDurations } from '../../fsm/unconfirmed-stop.ts';
+import type { Incident, Member } from '../../state/fsm/tables/notify.ts';
+import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import {
   alertsPerHost,
   hostOfAlert,

@@ -6,8 +6,8 @@
 import { afterParentMs } from '../../../proto/schema/constants.ts';
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import { hasParent } from '../../fsm/problems/dependencies.ts';
-import type { Member } from '../../fsm/tables/notify.ts';
+import { hasParent } from '../../state/fsm/problems/dependencies.ts';
+import type { Member } from '../../state/fsm/tables/notify.ts';
 import { earliest, never } from '../now.ts';
 import { activeRecipients, defaultDelayMs, groupOf, type Recipient, waitMsOf } from '../routing.ts';
 import { isBeforeLoss } from '../suppression/lost-history.ts';

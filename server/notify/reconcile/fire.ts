@@ -1,7 +1,7 @@
 /** Adds new problems to a new or existing incident, and creates the notification about them. */
 
 import { hash } from 'node:crypto';
-import type { Incident, Member } from '../../fsm/tables/notify.ts';
+import type { Incident, Member } from '../../state/fsm/tables/notify.ts';
 import { alertBytesMax, memberBytes } from '../alert-list.ts';
 import { eventLogReceiver } from '../subscribers/alert-events.ts';
 import { lastingMs } from '../suppression/flapping.ts';

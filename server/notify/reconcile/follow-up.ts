@@ -4,7 +4,7 @@
  */
 
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import type { Incident, Member } from '../../fsm/tables/notify.ts';
+import type { Incident, Member } from '../../state/fsm/tables/notify.ts';
 import { memberBytes } from '../alert-list.ts';
 import { never } from '../now.ts';
 import { activeRecipients } from '../routing.ts';

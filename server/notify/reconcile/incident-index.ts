@@ -1,5 +1,5 @@
 /** The incidents of all receivers, with indexes that find them by lane and by the keys of their members. */
-import type { Incident, Member } from '../../fsm/tables/notify.ts';
+import type { Incident, Member } from '../../state/fsm/tables/notify.ts';
 import { type MemberSummary, SummaryTree } from './member-summary.ts';
 import { MultiMap } from './multi-map.ts';
 

@@ -5,12 +5,12 @@
 import { isSite } from '../../../proto/schema/catalog.ts';
 import type { RouteConfig } from '../../../proto/schema/notify/settings.ts';
 import type { Silence } from '../../../proto/schema/rpc/silences.ts';
-import type { Acknowledgement } from '../../fsm/problems/acknowledgements.ts';
-import type { Inputs } from '../../fsm/problems/change-feed.ts';
-import { hasParent } from '../../fsm/problems/dependencies.ts';
-import { covers, statusOf } from '../../fsm/silences/match.ts';
-import { namedOf, subjectOf as silenceSubjectOf } from '../../fsm/silences/planned-suppression.ts';
-import { type State, tableIndex } from '../../fsm/state.ts';
+import type { Acknowledgement } from '../../state/fsm/problems/acknowledgements.ts';
+import type { Inputs } from '../../state/fsm/problems/change-feed.ts';
+import { hasParent } from '../../state/fsm/problems/dependencies.ts';
+import { covers, statusOf } from '../../state/fsm/silences/match.ts';
+import { namedOf, subjectOf as silenceSubjectOf } from '../../state/fsm/silences/planned-suppression.ts';
+import { type State, tableIndex } from '../../state/fsm/state.ts';
 import { earliest, never } from '../now.ts';
 import { isActive } from '../route-hours.ts';
 import type { IncidentIndex } from './incident-index.ts';

@@ -1,13 +1,13 @@
 /**
  * The problems that notifications can be about, by id and by key. Warnings about the rollcall servers themselves are left
- * out. `server/self-monitoring` sends those separately, because they must arrive even if this notification code hangs.
+ * out. `server/leader/self-monitoring` sends those separately, because they must arrive even if this notification code hangs.
  */
 import type { RouteConfig, Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import { listedProblem } from '../../fsm/problems/list.ts';
-import { isStarting } from '../../fsm/problems/start-period.ts';
-import type { ProblemRow } from '../../fsm/problems/state.ts';
-import type { State } from '../../fsm/state.ts';
+import { listedProblem } from '../../state/fsm/problems/list.ts';
+import { isStarting } from '../../state/fsm/problems/start-period.ts';
+import type { ProblemRow } from '../../state/fsm/problems/state.ts';
+import type { State } from '../../state/fsm/state.ts';
 import { registeredSubjects } from '../instance-subjects.ts';
 import type { Now } from '../now.ts';
 import type { Subject } from '../route-match.ts';

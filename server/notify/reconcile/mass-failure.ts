@@ -10,7 +10,7 @@
  * Times are cluster time in milliseconds.
  */
 
-import type { Incident } from '../../fsm/tables/notify.ts';
+import type { Incident } from '../../state/fsm/tables/notify.ts';
 import { hostOfProblem } from '../alert-list.ts';
 import { earliest, never } from '../now.ts';
 import { defaultDelayMs } from '../routing.ts';

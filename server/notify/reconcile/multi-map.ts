@@ -1,5 +1,5 @@
 /** Helpers for maps that have several values for each key. */
-export { groupBy } from '../../../proto/group-by.ts';
+export { groupBy } from '../../../proto/runtime/group-by.ts';
 
 /**
  * Maps each key to a set of values, in the order in which they were added. Keys without values take no memory. Most keys have one value,

@@ -2,7 +2,7 @@
  * Keeps the results of `findNews` for one receiver from pass to pass: the failures that wait for their notification, and
  * the times by which mass failures are detected.
  */
-import type { Incident } from '../../fsm/tables/notify.ts';
+import type { Incident } from '../../state/fsm/tables/notify.ts';
 import { never } from '../now.ts';
 import type { DueTime, FoundNews, News } from './due.ts';
 import { MultiMap } from './multi-map.ts';

@@ -6,9 +6,9 @@
 import { isSite } from '../../../proto/schema/catalog.ts';
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import { type Inputs, inputKinds } from '../../fsm/problems/change-feed.ts';
-import { endClusterMsOf } from '../../fsm/problems/start-period.ts';
-import type { Member } from '../../fsm/tables/notify.ts';
+import { type Inputs, inputKinds } from '../../state/fsm/problems/change-feed.ts';
+import { endClusterMsOf } from '../../state/fsm/problems/start-period.ts';
+import type { Member } from '../../state/fsm/tables/notify.ts';
 import { formerSubjects } from '../instance-subjects.ts';
 import { earliest, type Now, never } from '../now.ts';
 import {

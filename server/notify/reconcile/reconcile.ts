@@ -14,13 +14,13 @@
  * evaluated. A change that arrives while the notifications are created is left to the next pass.
  */
 
-import { runAtOnce } from '../../../proto/slices/scheduler.ts';
-import { isSameData } from '../../fsm/plain-data.ts';
-import type { ProblemChanges } from '../../fsm/problems/change-feed.ts';
-import { inputKinds } from '../../fsm/problems/change-feed.ts';
-import { allRows, rowWithKey } from '../../fsm/problems/state.ts';
-import { type State, tableIndex } from '../../fsm/state.ts';
-import type { Incident, Member } from '../../fsm/tables/notify.ts';
+import { runAtOnce } from '../../../proto/runtime/slices/scheduler.ts';
+import { isSameData } from '../../state/fsm/plain-data.ts';
+import type { ProblemChanges } from '../../state/fsm/problems/change-feed.ts';
+import { inputKinds } from '../../state/fsm/problems/change-feed.ts';
+import { allRows, rowWithKey } from '../../state/fsm/problems/state.ts';
+import { type State, tableIndex } from '../../state/fsm/state.ts';
+import type { Incident, Member } from '../../state/fsm/tables/notify.ts';
 import { never } from '../now.ts';
 import { alertAnnouncement, eventLogReceiver } from '../subscribers/alert-events.ts';
 import { endWithoutProblem } from '../subscribers/event-content.ts';

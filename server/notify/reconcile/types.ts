@@ -2,9 +2,9 @@
 
 import type { NotifyConfig, Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import type { State } from '../../fsm/state.ts';
-import type { Announcement } from '../../fsm/tables/announcements.ts';
-import { entriesOf, type Incident, type SavedRecords } from '../../fsm/tables/notify.ts';
+import type { State } from '../../state/fsm/state.ts';
+import type { Announcement } from '../../state/fsm/tables/announcements.ts';
+import { entriesOf, type Incident, type SavedRecords } from '../../state/fsm/tables/notify.ts';
 import type { Now } from '../now.ts';
 import type { Notice } from '../records.ts';
 import type { Flap } from '../suppression/flapping.ts';

@@ -5,12 +5,12 @@
  * notifications are unaffected.
  */
 import { isExpected } from '../../../proto/errors.ts';
-import type { Clock } from '../../../proto/host.ts';
-import { sleep } from '../../../proto/notifier.ts';
-import type { ServerId } from '../../../proto/raft.ts';
-import type { Rpc } from '../../../proto/rpc.ts';
+import type { ServerId } from '../../../proto/raft/raft.ts';
+import type { Rpc } from '../../../proto/rpc/rpc.ts';
+import type { Clock } from '../../../proto/runtime/host.ts';
+import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import type { ReceiverConfig } from '../../../proto/schema/notify/settings.ts';
-import type { State } from '../../fsm/state.ts';
+import type { State } from '../../state/fsm/state.ts';
 import type { DeliveryResult, Notification, Receiver } from '../notification.ts';
 import type { NotifyPorts } from '../notify-task.ts';
 import { PartialDeliveries } from './partial-deliveries.ts';

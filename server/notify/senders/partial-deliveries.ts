@@ -3,7 +3,7 @@
  * next attempt skips the recipients that have the mail, whichever rollcall server makes that attempt. The list is kept
  * only in memory, so those recipients receive a duplicate after a change of leader.
  */
-import type { Clock } from '../../../proto/host.ts';
+import type { Clock } from '../../../proto/runtime/host.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';
 
 /**

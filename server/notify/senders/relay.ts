@@ -3,11 +3,11 @@
  * so no credentials travel between servers.
  */
 
-import type { Clock } from '../../../proto/host.ts';
-import type { ServerId } from '../../../proto/raft.ts';
-import type { ParamsOf } from '../../../proto/rpc.ts';
+import type { ServerId } from '../../../proto/raft/raft.ts';
+import type { ParamsOf } from '../../../proto/rpc/rpc.ts';
+import type { Clock } from '../../../proto/runtime/host.ts';
 import type { ReceiverConfig } from '../../../proto/schema/notify/settings.ts';
-import type { Fsm } from '../../fsm/fsm.ts';
+import type { Fsm } from '../../state/fsm/fsm.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';
 import type { NotifyPorts } from '../notify-task.ts';
 import { timeoutMsOf } from '../receivers/common/settings.ts';

@@ -6,9 +6,9 @@ import { isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
 import { affectsDiscovery } from '../../../proto/schema/check-labels.ts';
 import { defaultRoutesTo } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import type { State } from '../../fsm/state.ts';
-import type { Announcement } from '../../fsm/tables/announcements.ts';
-import type { Incident } from '../../fsm/tables/notify.ts';
+import type { State } from '../../state/fsm/state.ts';
+import type { Announcement } from '../../state/fsm/tables/announcements.ts';
+import type { Incident } from '../../state/fsm/tables/notify.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import { announcementOf, endOf, endWithoutProblem } from './event-content.ts';
 

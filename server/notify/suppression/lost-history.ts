@@ -4,8 +4,8 @@
  * acknowledgements no longer count, and each problem is told again once it is known to be still real.
  */
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import type { State } from '../../fsm/state.ts';
-import type { Member } from '../../fsm/tables/notify.ts';
+import type { State } from '../../state/fsm/state.ts';
+import type { Member } from '../../state/fsm/tables/notify.ts';
 
 /** How long the problems from before the loss wait for their agents. Restored servers find out in about a minute which hosts are gone. */
 const confirmMs = 90_000;

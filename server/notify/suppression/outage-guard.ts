@@ -4,15 +4,15 @@
  * is deregistered automatically while it lasts.
  */
 
+import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
+import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { CheckRow, NodeRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
-import { forEachSliced } from '../../../proto/slices/lists.ts';
-import type { Work } from '../../../proto/slices/scheduler.ts';
-import type { Catalog } from '../../catalog/catalog.ts';
-import type { State } from '../../fsm/state.ts';
-import { lastChangeWallMs } from '../../fsm/tables/clock.ts';
-import type { Outage, OutageScope } from '../../fsm/tables/outages.ts';
-import { outagesMax } from '../../fsm/tables/outages.ts';
+import type { Catalog } from '../../state/catalog/catalog.ts';
+import type { State } from '../../state/fsm/state.ts';
+import { lastChangeWallMs } from '../../state/fsm/tables/clock.ts';
+import type { Outage, OutageScope } from '../../state/fsm/tables/outages.ts';
+import { outagesMax } from '../../state/fsm/tables/outages.ts';
 import type { Alert } from '../notification.ts';
 
 export interface OutageSettings {

@@ -7,10 +7,10 @@ import { isSite } from '../../../proto/schema/catalog.ts';
 import { type Dependency, labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { hostSilenceLimits } from '../../../proto/schema/rpc/silences.ts';
-import { ackKey } from '../../fsm/problems/acknowledgements.ts';
-import type { Inputs } from '../../fsm/problems/change-feed.ts';
-import { causeOf, type Failure } from '../../fsm/problems/dependencies.ts';
-import { linkParentOf, serversLink } from '../../fsm/problems/link-parents.ts';
+import { ackKey } from '../../state/fsm/problems/acknowledgements.ts';
+import type { Inputs } from '../../state/fsm/problems/change-feed.ts';
+import { causeOf, type Failure } from '../../state/fsm/problems/dependencies.ts';
+import { linkParentOf, serversLink } from '../../state/fsm/problems/link-parents.ts';
 import {
   isSilencedByHost,
   maintenanceOf,
@@ -18,9 +18,9 @@ import {
   namedOf,
   plannedOf,
   silencedHosts,
-} from '../../fsm/silences/planned-suppression.ts';
-import type { State } from '../../fsm/state.ts';
-import type { Incident, Member } from '../../fsm/tables/notify.ts';
+} from '../../state/fsm/silences/planned-suppression.ts';
+import type { State } from '../../state/fsm/state.ts';
+import type { Incident, Member } from '../../state/fsm/tables/notify.ts';
 import { instanceSubjects } from '../instance-subjects.ts';
 import { hostSubjects } from '../site-subjects.ts';
 

@@ -7,12 +7,12 @@ import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { durationText } from '../../../proto/text/duration.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { shutdownText } from '../../../proto/text/shutdown-text.ts';
-import type { Catalog } from '../../catalog/catalog.ts';
-import { metaPair } from '../../catalog/lookups.ts';
-import { nodeDependenciesKey, stoppedParents } from '../../fsm/problems/dependencies.ts';
-import type { State } from '../../fsm/state.ts';
-import { lastChangeWallMs } from '../../fsm/tables/clock.ts';
-import { mayStateDurations } from '../../fsm/unconfirmed-stop.ts';
+import type { Catalog } from '../../state/catalog/catalog.ts';
+import { metaPair } from '../../state/catalog/lookups.ts';
+import { nodeDependenciesKey, stoppedParents } from '../../state/fsm/problems/dependencies.ts';
+import type { State } from '../../state/fsm/state.ts';
+import { lastChangeWallMs } from '../../state/fsm/tables/clock.ts';
+import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import type { Alert } from '../notification.ts';
 import { subjectOf } from './message-text.ts';
 

@@ -9,7 +9,7 @@ import {
   statusPhrase,
 } from '../../../proto/text/problem-sentence.ts';
 import { beginningOf, endOf } from '../../../proto/text/shorten.ts';
-import { cronCheckId } from '../../fsm/fleet/state.ts';
+import { cronCheckId } from '../../state/fsm/fleet/state.ts';
 import { namedAlertsMax } from '../alert-list.ts';
 import type { Alert, Notification, NotificationKind } from '../notification.ts';
 

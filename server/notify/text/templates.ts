@@ -1,8 +1,8 @@
 /** Title and text of notifications. `notify.templates` in the configuration replaces the defaults. */
 
+import { ownValue } from '../../../proto/encoding/type-guards.ts';
 import { labelPrefix, type NotificationPlaceholder } from '../../../proto/schema/notify/placeholders.ts';
 import { fillPlaceholders } from '../../../proto/text/placeholders.ts';
-import { ownValue } from '../../../proto/type-guards.ts';
 import { type Content, durationOf, memberLines, summaryOf, timeOf } from './message-text.ts';
 
 export type { Content } from './message-text.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import type { Rotation } from '../../../agent/api/http/consul/keyring-schemas.ts';
 import { followRotation } from '../../../agent/cli/follow-key-rotation.ts';
-import type { Rotation } from '../../../agent/http/consul/keyring-schemas.ts';
 
 test('each step and reason is printed once, without control characters, until the rotation has ended', async () => {
   const base: Rotation = { State: 'running', Step: '', Reason: '', To: 'new', From: 'old' };

@@ -3,11 +3,11 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
+import { answerChallenge } from '../../../agent/api/http/access/agent-proof.ts';
 import { withoutProgress } from '../../../agent/cli/output/progress.ts';
 import { run } from '../../../agent/cli/program.ts';
 import { type Display, type Io, OutputClosedError, plainDisplay } from '../../../agent/cli/terminal.ts';
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
-import { answerChallenge } from '../../../agent/http/access/agent-proof.ts';
 
 export interface Request {
   readonly method: string;

@@ -2,7 +2,7 @@
 import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { startApi } from '../http/harness.ts';
+import { startApi } from '../api/http/harness.ts';
 import { rollcall } from './harness.ts';
 
 /** Runs a command with so many nodes, and returns the bytes of all responses. */

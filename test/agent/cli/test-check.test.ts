@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { formatTestRun, type TestRun, testCheck } from '../../../agent/cli/test-check.ts';
 import type { ResultStatus } from '../../../checks/status-machine.ts';
 import type { CheckTypes, RunContext } from '../../../checks/types/check-type.ts';
-import type { Clock } from '../../../proto/host.ts';
+import type { Clock } from '../../../proto/runtime/host.ts';
 import { type CheckDefinition, parseCheckDefinition } from '../../../proto/schema/definitions.ts';
 
 function define(more: object = {}): CheckDefinition {

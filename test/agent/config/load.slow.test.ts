@@ -8,7 +8,7 @@ import { type LoadRequest, loadConfig } from '../../../agent/config/load.ts';
 import { formatProblem } from '../../../agent/config/problems.ts';
 import type { AgentFlags } from '../../../agent/config/sources/flags.ts';
 import type { HostFacts } from '../../../agent/config/sources/host-addresses.ts';
-import { fakeNetwork } from '../address/fake-network.ts';
+import { fakeNetwork } from './address/fake-network.ts';
 
 const host: HostFacts = {
   defaultInterface: 'eth0',

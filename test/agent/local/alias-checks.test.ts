@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { aliasChecksFromCatalog, LocalAliases } from '../../../agent/local/alias-checks.ts';
-import type { Rpc } from '../../../proto/rpc.ts';
+import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import type { OwnCheck } from '../../../proto/schema/catalog.ts';
 
 function check(id: string, status: string, serviceId = ''): OwnCheck {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { reportClockJumps } from '../../../agent/local/clock-jumps.ts';
+import { startTask } from '../../../proto/runtime/tasks/tasks.ts';
 import type { JournalDraft } from '../../../proto/schema/journal.ts';
-import { startTask } from '../../../proto/tasks.ts';
 import { silent } from '../../server/fakes.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { VirtualProcess } from '../../sim/machine/process.ts';

@@ -6,12 +6,11 @@ import type { SavedMaintenance } from '../../../agent/local/maintenance.ts';
 import { type ApiRegistrations, Registrations } from '../../../agent/local/registrations.ts';
 import { CheckRunner } from '../../../checks/runner.ts';
 import type { SavedCheck } from '../../../checks/saved-check.ts';
-import type { Clock } from '../../../proto/host.ts';
+import type { Clock, StoredValue } from '../../../proto/runtime/host.ts';
 import type { JournalDraft } from '../../../proto/schema/journal.ts';
 import { FakeCheckTypes } from '../../checks/fakes.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { VirtualProcess } from '../../sim/machine/process.ts';
-import type { StoredValue } from '../../../proto/host.ts';
 
 export const noFiles: LocalSettings = {
   services: [],

@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest';
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
 import { LocalRuntime } from '../../../agent/local/local-runtime.ts';
-import type { Clock } from '../../../proto/host.ts';
-import { writeFileAtomically } from '../../../proto/store/atomic-file.ts';
-import type { DataFolder } from '../../../proto/store/data-dir.ts';
-import { withChecksum } from '../../../proto/store/json-checksum.ts';
+import type { Clock } from '../../../proto/runtime/host.ts';
+import { writeFileAtomically } from '../../../proto/runtime/store/atomic-file.ts';
+import type { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
+import { withChecksum } from '../../../proto/runtime/store/json-checksum.ts';
 import { define, every10s, FakeCheckTypes } from '../../checks/fakes.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SimDisk } from '../../sim/machine/disk.ts';

@@ -10,7 +10,7 @@ import {
   type RunContext,
 } from '../../../checks/types/check-type.ts';
 import { httpCheck } from '../../../checks/types/http.ts';
-import { hostClock } from '../../../proto/host-clock.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import type { CheckSpec } from '../../../proto/schema/definitions.ts';
 import { closeServers, httpServer } from '../../checks/host/servers.ts';
 

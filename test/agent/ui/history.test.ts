@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ApiHistory } from '../../../agent/http/events/history-schemas.ts';
+import type { ApiHistory } from '../../../agent/api/http/events/history-schemas.ts';
 import { daysOfCheck, uptimeOf } from '../../../agent/ui/text/history.ts';
 import { formatAge, formatShare } from '../../../agent/ui/text/time.ts';
 

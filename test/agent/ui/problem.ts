@@ -1,4 +1,4 @@
-import type { ApiProblemList } from '../../../agent/http/notify/problems-schemas.ts';
+import type { ApiProblemList } from '../../../agent/api/http/notify/problems-schemas.ts';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 
 export function problem(fields: Partial<ApiProblem> = {}): ApiProblem {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ApiValue } from '../../../agent/http/ui/check-values-schemas.ts';
+import type { ApiValue } from '../../../agent/api/http/ui/check-values-schemas.ts';
 import { readingsOf, shownCheck } from '../../../agent/ui/text/resources.ts';
 
 function value(Name: string, amount: number, atSeconds = 600): ApiValue {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ApiSilence } from '../../../agent/http/notify/silences-schemas.ts';
+import type { ApiSilence } from '../../../agent/api/http/notify/silences-schemas.ts';
 import { findSilence } from '../../../agent/ui/data/silence-match.ts';
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ClusterStatus } from '../../../agent/http/ui/cluster-status-schemas.ts';
+import type { ClusterStatus } from '../../../agent/api/http/ui/cluster-status-schemas.ts';
 import { describeTrouble } from '../../../agent/ui/data/trouble.ts';
 
 function status(leader: string, ...states: string[]): ClusterStatus {

@@ -1,6 +1,6 @@
 /** Fails random checks and heals each of them 4 s later, while a subscriber measures how long their events take. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { connect } from '../../../agent/client/index.ts';
+import { connect } from '../../../agent/api/client/index.ts';
 import { host } from '../consul/cluster.ts';
 import type { Catalog, CheckPlace } from '../large-catalog/catalog.ts';
 

@@ -1,15 +1,15 @@
 /** A process with one server or many client agents, each started by `startAgent`. Its argument is the configuration file. */
 import { getHeapStatistics } from 'node:v8';
-import { startAgent } from '../../../agent/agent.ts';
+import type { HttpContext } from '../../../agent/api/http/context.ts';
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
 import { loadConfig } from '../../../agent/config/load.ts';
-import { openHost } from '../../../agent/daemon/real-host.ts';
-import type { HttpContext } from '../../../agent/http/context.ts';
+import type { ServerContext } from '../../../agent/link/servers/embedded-server.ts';
 import { makeLogger } from '../../../agent/logger.ts';
-import type { ServerContext } from '../../../agent/server-client/embedded-server.ts';
-import type { AgentHost } from '../../../agent/start/context.ts';
+import { startAgent } from '../../../agent/run/agent.ts';
+import { openHost } from '../../../agent/run/daemon/real-host.ts';
+import type { AgentHost } from '../../../agent/run/start/context.ts';
 import { messageOf } from '../../../proto/errors.ts';
-import { DataFolder } from '../../../proto/store/data-dir.ts';
+import { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
 import { measureBlocks } from '../support/block-meter.ts';
 import { CheckedService, clientDisk } from './client-host.ts';
 import type { FromProcess, ToProcess } from './messages.ts';
@@ -34,7 +34,7 @@ shared.host.checkHost.sandbox.killOrphans = async () => {};
 /** The stand-in for gossip opens no port, so with the real test of ports every client agent would get a warning. */
 async function startServer(context: ServerContext) {
   const testPorts = async () => ({ gossipTcp: true, gossipUdp: true, rpc: true });
-  return (await import('../../../agent/daemon/start-server.ts')).startServer(context, { testPorts });
+  return (await import('../../../agent/run/daemon/start-server.ts')).startServer(context, { testPorts });
 }
 
 async function start(config: AgentConfig, host: AgentHost, folder: DataFolder): Promise<void> {

@@ -10,7 +10,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { connect } from '../../../agent/client/index.ts';
+import { connect } from '../../../agent/api/client/index.ts';
 import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
 import { machineLine } from '../support/figures.ts';
 import { until } from '../support/program.ts';

@@ -2,9 +2,9 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { RealDisk } from '../../../agent/host/disk.ts';
-import { MemoryDisk } from '../../../agent/host/memory-disk.ts';
-import type { Disk } from '../../../proto/host.ts';
+import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
+import { MemoryDisk } from '../../../proto/runtime/disk/memory-disk.ts';
+import type { Disk } from '../../../proto/runtime/host.ts';
 import type { CheckChange } from './messages.ts';
 
 /** Only the journal is on disk. Each agent replaces two other files every 15 s, which one disk cannot do for thousands. */

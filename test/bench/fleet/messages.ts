@@ -1,5 +1,5 @@
 /** What the driver and the processes with the agents tell each other. */
-import type { Member } from '../../../agent/gossip/membership.ts';
+import type { Member } from '../../../agent/gossip/core/membership.ts';
 import type { PingResult } from '../../../proto/schema/member-report.ts';
 
 /** A check of an agent has got this result. */

@@ -4,9 +4,9 @@
  */
 import { EventEmitter } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
-import { openMax } from '../../../agent/gossip/detector/direct-pings.ts';
-import type { Member, MembershipChange } from '../../../agent/gossip/membership.ts';
-import type { GossipMembership, GossipStart } from '../../../agent/gossip-runtime/gossip-client.ts';
+import { openMax } from '../../../agent/gossip/core/detector/direct-pings.ts';
+import type { Member, MembershipChange } from '../../../agent/gossip/core/membership.ts';
+import type { GossipMembership, GossipStart } from '../../../agent/gossip/runtime/gossip-client.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { PingResult } from '../../../proto/schema/member-report.ts';
 

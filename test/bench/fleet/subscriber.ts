@@ -1,5 +1,5 @@
 /** Reads the whole event log, and compares it with the changes that the driver has caused. */
-import { connect } from '../../../agent/client/index.ts';
+import { connect } from '../../../agent/api/client/index.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { CheckChange } from './messages.ts';
 

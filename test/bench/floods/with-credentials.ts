@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isExpected } from '../../../proto/errors.ts';
-import { hostClock } from '../../../proto/host-clock.ts';
-import { hostRandom } from '../../../proto/host-random.ts';
 import { connectRpc, makeRpcHost } from '../../../proto/rpc/client.ts';
 import { serverNameOf, tlsNetwork } from '../../../proto/rpc/tls.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
+import { hostRandom } from '../../../proto/runtime/host-random.ts';
 import type { JournalRecord } from '../../../proto/schema/journal.ts';
 import { type Flood, type Host, type Hosts, ports } from './flood.ts';
 

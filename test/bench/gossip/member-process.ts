@@ -3,7 +3,7 @@
  * sockets, but all share one thread. The process ends with its parent.
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { type GossipMembership, startGossip } from '../../../agent/gossip-runtime/gossip-client.ts';
+import { type GossipMembership, startGossip } from '../../../agent/gossip/runtime/gossip-client.ts';
 import { memberName, memberNumber, memberTags, type Observation } from '../../sim/gossip/mass-changes.ts';
 import { gossipPort } from '../support/gossip-cluster.ts';
 import { memberAddress, type ProcessDelays } from './real-members.ts';

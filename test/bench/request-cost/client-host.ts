@@ -1,11 +1,11 @@
 /** The most expensive requests that we know for the token of a client host: first the largest inputs, then a full node. */
 
 import { readFileSync } from 'node:fs';
-import { sendComparison } from '../../../agent/sync/comparison-sender.ts';
-import { requestKeysMax } from '../../../proto/count-values.ts';
-import { hostClock } from '../../../proto/host-clock.ts';
+import { sendComparison } from '../../../agent/link/journal/comparison-sender.ts';
+import { requestKeysMax } from '../../../proto/encoding/count-values.ts';
 import { inputLimits } from '../../../proto/rpc/input-limits.ts';
-import type { CallMethod, Rpc } from '../../../proto/rpc.ts';
+import type { CallMethod, Rpc } from '../../../proto/rpc/rpc.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import type { OwnCheck, OwnService } from '../../../proto/schema/catalog.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import { batchRecordsMax } from '../../../proto/schema/limits.ts';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
-import { encodeMeta, localProtocolVersions } from '../../../agent/gossip/members/local-node.ts';
+import { encodeMeta, localProtocolVersions } from '../../../agent/gossip/core/members/local-node.ts';
 import { type PushNodeState, serfStructs } from '../../../proto/gossip/messages.ts';
 import { encodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
 import { encodeStream } from '../../../proto/gossip/stream.ts';

@@ -1,9 +1,9 @@
 /** Measures, in this process, the leader's first comparison of a large service with many routes. One failure can cause it. */
 import { notifyConfigOf, notifySchema } from '../../../proto/schema/notify/settings.ts';
-import { serviceSubject } from '../../../server/fsm/problems/subject.ts';
 import { registeredSubjects } from '../../../server/notify/instance-subjects.ts';
 import { serviceRecipientsOf } from '../../../server/notify/routing.ts';
-import { ProblemsHarness } from '../../server/fsm/problems/harness.ts';
+import { serviceSubject } from '../../../server/state/fsm/problems/subject.ts';
+import { ProblemsHarness } from '../../server/state/fsm/problems/harness.ts';
 import { measureBlocks } from '../support/block-meter.ts';
 import { listOf, misses } from './meter.ts';
 

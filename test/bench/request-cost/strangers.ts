@@ -1,15 +1,15 @@
 /** Requests without a token: valid ones, and ones just below and above the limits. */
 import { Resolver } from 'node:dns/promises';
 import { readdirSync } from 'node:fs';
-import { withServer } from '../../../agent/enrollment/connect.ts';
-import { publicValuesMax } from '../../../agent/http/request-handler.ts';
+import { publicValuesMax } from '../../../agent/api/http/request-handler.ts';
+import { withServer } from '../../../agent/link/enrollment/connect.ts';
 import { readMessage, sendMessage } from '../../../proto/enrollment/exchange.ts';
 import { inputLimits } from '../../../proto/rpc/input-limits.ts';
-import type { Rpc } from '../../../proto/rpc.ts';
-import { methods } from '../../../server/rpc/methods/index.ts';
-import { tokenlessRoutes } from '../../agent/http/tokenless-routes.ts';
-import { cronReport } from '../../server/fleet/cron-report.ts';
-import { tokenOf } from '../../server/rpc/tokens.ts';
+import type { Rpc } from '../../../proto/rpc/rpc.ts';
+import { methods } from '../../../server/api/rpc/methods/index.ts';
+import { tokenlessRoutes } from '../../agent/api/http/tokenless-routes.ts';
+import { tokenOf } from '../../server/api/rpc/tokens.ts';
+import { cronReport } from '../../server/leader/fleet/cron-report.ts';
 import { hosts } from '../floods/cluster.ts';
 import { ports } from '../floods/flood.ts';
 import { http, listOf, mapOf, printCpu } from './meter.ts';

@@ -4,8 +4,8 @@
  */
 import { randomUUID } from 'node:crypto';
 import { createInterface } from 'node:readline';
-import { startGossip } from '../../../agent/gossip-runtime/gossip-client.ts';
-import { localTags } from '../../../agent/gossip-runtime/member-tags.ts';
+import { startGossip } from '../../../agent/gossip/runtime/gossip-client.ts';
+import { localTags } from '../../../agent/gossip/runtime/member-tags.ts';
 
 const [name = '', host = '', first, key] = process.argv.slice(2);
 const print = (line: string) => process.stdout.write(`${line}\n`);

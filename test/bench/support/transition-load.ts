@@ -3,16 +3,16 @@
  * disks are in memory, because the benchmark measures the path from the journal to the subscribers.
  */
 
-import { MemoryDisk } from '../../../agent/host/memory-disk.ts';
+import { AntiEntropy } from '../../../agent/link/journal/anti-entropy.ts';
+import { Journal } from '../../../agent/link/journal/journal.ts';
+import { ServerPool } from '../../../agent/link/servers/server-pool.ts';
 import { LocalState } from '../../../agent/local/local-state.ts';
-import { ServerPool } from '../../../agent/server-client/server-pool.ts';
-import { AntiEntropy } from '../../../agent/sync/anti-entropy.ts';
-import { Journal } from '../../../agent/sync/journal.ts';
-import type { Endpoint } from '../../../proto/host.ts';
-import { hostClock } from '../../../proto/host-clock.ts';
-import { hostRandom } from '../../../proto/host-random.ts';
 import { connectRpc, makeRpcHost } from '../../../proto/rpc/client.ts';
 import { tcp } from '../../../proto/rpc/tcp.ts';
+import { MemoryDisk } from '../../../proto/runtime/disk/memory-disk.ts';
+import type { Endpoint } from '../../../proto/runtime/host.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
+import { hostRandom } from '../../../proto/runtime/host-random.ts';
 import type { OwnCheck } from '../../../proto/schema/catalog.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
 import { silent } from '../../server/fakes.ts';

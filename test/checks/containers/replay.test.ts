@@ -1,9 +1,9 @@
 /** Replays what Docker 20.10.24, Podman 4.3.1 and systemd 252 answered in the situations of `situations.ts`. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import type { HttpClient, HttpRequest } from '../../../proto/check-host.ts';
-import type { Clock } from '../../../proto/host.ts';
-import { hostClock } from '../../../proto/host-clock.ts';
+import type { HttpClient, HttpRequest } from '../../../proto/runtime/check-host.ts';
+import type { Clock } from '../../../proto/runtime/host.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import {
   engines,
   type Recording,

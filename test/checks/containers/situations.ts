@@ -6,8 +6,8 @@
 import { expect } from 'vitest';
 import type { ShowProperties } from '../../../checks/containers/engine-service.ts';
 import { containerCheck } from '../../../checks/types/container.ts';
-import type { CheckMemory, HttpClient } from '../../../proto/check-host.ts';
-import type { Clock } from '../../../proto/host.ts';
+import type { CheckMemory, HttpClient } from '../../../proto/runtime/check-host.ts';
+import type { Clock } from '../../../proto/runtime/host.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
 import { define } from '../fakes.ts';
 import { context } from '../real-host.ts';

@@ -4,7 +4,7 @@ import { hostFacts } from '../../../checks/host/host-facts.ts';
 import { hostProcesses } from '../../../checks/host/process/processes.ts';
 import { textOf } from '../../../checks/output-buffer.ts';
 import { diskCheck } from '../../../checks/types/disk.ts';
-import { hostClock } from '../../../proto/host-clock.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
 import { define } from '../fakes.ts';
 import { context, realSandbox } from '../real-host.ts';

@@ -4,7 +4,7 @@ import type { DiskHost } from '../../../checks/disks/run.ts';
 import type { SandboxResult } from '../../../checks/script/sandbox.ts';
 import type { CheckResult } from '../../../checks/types/check-type.ts';
 import { diskCheck } from '../../../checks/types/disk.ts';
-import type { CheckMemory, DiskSpace, MountTable } from '../../../proto/check-host.ts';
+import type { CheckMemory, DiskSpace, MountTable } from '../../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { define } from '../fakes.ts';

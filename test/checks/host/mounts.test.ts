@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import * as mountState from '../../../checks/disks/mount-state.ts';
 import * as mounts from '../../../checks/host/mounts.ts';
-import type { CheckMemory } from '../../../proto/check-host.ts';
+import type { CheckMemory } from '../../../proto/runtime/check-host.ts';
 
 const { HostView, parseFstab, parseMountinfo } = mounts;
 

@@ -6,7 +6,7 @@ import { hostFacts } from '../../../checks/host/host-facts.ts';
 import { readTextFile } from '../../../checks/host/path-access.ts';
 import { hostProcesses } from '../../../checks/host/process/processes.ts';
 import { hostSpawner } from '../../../checks/host/process/spawner.ts';
-import { LightAbortController } from '../../../proto/light-abort.ts';
+import { LightAbortController } from '../../../proto/runtime/tasks/light-abort.ts';
 import { describeWithFuse, type FuseMount, mountFuse } from '../../fuse.ts';
 import { context, pidsWith, realSandbox, script, until } from '../real-host.ts';
 

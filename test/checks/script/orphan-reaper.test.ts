@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { OrphanReaper } from '../../../checks/script/orphan-reaper.ts';
-import type { ScriptProcess } from '../../../proto/check-host.ts';
+import type { ScriptProcess } from '../../../proto/runtime/check-host.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
 

@@ -8,7 +8,7 @@ import { hostProcesses } from '../../../checks/host/process/processes.ts';
 import { hostSpawner } from '../../../checks/host/process/spawner.ts';
 import { textOf } from '../../../checks/output-buffer.ts';
 import type { SandboxResult } from '../../../checks/script/sandbox.ts';
-import type { ControlGroup } from '../../../proto/check-host.ts';
+import type { ControlGroup } from '../../../proto/runtime/check-host.ts';
 import {
   context,
   inOwnSession,

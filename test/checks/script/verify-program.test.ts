@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type ProgramOptions, verifyProgram } from '../../../checks/script/verify-program.ts';
-import type { FileFacts } from '../../../proto/check-host.ts';
+import type { FileFacts } from '../../../proto/runtime/check-host.ts';
 
 /** A fake file system: path → permissions, or target of a symbolic link. */
 const tree: Record<string, number | string> = {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { diskCheck } from '../../../checks/types/disk.ts';
-import type { MountTable } from '../../../proto/check-host.ts';
+import type { MountTable } from '../../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { diskHost, tableOf } from '../disks/replay.ts';

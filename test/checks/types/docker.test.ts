@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { hostLookup } from '../../../checks/host/dns/lookup.ts';
 import { hostHttp } from '../../../checks/host/network/http.ts';
 import { dockerCheck } from '../../../checks/types/docker.ts';
-import { hostClock } from '../../../proto/host-clock.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
 import { define } from '../fakes.ts';
 import { context } from '../real-host.ts';

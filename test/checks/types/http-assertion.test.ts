@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { assertResponse } from '../../../checks/types/http-assertion.ts';
-import type { HttpResponse } from '../../../proto/check-host.ts';
+import type { HttpResponse } from '../../../proto/runtime/check-host.ts';
 import type { HttpAssertion, SpecOf } from '../../../proto/schema/definitions.ts';
 import { define } from '../fakes.ts';
 

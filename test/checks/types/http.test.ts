@@ -4,7 +4,7 @@ import { afterAll, expect, test } from 'vitest';
 import { hostLookup } from '../../../checks/host/dns/lookup.ts';
 import { hostHttp } from '../../../checks/host/network/http.ts';
 import { httpCheck } from '../../../checks/types/http.ts';
-import { hostClock } from '../../../proto/host-clock.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
 import { define } from '../fakes.ts';
 import { closedPort, closeServers, httpServer, httpsServer, rawServer, tcpServer } from '../host/servers.ts';

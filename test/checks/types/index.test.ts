@@ -7,7 +7,7 @@ import { hostHttp } from '../../../checks/host/network/http.ts';
 import { hostHttp2 } from '../../../checks/host/network/http2.ts';
 import { hostProcesses } from '../../../checks/host/process/processes.ts';
 import { checkTypes } from '../../../checks/types/index.ts';
-import { hostClock } from '../../../proto/host-clock.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import { checkTypeSchemas } from '../../../proto/schema/definitions/check-types.ts';
 import { context, realSandbox, shell } from '../real-host.ts';
 

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Sandbox } from '../../../checks/script/sandbox.ts';
 import { osServiceCheck } from '../../../checks/types/os-service.ts';
-import type { FileFacts } from '../../../proto/check-host.ts';
+import type { FileFacts } from '../../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
 import { define } from '../fakes.ts';
 import { context } from '../real-host.ts';

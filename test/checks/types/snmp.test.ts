@@ -5,7 +5,7 @@ import { hostLookup } from '../../../checks/host/dns/lookup.ts';
 import { hostDialer } from '../../../checks/host/network/dialer.ts';
 import type { CheckType } from '../../../checks/types/check-type.ts';
 import { snmpCheck } from '../../../checks/types/snmp.ts';
-import { hostClock } from '../../../proto/host-clock.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import { type CheckSpec, parseCheckDefinition } from '../../../proto/schema/definitions.ts';
 import { define } from '../fakes.ts';
 import { closeServers, udpServer } from '../host/servers.ts';

@@ -13,7 +13,7 @@ import type { CheckType } from '../../../checks/types/check-type.ts';
 import { httpCheck } from '../../../checks/types/http.ts';
 import { tcpCheck } from '../../../checks/types/tcp.ts';
 import { tlsCheck } from '../../../checks/types/tls.ts';
-import { hostClock } from '../../../proto/host-clock.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import type { CheckSpec } from '../../../proto/schema/definitions.ts';
 import { define } from '../fakes.ts';
 import { issue, rsaKeys, type TestCertificate } from '../host/certificate-authority.ts';

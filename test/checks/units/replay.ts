@@ -1,7 +1,7 @@
 /** Runs `os_service` checks against recorded answers of systemctl. */
 import type { Sandbox } from '../../../checks/script/sandbox.ts';
 import { osServiceCheck } from '../../../checks/types/os-service.ts';
-import type { CheckMemory } from '../../../proto/check-host.ts';
+import type { CheckMemory } from '../../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
 import { define } from '../fakes.ts';
 import { context } from '../real-host.ts';

@@ -1,6 +1,6 @@
 /** The page about the HTTP API, from the OpenAPI document. */
-import { openApiDocument } from '../../../agent/http/openapi/document.ts';
-import { blocking } from '../../../agent/http/openapi/parameters.ts';
+import { openApiDocument } from '../../../agent/api/http/openapi/document.ts';
+import { blocking } from '../../../agent/api/http/openapi/parameters.ts';
 import { code, page, table } from './markdown.ts';
 import type { Schema } from './schema-keys.ts';
 

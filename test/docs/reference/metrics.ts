@@ -1,7 +1,7 @@
 /** The page about metrics, from the functions that collect them. */
-import { agentMetrics } from '../../../agent/http/metrics/agent-metrics.ts';
-import { clusterMetrics } from '../../../agent/http/metrics/cluster-metrics.ts';
-import type { Metric } from '../../../agent/http/metrics/metric.ts';
+import { agentMetrics } from '../../../agent/api/http/metrics/agent-metrics.ts';
+import { clusterMetrics } from '../../../agent/api/http/metrics/cluster-metrics.ts';
+import type { Metric } from '../../../agent/api/http/metrics/metric.ts';
 import { code, page, table } from './markdown.ts';
 
 export async function metricsPage(): Promise<string> {

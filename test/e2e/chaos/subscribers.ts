@@ -1,8 +1,8 @@
 /** A subscriber for each way to read events. Each one resumes after a lost connection. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { WebSocket } from 'ws';
-import { connect } from '../../../agent/client/index.ts';
-import { readLines } from '../../../agent/client/lines.ts';
+import { connect } from '../../../agent/api/client/index.ts';
+import { readLines } from '../../../agent/api/client/lines.ts';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 
 const retryMs = 100;

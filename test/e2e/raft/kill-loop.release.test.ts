@@ -4,7 +4,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { connect } from '../../../agent/client/index.ts';
+import { connect } from '../../../agent/api/client/index.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
 import { type TestAgent, until } from '../agents.ts';

@@ -3,7 +3,7 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import { chmod, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import type { Diagnosis } from '../../../agent/doctor/finding.ts';
+import type { Diagnosis } from '../../../proto/schema/doctor-finding.ts';
 import { rollcall as runHere } from '../../agent/cli/harness.ts';
 import { describeWithPeers, libfaketime } from '../../peers.ts';
 import { program } from '../agents.ts';

@@ -1,12 +1,12 @@
 /** A valid request for each Raft command that a caller can cause. Few names are used, so that requests meet each other's rows. */
 
 import { hashSecret } from '../../../proto/acl/secret.ts';
-import { decode } from '../../../proto/codec.ts';
-import type { State } from '../../../server/fsm/state.ts';
+import { decode } from '../../../proto/encoding/codec.ts';
+import type { State } from '../../../server/state/fsm/state.ts';
 import { declaredBy } from '../../proto/failures.ts';
-import { signerOf } from '../../server/acl/fixtures.ts';
-import { applicant } from '../../server/enrollment/fixtures.ts';
-import { forwarded } from '../../server/rpc/forwarded.ts';
+import { signerOf } from '../../server/api/acl/fixtures.ts';
+import { applicant } from '../../server/api/enrollment/fixtures.ts';
+import { forwarded } from '../../server/api/rpc/forwarded.ts';
 import type { SeededRandom } from '../../sim/machine/random.ts';
 
 export interface World {

@@ -1,5 +1,5 @@
 /** Turns a valid request into a nearly valid or hostile one. It knows nothing about the meaning of any field. */
-import { hasDepthAtMost } from '../../../server/fsm/plain-data.ts';
+import { hasDepthAtMost } from '../../../server/state/fsm/plain-data.ts';
 import type { SeededRandom } from '../../sim/machine/random.ts';
 
 type Container = Record<string, unknown>;

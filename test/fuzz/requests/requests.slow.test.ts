@@ -3,7 +3,7 @@
  * sequence. A fault names its seed.
  */
 import { expect, test } from 'vitest';
-import { tables } from '../../../server/fsm/state.ts';
+import { tables } from '../../../server/state/fsm/state.ts';
 import { generators, leaderCommands } from './generators.ts';
 import { Fuzzer, sequenceLength } from './sequence.ts';
 

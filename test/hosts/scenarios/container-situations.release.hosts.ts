@@ -8,8 +8,8 @@ import { hostLookup } from '../../../checks/host/dns/lookup.ts';
 import { hostHttp } from '../../../checks/host/network/http.ts';
 import { textOf } from '../../../checks/output-buffer.ts';
 import { containerCheck } from '../../../checks/types/container.ts';
-import type { HttpClient } from '../../../proto/check-host.ts';
-import { hostClock } from '../../../proto/host-clock.ts';
+import type { HttpClient } from '../../../proto/runtime/check-host.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
 import {
   type EngineName,

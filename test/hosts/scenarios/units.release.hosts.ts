@@ -5,7 +5,7 @@
 import { writeFile } from 'node:fs/promises';
 import { expect } from 'vitest';
 import { listArguments, parseUnitTable, showArguments } from '../../../checks/types/systemctl.ts';
-import { hostClock } from '../../../proto/host-clock.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import { Replay, recordingUrl, type Snapshot } from '../../checks/units/replay.ts';
 import { steps, unitFiles } from '../../checks/units/story.ts';
 import { Scenario } from '../scenario.ts';

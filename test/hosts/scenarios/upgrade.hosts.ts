@@ -8,7 +8,7 @@
  */
 import { copyFile } from 'node:fs/promises';
 import { afterAll, expect } from 'vitest';
-import type { Diagnosis } from '../../../agent/doctor/finding.ts';
+import type { Diagnosis } from '../../../proto/schema/doctor-finding.ts';
 import {
   agentPid,
   checksOf,

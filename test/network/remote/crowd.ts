@@ -5,15 +5,15 @@
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { findRemoteCluster, requestEnrollment } from '../../../agent/cli/enrollment/ask-servers.ts';
-import { selfSign } from '../../../agent/enrollment/x509.ts';
+import { selfSign } from '../../../agent/link/enrollment/x509.ts';
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import { parseJoinToken } from '../../../proto/enrollment/join-token.ts';
-import { hostClock } from '../../../proto/host-clock.ts';
-import { hostRandom } from '../../../proto/host-random.ts';
 import { RemoteDialer } from '../../../proto/remote/dialer.ts';
 import { makeRpcHost, RpcConnection } from '../../../proto/rpc/client.ts';
 import { handshake } from '../../../proto/rpc/handshake/handshake.ts';
 import { tcp } from '../../../proto/rpc/tcp.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
+import { hostRandom } from '../../../proto/runtime/host-random.ts';
 
 const [token, count] = [parseJoinToken(process.argv[2]!), Number(process.argv[3])];
 const dialer = new RemoteDialer(null);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { compileEventFilter, everyEvent } from '../../../proto/filter/event-filter.ts';
-import type { EventFilter } from '../../../proto/rpc.ts';
+import type { EventFilter } from '../../../proto/rpc/rpc.ts';
 import type { EventDraft, HealthEvent } from '../../../proto/schema/event.ts';
 import { draftEvent } from '../../../proto/schema/event-draft.ts';
 

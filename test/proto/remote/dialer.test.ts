@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { issueCertificate } from '../../../agent/enrollment/x509.ts';
+import { issueCertificate } from '../../../agent/link/enrollment/x509.ts';
 import { RemoteDialer } from '../../../proto/remote/dialer.ts';
 import { remotePortName } from '../../../proto/remote/inner-tls.ts';
 import { Names } from '../../../proto/remote/names.ts';

@@ -3,11 +3,15 @@ import { createPrivateKey, createPublicKey, generateKeyPairSync, X509Certificate
 import { once } from 'node:events';
 import net from 'node:net';
 import { onTestFinished } from 'vitest';
-import { createCa, issueNodeCertificate, issuePortCertificates } from '../../../agent/enrollment/x509.ts';
-import type { ConnectionLimit } from '../../../proto/listeners/connection-limit.ts';
+import {
+  createCa,
+  issueNodeCertificate,
+  issuePortCertificates,
+} from '../../../agent/link/enrollment/x509.ts';
 import type { RemoteDialError } from '../../../proto/remote/network.ts';
 import { listenRemote, type PortCertificates } from '../../../proto/remote/port.ts';
 import type { ByteStream } from '../../../proto/rpc/byte-stream.ts';
+import type { ConnectionLimit } from '../../../proto/runtime/listeners/connection-limit.ts';
 
 export async function makeCluster() {
   const pair = await createCa('rollcall cluster CA', 30);

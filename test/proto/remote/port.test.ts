@@ -5,8 +5,8 @@ import { text } from 'node:stream/consumers';
 import tls from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { fingerprintOf } from '../../../proto/enrollment/join-token.ts';
-import { ConnectionLimit } from '../../../proto/listeners/connection-limit.ts';
 import { RemoteDialer } from '../../../proto/remote/dialer.ts';
+import { ConnectionLimit } from '../../../proto/runtime/listeners/connection-limit.ts';
 import { failureOf, forward, makeCluster, openPort, roundTrip, standIn } from './harness.ts';
 
 const [cluster, other] = await Promise.all([makeCluster(), makeCluster()]);

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { encode } from '../../../proto/codec.ts';
+import { encode } from '../../../proto/encoding/codec.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { windowBytes } from '../../../proto/rpc/flow-control.ts';
 import { encodeFrame, type FrameKind, frameKinds } from '../../../proto/rpc/frames.ts';
-import type { EventFilter } from '../../../proto/rpc.ts';
+import type { EventFilter } from '../../../proto/rpc/rpc.ts';
 import type { StreamRecord } from '../../../proto/schema/event.ts';
 import { connected } from './connected.ts';
 import { statusOf } from './memory-network.ts';

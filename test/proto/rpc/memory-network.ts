@@ -1,9 +1,9 @@
 /** Byte streams in memory: ordered and without delay. Tests can stall, split or close them. */
 import { ExpectedError } from '../../../proto/errors.ts';
-import type { Clock, Endpoint } from '../../../proto/host.ts';
 import type { ByteStream, ByteStreamEvents, StreamNetwork } from '../../../proto/rpc/byte-stream.ts';
 import { type Handlers, makeRpcHost, type RpcHost, type RpcIdentity } from '../../../proto/rpc/client.ts';
-import type { RpcHandlers } from '../../../proto/rpc.ts';
+import type { RpcHandlers } from '../../../proto/rpc/rpc.ts';
+import type { Clock, Endpoint } from '../../../proto/runtime/host.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
 
 export class MemoryStream implements ByteStream {

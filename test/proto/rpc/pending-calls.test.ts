@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Clock } from '../../../proto/host.ts';
 import { callsWaitingMax, callTimeoutMsDefault, PendingCalls } from '../../../proto/rpc/pending-calls.ts';
+import type { Clock } from '../../../proto/runtime/host.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 
 test('an answer ends only its own call', async () => {

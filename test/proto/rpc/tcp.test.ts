@@ -4,7 +4,7 @@ import { everyEvent } from '../../../proto/filter/event-filter.ts';
 import { connectRpc, makeRpcHost } from '../../../proto/rpc/client.ts';
 import { tcp } from '../../../proto/rpc/tcp.ts';
 import type { StreamRecord } from '../../../proto/schema/event.ts';
-import { RpcListener } from '../../../server/rpc/listener.ts';
+import { RpcListener } from '../../../server/api/rpc/listener.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
 import { statusOf } from './memory-network.ts';

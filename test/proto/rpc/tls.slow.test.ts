@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { connectRpc, makeRpcHost, type RpcHost, type RpcIdentity } from '../../../proto/rpc/client.ts';
 import { tcp } from '../../../proto/rpc/tcp.ts';
 import { type TlsMaterial, tlsNetwork } from '../../../proto/rpc/tls.ts';
-import { type RejectedConnection, RpcListener } from '../../../server/rpc/listener.ts';
+import { type RejectedConnection, RpcListener } from '../../../server/api/rpc/listener.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
 import { countClosed, openClients } from '../../sockets.ts';

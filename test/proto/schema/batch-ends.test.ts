@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { batchLength } from '../../../proto/schema/batch-ends.ts';
 import type { JournalRecord } from '../../../proto/schema/journal.ts';
-import { rereadRowsMax } from '../../../server/fsm/catalog/journal.ts';
+import { rereadRowsMax } from '../../../server/state/fsm/catalog/journal.ts';
 import { checkOf, FsmHarness, put, serviceOf, startMs, turned } from '../../server/fsm-harness.ts';
 
 /** `A` registers a service, `a` a check of that service, and `-` changes the status of the check `c0`. */

@@ -1,7 +1,7 @@
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { formatJoinToken } from '../../../proto/enrollment/join-token.ts';
-import { hostRandom } from '../../../proto/host-random.ts';
+import { hostRandom } from '../../../proto/runtime/host-random.ts';
 import { makeSecret } from '../../../proto/text/own-secrets.ts';
 import { redactor } from '../../../proto/text/redact.ts';
 import { isUuid } from '../../../proto/text/uuid.ts';

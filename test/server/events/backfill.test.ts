@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Rpc } from '../../../proto/rpc.ts';
+import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 import { fetchFromPeers } from '../../../server/events/backfill.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { runAtOnce } from '../../../proto/slices/scheduler.ts';
+import { runAtOnce } from '../../../proto/runtime/slices/scheduler.ts';
 import { EventIndex } from '../../../server/events/event-index.ts';
 import { timelinesOf } from '../../../server/events/timelines.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';

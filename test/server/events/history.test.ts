@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { HistoryQuery } from '../../../proto/rpc.ts';
+import type { HistoryQuery } from '../../../proto/rpc/rpc.ts';
 import { History } from '../../../server/events/history.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { checkOf, FsmHarness, put, serviceOf, startMs, turned } from '../fsm-harness.ts';

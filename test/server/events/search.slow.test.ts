@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { fullAccess } from '../../../proto/acl/access.ts';
 import { everyEvent } from '../../../proto/filter/event-filter.ts';
-import type { EventFilter, EventSearch } from '../../../proto/rpc.ts';
+import type { EventFilter, EventSearch } from '../../../proto/rpc/rpc.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import { Catalog } from '../../../server/catalog/catalog.ts';
 import { EventIndex } from '../../../server/events/event-index.ts';
 import { searchEvents } from '../../../server/events/search.ts';
-import { realClock } from '../../agent/http/real-clock.ts';
+import { Catalog } from '../../../server/state/catalog/catalog.ts';
+import { realClock } from '../../agent/api/http/real-clock.ts';
 import { syntheticLog, timeOf } from './synthetic-log.ts';
 
 /** A search ends after a second of computing, which a busy machine must not cause here. */

@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { beforeEach, expect, test, vi } from 'vitest';
+import { wakesAtOnceMax } from '../../../proto/runtime/slices/wake-queue.ts';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 import { draftEvent } from '../../../proto/schema/event-draft.ts';
-import { wakesAtOnceMax } from '../../../proto/slices/wake-queue.ts';
 import { diskReadsMax, pagesHeldMax } from '../../../server/events/disk-pages.ts';
 import { EventLog } from '../../../server/events/event-log.ts';
 import { type SubscriptionRequest, subscribe } from '../../../server/events/subscription.ts';

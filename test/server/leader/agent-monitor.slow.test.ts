@@ -1,6 +1,6 @@
 /** Gossip events about stalls, in the simulation of the whole system. For `_agent_sync` see test/sim/system/blocked-port.slow.test.ts. */
 import { expect, test } from 'vitest';
-import { stalledEvent } from '../../../agent/gossip-runtime/main-thread-watchdog.ts';
+import { stalledEvent } from '../../../agent/gossip/runtime/main-thread-watchdog.ts';
 import { WholeSystem } from '../../sim/system/cluster.ts';
 
 const root = '5b1f0c52-8f0e-4d55-9c3a-0f6a1d2e7b44';

@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
-import type { CommandBody } from '../../../server/fsm/command.ts';
 import { CursorLeases } from '../../../server/leader/cursor-leases.ts';
+import type { CommandBody } from '../../../server/state/fsm/command.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { FsmHarness } from '../fsm-harness.ts';
 

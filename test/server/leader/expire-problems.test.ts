@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
-import { deadlinesPerCommandMax, dueCommand } from '../../../server/fsm/problems/deadlines.ts';
-import { allRows } from '../../../server/fsm/problems/state.ts';
 import { expireProblems } from '../../../server/leader/expire-problems.ts';
+import { deadlinesPerCommandMax, dueCommand } from '../../../server/state/fsm/problems/deadlines.ts';
+import { allRows } from '../../../server/state/fsm/problems/state.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
-import { ProblemsHarness } from '../fsm/problems/harness.ts';
+import { ProblemsHarness } from '../state/fsm/problems/harness.ts';
 
 /** A cluster in which this many checks were registered as critical just now, so they are in their start period. */
 function withFailingChecks(count: number): ProblemsHarness {

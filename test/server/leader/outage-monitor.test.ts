@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { CommandBody } from '../../../server/fsm/command.ts';
 import type { LeaderContext } from '../../../server/leader/context.ts';
 import { monitorOutages } from '../../../server/leader/outage-monitor.ts';
+import type { CommandBody } from '../../../server/state/fsm/command.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
 import { FsmHarness } from '../fsm-harness.ts';

@@ -2,16 +2,16 @@
 
 import { expect, test } from 'vitest';
 import { isExpected } from '../../../proto/errors.ts';
-import type { CallMethod, ParamsOf } from '../../../proto/rpc.ts';
+import type { CallMethod, ParamsOf } from '../../../proto/rpc/rpc.ts';
 import type { OwnCheck } from '../../../proto/schema/catalog.ts';
 import { nodeMaintenance } from '../../../proto/schema/constants.ts';
 import type { JournalRecord } from '../../../proto/schema/journal.ts';
 import type { NodeLimits } from '../../../proto/schema/node-limits.ts';
+import { management, putToken, writeNode } from '../api/rpc/tokens.ts';
 import { TestCluster, until } from '../cluster.ts';
-import { cronReport } from '../fleet/cron-report.ts';
-import { sourcesOf } from '../fleet/sources.ts';
 import { checkOf, identityOf, put, serviceOf, turned, withoutProblems } from '../fsm-harness.ts';
-import { management, putToken, writeNode } from '../rpc/tokens.ts';
+import { cronReport } from './fleet/cron-report.ts';
+import { sourcesOf } from './fleet/sources.ts';
 
 const range = (count: number) => Array.from({ length: count }, (_, at) => at);
 

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { ExpectedError } from '../../../proto/errors.ts';
-import { startTask } from '../../../proto/tasks.ts';
-import type { CommandBody } from '../../../server/fsm/command.ts';
-import type { EventCount } from '../../../server/fsm/core-state.ts';
-import type { State } from '../../../server/fsm/state.ts';
+import { startTask } from '../../../proto/runtime/tasks/tasks.ts';
 import type { RetentionLimits } from '../../../server/leader/context.ts';
 import { trimEvents } from '../../../server/leader/retention.ts';
+import type { CommandBody } from '../../../server/state/fsm/command.ts';
+import type { EventCount } from '../../../server/state/fsm/core-state.ts';
+import type { State } from '../../../server/state/fsm/state.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { TestCluster, until } from '../cluster.ts';
 

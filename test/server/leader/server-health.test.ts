@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { failureTolerance, isHealthy, quorumError } from '../../../server/leader/server-health.ts';
-import type { PeerStatus, RaftStatus } from '../../../server/raft/ready.ts';
+import type { PeerStatus, RaftStatus } from '../../../server/raft/core/ready.ts';
 
 const limits = { lagMax: 250, lastContactTicksMax: 5 };
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { TestCluster, until } from '../cluster.ts';
-import { operationOf, sessionOf } from '../fsm/kv/fixtures.ts';
 import { identityOf } from '../fsm-harness.ts';
+import { operationOf, sessionOf } from '../state/fsm/kv/fixtures.ts';
 
 /** A session with a TTL of 10 s, made through a follower. */
 async function started() {

@@ -1,18 +1,18 @@
 /** The leader's tasks that visit all nodes or sessions must let the event loop run in between. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import type { Clock } from '../../../proto/host.ts';
-import type { CommandBody } from '../../../server/fsm/command.ts';
+import type { Clock } from '../../../proto/runtime/host.ts';
 import { AgentMonitor } from '../../../server/leader/agent-monitor.ts';
 import type { LeaderContext } from '../../../server/leader/context.ts';
+import { gossipPresence } from '../../../server/leader/liveness/gossip-presence.ts';
+import { Liveness } from '../../../server/leader/liveness/liveness.ts';
 import { SessionExpiry } from '../../../server/leader/session-expiry.ts';
-import { gossipPresence } from '../../../server/liveness/gossip-presence.ts';
-import { Liveness } from '../../../server/liveness/liveness.ts';
+import type { CommandBody } from '../../../server/state/fsm/command.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { FakeGossip } from '../fakes.ts';
-import { sessionOf } from '../fsm/kv/fixtures.ts';
 import { FsmHarness } from '../fsm-harness.ts';
-import { contextOf } from '../liveness/fixtures.ts';
+import { sessionOf } from '../state/fsm/kv/fixtures.ts';
+import { contextOf } from './liveness/fixtures.ts';
 
 const size = 1_500;
 const harness = new FsmHarness();

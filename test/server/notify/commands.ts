@@ -1,7 +1,7 @@
 /** Raft commands that cause and suppress notifications. */
 import type { CatalogCommand } from '../../../proto/schema/command.ts';
 import type { SilenceMatch } from '../../../proto/schema/rpc/silences.ts';
-import type { CommandBody } from '../../../server/fsm/command.ts';
+import type { CommandBody } from '../../../server/state/fsm/command.ts';
 import { checkOf } from '../fsm-harness.ts';
 
 export interface CheckFields {

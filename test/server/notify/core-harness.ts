@@ -1,16 +1,16 @@
 /** The core with a real state machine, in virtual time and without servers: the harness writes its records and answers as the receivers. */
-import { encode } from '../../../proto/codec.ts';
+import { encode } from '../../../proto/encoding/codec.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
-import { commandBytesMax } from '../../../server/consensus/proposal-queue.ts';
-import type { CommandBody } from '../../../server/fsm/command.ts';
-import { dueCommand } from '../../../server/fsm/problems/deadlines.ts';
 import { NotifyCore } from '../../../server/notify/core.ts';
 import type { DeliveryResult, Notification } from '../../../server/notify/notification.ts';
 import type { ReceiverTraits } from '../../../server/notify/reconcile/types.ts';
 import type { Notice } from '../../../server/notify/records.ts';
 import { destinationOf } from '../../../server/notify/renamed-receivers.ts';
 import { notificationOf } from '../../../server/notify/text/render.ts';
+import { commandBytesMax } from '../../../server/raft/consensus/proposal-queue.ts';
+import type { CommandBody } from '../../../server/state/fsm/command.ts';
+import { dueCommand } from '../../../server/state/fsm/problems/deadlines.ts';
 import { FsmHarness } from '../fsm-harness.ts';
 import { type CheckFields, setCheck } from './commands.ts';
 

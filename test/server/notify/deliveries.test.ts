@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { emptyState } from '../../../server/fsm/state.ts';
-import { recordsOf } from '../../../server/fsm/tables/notify.ts';
 import { Deliveries } from '../../../server/notify/deliveries.ts';
 import { type Notice, RecordChanges } from '../../../server/notify/records.ts';
+import { emptyState } from '../../../server/state/fsm/state.ts';
+import { recordsOf } from '../../../server/state/fsm/tables/notify.ts';
 import { webhook } from './receivers.ts';
 import { Scenario, settingsOf } from './scenario.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
+import { runAtOnce } from '../../../proto/runtime/slices/scheduler.ts';
 import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
-import { runAtOnce } from '../../../proto/slices/scheduler.ts';
-import { listProblems } from '../../../server/fsm/problems/list.ts';
 import { explain, notificationsOf } from '../../../server/notify/explain.ts';
+import { listProblems } from '../../../server/state/fsm/problems/list.ts';
 import { acknowledge, silenceNodes } from './commands.ts';
 import { type Route, Scenario, settingsOf } from './scenario.ts';
 

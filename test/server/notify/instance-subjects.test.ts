@@ -1,9 +1,9 @@
 /** The service `shop` has an instance with the labels of its team on `web`, and one with other labels on `app`, which sorts first. */
 
 import { expect, test } from 'vitest';
-import { allRows } from '../../../server/fsm/problems/state.ts';
 import { registeredSubjects } from '../../../server/notify/instance-subjects.ts';
 import { KnownProblems, problemAt } from '../../../server/notify/reconcile/known-problems.ts';
+import { allRows } from '../../../server/state/fsm/problems/state.ts';
 import { silence } from './commands.ts';
 import { type Route, Scenario } from './scenario.ts';
 

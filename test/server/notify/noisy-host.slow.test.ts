@@ -1,11 +1,11 @@
 /** The host `app` reports many or large failures, and the check `disk` on `web` really fails. */
 import { expect, test, vi } from 'vitest';
 import type { OwnCheck } from '../../../proto/schema/catalog.ts';
-import { causeOf } from '../../../server/fsm/problems/dependencies.ts';
 import { Outbox } from '../../../server/notify/outbox.ts';
 import { alertsOf } from '../../../server/notify/receivers/alertmanager-alert.ts';
 import { combinedLane } from '../../../server/notify/reconcile/mass-failure.ts';
 import type { Notice } from '../../../server/notify/records.ts';
+import { causeOf } from '../../../server/state/fsm/problems/dependencies.ts';
 import { checkOf, identityOf, serviceOf } from '../fsm-harness.ts';
 import { Scenario } from './scenario.ts';
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { callLeader } from '../../sim/system/applying.ts';
 import type { WholeSystem } from '../../sim/system/cluster.ts';
 import { notifySettings } from '../../sim/system/receivers.ts';
-import { startSystem } from '../self-monitoring/system.ts';
+import { startSystem } from '../leader/self-monitoring/system.ts';
 
 const steady = notifySettings.receivers![0]!;
 const noRules = { receivers: [], routes: [], heartbeat: undefined };

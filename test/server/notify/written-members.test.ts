@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Incident, Member, RecordBatch } from '../../../server/fsm/tables/notify.ts';
 import { WrittenMembers } from '../../../server/notify/written-members.ts';
+import type { Incident, Member, RecordBatch } from '../../../server/state/fsm/tables/notify.ts';
 import { FsmHarness } from '../fsm-harness.ts';
 
 const memberOf = (node: string): Member => ({

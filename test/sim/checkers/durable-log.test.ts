@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Entry } from '../../../proto/raft.ts';
+import type { Entry } from '../../../proto/raft/raft.ts';
 import { type DurableLog, DurableLogReader, type HashedEntry } from './durable-log.ts';
 
 /** A log on disk that was compacted up to `first`. */

@@ -1,5 +1,5 @@
 /** Hashes of the Raft entries that a server has on disk. */
-import type { Entry } from '../../../proto/raft.ts';
+import type { Entry } from '../../../proto/raft/raft.ts';
 import { emptyLogHash, hashEntry } from './log-hash.ts';
 
 /** Flushed entries only. */

@@ -1,5 +1,5 @@
-/** The key/value store as a sequential object, written from the description of Consul's verbs. It shares no code with `server/fsm/kv`. */
-import type { KeyOperation, KeyRow } from '../../../proto/rpc.ts';
+/** The key/value store as a sequential object, written from the description of Consul's verbs. It shares no code with `server/state/fsm/kv`. */
+import type { KeyOperation, KeyRow } from '../../../proto/rpc/rpc.ts';
 
 export type Rows = ReadonlyMap<string, KeyRow>;
 

@@ -3,7 +3,7 @@
  * and this checker runs it on the model at that moment. Its client must be told the result of the model, and not earlier. A read must
  * return what the model had at one moment between its call and its answer.
  */
-import type { KeyOperation, KeyQuery, KeyRow, TransactionResult } from '../../../proto/rpc.ts';
+import type { KeyOperation, KeyQuery, KeyRow, TransactionResult } from '../../../proto/rpc/rpc.ts';
 import { type Outcome, type Rows, rowsBelow, runTransaction, type TransactionContext } from './key-model.ts';
 import type { Violations } from './violations.ts';
 

@@ -4,8 +4,8 @@
  */
 
 import type { HealthEvent, ProblemEvidence } from '../../../proto/schema/event.ts';
-import { isSameData } from '../../../server/fsm/plain-data.ts';
 import type { Alert, Notification } from '../../../server/notify/notification.ts';
+import { isSameData } from '../../../server/state/fsm/plain-data.ts';
 import type { Violations } from './violations.ts';
 
 interface Arrival {

@@ -1,9 +1,9 @@
 /** A subscriber to `problem.*` and `alert.*`: applies the events to its own list of open problems, and says when an event does not fit that list. */
 
 import type { HealthEvent, ProblemEvidence } from '../../../proto/schema/event.ts';
-import { listOpenProblems } from '../../../server/fsm/problems/list.ts';
-import type { State } from '../../../server/fsm/state.ts';
 import type { Progress } from '../../../server/notify/reconcile/types.ts';
+import { listOpenProblems } from '../../../server/state/fsm/problems/list.ts';
+import type { State } from '../../../server/state/fsm/state.ts';
 
 export class ProblemSubscriber {
   /** The newest event of each open problem, by the offset of its `problem.opened`. */

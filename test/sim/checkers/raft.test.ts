@@ -1,7 +1,7 @@
 /** The checker names the property of Raft that each scenario violates. */
 import { beforeEach, expect, test } from 'vitest';
-import type { Entry, HardState, Membership, RaftMessage } from '../../../proto/raft.ts';
-import { encodeMembership } from '../../../server/raft/membership.ts';
+import type { Entry, HardState, Membership, RaftMessage } from '../../../proto/raft/raft.ts';
+import { encodeMembership } from '../../../server/raft/core/membership.ts';
 import { RaftChecker, type WatchedLog, type WatchedServer } from './raft.ts';
 import { Violations } from './violations.ts';
 

@@ -11,9 +11,9 @@ import type {
   RaftMessage,
   ServerId,
   SnapshotMeta,
-} from '../../../proto/raft.ts';
-import { decodeMembership } from '../../../server/raft/membership.ts';
-import { isQuorum } from '../../../server/raft/quorum.ts';
+} from '../../../proto/raft/raft.ts';
+import { decodeMembership } from '../../../server/raft/core/membership.ts';
+import { isQuorum } from '../../../server/raft/core/quorum.ts';
 import { type DurableLog, DurableLogReader, type HashedEntry } from './durable-log.ts';
 import { emptyLogHash, hashEntry } from './log-hash.ts';
 import type { Violations } from './violations.ts';

@@ -1,9 +1,9 @@
 /**
  * All servers must compute the same result and events for each entry, and the same state. The state is compared regularly.
  */
-import type { ServerId } from '../../../proto/raft.ts';
-import type { Applied, Fsm } from '../../../server/fsm/fsm.ts';
-import { encodeState, viewState } from '../../../server/fsm/snapshot.ts';
+import type { ServerId } from '../../../proto/raft/raft.ts';
+import type { Applied, Fsm } from '../../../server/state/fsm/fsm.ts';
+import { encodeState, viewState } from '../../../server/state/fsm/snapshot.ts';
 import { emptyLogHash, mixBytes, mixText } from './log-hash.ts';
 import type { Violations } from './violations.ts';
 

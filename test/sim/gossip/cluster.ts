@@ -1,15 +1,15 @@
 /** Many gossip cores on a virtual network, with hosts that start, crash, restart, pause and leave. */
 
-import { type GossipConfig, gossipProfiles } from '../../../agent/gossip/config.ts';
-import { Gossip } from '../../../agent/gossip/gossip.ts';
-import type { GossipEvent } from '../../../agent/gossip/gossip-event.ts';
-import { Keyring } from '../../../agent/gossip/keyring.ts';
-import { textToIp } from '../../../agent/gossip/members/addresses.ts';
-import { encodeMeta, localProtocolVersions } from '../../../agent/gossip/members/local-node.ts';
-import { MemberRecords, type NodeInfo } from '../../../agent/gossip/members/node-records.ts';
-import type { Member } from '../../../agent/gossip/membership.ts';
-import type { GossipOptions } from '../../../agent/gossip/options.ts';
-import type { Endpoint } from '../../../proto/host.ts';
+import { type GossipConfig, gossipProfiles } from '../../../agent/gossip/core/config.ts';
+import { Gossip } from '../../../agent/gossip/core/gossip.ts';
+import type { GossipEvent } from '../../../agent/gossip/core/gossip-event.ts';
+import { Keyring } from '../../../agent/gossip/core/keyring.ts';
+import { textToIp } from '../../../agent/gossip/core/members/addresses.ts';
+import { encodeMeta, localProtocolVersions } from '../../../agent/gossip/core/members/local-node.ts';
+import { MemberRecords, type NodeInfo } from '../../../agent/gossip/core/members/node-records.ts';
+import type { Member } from '../../../agent/gossip/core/membership.ts';
+import type { GossipOptions } from '../../../agent/gossip/core/options.ts';
+import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { VirtualClock } from '../machine/clock.ts';
 import { type LinkQuality, perfectLink, VirtualNetwork } from '../machine/network.ts';
 import { VirtualProcess } from '../machine/process.ts';

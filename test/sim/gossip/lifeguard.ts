@@ -6,7 +6,7 @@
  * `messages` is the paper's block: messages wait for its end, while clocks and timers go on. `process` stops the whole process, like
  * SIGSTOP or a garbage collection; afterwards late timers fire before any message is read.
  */
-import type { GossipConfig } from '../../../agent/gossip/config.ts';
+import type { GossipConfig } from '../../../agent/gossip/core/config.ts';
 import { GossipCluster } from './cluster.ts';
 
 export interface LifeguardOptions {

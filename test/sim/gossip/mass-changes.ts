@@ -2,7 +2,7 @@
  * Measures how long gossip needs when many members join, and then many stop answering at once. The same steps run on a simulated
  * cluster (`SimulatedMembers`) and on real sockets (`test/bench/gossip/`).
  */
-import { localTags } from '../../../agent/gossip-runtime/member-tags.ts';
+import { localTags } from '../../../agent/gossip/runtime/member-tags.ts';
 import { GossipCluster } from './cluster.ts';
 
 export interface Plan {

@@ -2,7 +2,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { Coordinates } from '../../../agent/gossip/serf/coordinates.ts';
+import { Coordinates } from '../../../agent/gossip/core/serf/coordinates.ts';
 import { GossipCluster } from './cluster.ts';
 
 /** Of these, 88 bytes are the coordinate of the member. */

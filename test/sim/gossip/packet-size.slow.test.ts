@@ -1,7 +1,7 @@
 /** No gossip packet may need fragments on a link with an MTU of 1,280, as VPNs have. */
 import { expect, test } from 'vitest';
-import type { QueryResult } from '../../../agent/gossip/membership.ts';
-import type { GossipOptions } from '../../../agent/gossip/options.ts';
+import type { QueryResult } from '../../../agent/gossip/core/membership.ts';
+import type { GossipOptions } from '../../../agent/gossip/core/options.ts';
 import { GossipCluster } from './cluster.ts';
 
 /** The MTU without the headers of IPv6 and UDP. */

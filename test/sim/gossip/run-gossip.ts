@@ -3,7 +3,7 @@
  * faults. In the liveness phase there are none, and the cluster must converge: all members see running nodes as alive and
  * stopped ones as failed or left, and no running node is declared failed any more.
  */
-import type { GossipConfig } from '../../../agent/gossip/config.ts';
+import type { GossipConfig } from '../../../agent/gossip/core/config.ts';
 import type { SeededRandom } from '../machine/random.ts';
 import { GossipCluster, type SimNode } from './cluster.ts';
 

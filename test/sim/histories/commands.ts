@@ -2,7 +2,7 @@
 import { nodeMaintenance } from '../../../proto/schema/constants.ts';
 import type { JournalRecord } from '../../../proto/schema/journal.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
-import type { CommandBody } from '../../../server/fsm/command.ts';
+import type { CommandBody } from '../../../server/state/fsm/command.ts';
 import { checkOf, identityOf, serviceOf } from '../../server/fsm-harness.ts';
 import type { Check, Configuration, NodeAction } from './history.ts';
 

@@ -1,18 +1,18 @@
 /** The real state machine and the real notify task in virtual time. There is no Raft: a command is applied at once. */
 
-import { encode } from '../../../proto/codec.ts';
+import { encode } from '../../../proto/encoding/codec.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { type NotifyConfig, notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import { type CommandBody, encodeCommand } from '../../../server/fsm/command.ts';
-import type { StateRecord } from '../../../server/fsm/core-state.ts';
-import { Fsm } from '../../../server/fsm/fsm.ts';
-import { isRestored } from '../../../server/fsm/restore-snapshot.ts';
-import { stateOf, viewState } from '../../../server/fsm/snapshot.ts';
 import { expireProblems } from '../../../server/leader/expire-problems.ts';
 import type { DeliveryResult, Notification } from '../../../server/notify/notification.ts';
 import { type NotifyPorts, NotifyTask } from '../../../server/notify/notify-task.ts';
 import { suppressedBy } from '../../../server/notify/suppression/suppression.ts';
+import { type CommandBody, encodeCommand } from '../../../server/state/fsm/command.ts';
+import type { StateRecord } from '../../../server/state/fsm/core-state.ts';
+import { Fsm } from '../../../server/state/fsm/fsm.ts';
+import { isRestored } from '../../../server/state/fsm/restore-snapshot.ts';
+import { stateOf, viewState } from '../../../server/state/fsm/snapshot.ts';
 import { silent } from '../../server/fakes.ts';
 import { membershipOf } from '../../server/fsm-harness.ts';
 import { ProblemSubscriber } from '../checkers/problem-events.ts';

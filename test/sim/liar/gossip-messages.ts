@@ -1,5 +1,5 @@
 /** Generates gossip messages from the codecs of memberlist, Serf and rollcall. The zero value of a codec gives its fields and their types. */
-import { textToIp } from '../../../agent/gossip/members/addresses.ts';
+import { textToIp } from '../../../agent/gossip/core/members/addresses.ts';
 import { encodeStreamMessage } from '../../../proto/gossip/memberlist-codec.ts';
 import {
   memberlistStructs,

@@ -1,6 +1,6 @@
 /** Sends the false gossip of the liar, and answers pings, queries and exchanges of member lists in the name of any member. */
-import { ipToText } from '../../../agent/gossip/members/addresses.ts';
-import { type StreamReader, streamDone, streamMore } from '../../../agent/gossip/stream-transport.ts';
+import { ipToText } from '../../../agent/gossip/core/members/addresses.ts';
+import { type StreamReader, streamDone, streamMore } from '../../../agent/gossip/core/stream-transport.ts';
 import { noLabel } from '../../../proto/gossip/label.ts';
 import { encodeMessage } from '../../../proto/gossip/memberlist-codec.ts';
 import { type PacketMessage, type StreamMessage, serfStructs } from '../../../proto/gossip/messages.ts';
@@ -12,7 +12,7 @@ import {
 } from '../../../proto/gossip/packet.ts';
 import { decodeSerf, encodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
 import { encodeStream, StreamDecoder } from '../../../proto/gossip/stream.ts';
-import type { Endpoint } from '../../../proto/host.ts';
+import type { Endpoint } from '../../../proto/runtime/host.ts';
 import type { VirtualNetwork } from '../machine/network.ts';
 import { filled, packetMessage, pushPull, rollcallMessage, streamMessage } from './gossip-messages.ts';
 import type { Values } from './values.ts';

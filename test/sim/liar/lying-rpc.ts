@@ -9,11 +9,11 @@ import {
   type RpcHost,
   type RpcIdentity,
 } from '../../../proto/rpc/client.ts';
-import type { CallMethod, MessageMethod, RpcMethod, StreamMethod } from '../../../proto/rpc.ts';
+import type { CallMethod, MessageMethod, RpcMethod, StreamMethod } from '../../../proto/rpc/rpc.ts';
 import { agentAnswers } from '../../../proto/schema/rpc/agent-answers.ts';
 import * as subjects from '../../../proto/schema/rpc/index.ts';
 import type { WireMethod } from '../../../proto/schema/rpc/wire.ts';
-import { methods } from '../../../server/rpc/methods/index.ts';
+import { methods } from '../../../server/api/rpc/methods/index.ts';
 import { tokenOf, tokenPurposes } from '../system/enrollment.ts';
 import { liarName } from './fleet.ts';
 import { fromSchema } from './from-schema.ts';

@@ -2,7 +2,7 @@
  * Chooses the texts and numbers of one lie by the name of their field. Random values would be refused at the first check, so most
  * values are real names, ids, addresses and indexes, and most fields of one lie describe the same member and the same service.
  */
-import type { Member } from '../../../agent/gossip/membership.ts';
+import type { Member } from '../../../agent/gossip/core/membership.ts';
 import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
 import type { SeededRandom } from '../machine/random.ts';
 import { liarServices, liarSite, services, targetName } from './fleet.ts';

@@ -1,5 +1,5 @@
 /** A client that reads and writes keys, alone and in transactions. Its conditions use the indexes that it has last seen. */
-import type { KeyOperation, KeyRow } from '../../../proto/rpc.ts';
+import type { KeyOperation, KeyRow } from '../../../proto/rpc/rpc.ts';
 import { dataKeys, orNull, randomQuery, StoreClient } from './store-client.ts';
 
 const writeVerbs = ['set', 'set', 'set', 'set', 'cas', 'cas', 'delete', 'delete-cas', 'delete-tree'];

@@ -1,5 +1,5 @@
 /** A client that contends for locks. Each round has a new session, which it destroys or leaves to expire, with or without a lock. */
-import type { SessionDraft } from '../../../proto/rpc.ts';
+import type { SessionDraft } from '../../../proto/rpc/rpc.ts';
 import type { Holding } from '../checkers/lock-holders.ts';
 import { dataKeys, lockKeys, orNull, StoreClient } from './store-client.ts';
 

@@ -1,7 +1,14 @@
 /** What the simulated clients of the store have in common: connections, and calls whose answers go to the checkers. */
-import { ServerPool } from '../../../agent/server-client/server-pool.ts';
+import { ServerPool } from '../../../agent/link/servers/server-pool.ts';
 import { isExpected } from '../../../proto/errors.ts';
-import type { KeyOperation, KeyQuery, KeyRow, ReadMode, Rpc, TransactionResult } from '../../../proto/rpc.ts';
+import type {
+  KeyOperation,
+  KeyQuery,
+  KeyRow,
+  ReadMode,
+  Rpc,
+  TransactionResult,
+} from '../../../proto/rpc/rpc.ts';
 import type { VirtualProcess } from '../machine/process.ts';
 import type { SeededRandom } from '../machine/random.ts';
 import { certainFailures } from '../servers/client.ts';

@@ -1,9 +1,9 @@
 /** Tells the checkers of keys, sessions and locks what really happened: each entry, when the first server applies it. */
-import type { Entry } from '../../../proto/raft.ts';
-import type { KeyOperation, TransactionResult } from '../../../proto/rpc.ts';
-import { decodeCommand } from '../../../server/fsm/command.ts';
-import type { Applied, Fsm } from '../../../server/fsm/fsm.ts';
-import { clientIndex } from '../../../server/fsm/tables/skipped-indexes.ts';
+import type { Entry } from '../../../proto/raft/raft.ts';
+import type { KeyOperation, TransactionResult } from '../../../proto/rpc/rpc.ts';
+import { decodeCommand } from '../../../server/state/fsm/command.ts';
+import type { Applied, Fsm } from '../../../server/state/fsm/fsm.ts';
+import { clientIndex } from '../../../server/state/fsm/tables/skipped-indexes.ts';
 import { KeysChecker } from '../checkers/keys.ts';
 import type { Holding } from '../checkers/lock-holders.ts';
 import { SessionsChecker } from '../checkers/sessions.ts';

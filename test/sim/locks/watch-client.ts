@@ -1,7 +1,7 @@
 /** A client that repeats one blocking query, through the reader of an agent. */
-import { TableReader } from '../../../agent/reads/table-reader.ts';
+import { TableReader } from '../../../agent/link/reads/table-reader.ts';
 import { fullAccess } from '../../../proto/acl/access.ts';
-import type { Rpc } from '../../../proto/rpc.ts';
+import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import { orNull, randomQuery, StoreClient } from './store-client.ts';
 
 const rule = 'blocking query';

@@ -3,9 +3,9 @@
  * time run in the order in which they were set, so the same seed gives the same run.
  */
 
-import { type HeapEntry, TimerHeap } from '../../../agent/gossip/timer-heap.ts';
+import { type HeapEntry, TimerHeap } from '../../../agent/gossip/core/timer-heap.ts';
 import { assert } from '../../../proto/assert.ts';
-import type { Clock, Timer } from '../../../proto/host.ts';
+import type { Clock, Timer } from '../../../proto/runtime/host.ts';
 
 /** Wall clock of every simulation at its start: 2026-01-01T00:00:00Z. */
 export const wallStartMs = 1_767_225_600_000;

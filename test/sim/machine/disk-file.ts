@@ -1,5 +1,5 @@
 /** One file of the simulated disk: the content that a process reads, the durable content, and the changes between them. */
-import type { Random } from '../../../proto/host.ts';
+import type { Random } from '../../../proto/runtime/host.ts';
 import type { CrashKind } from './disk.ts';
 
 /** A write, or a change of the length when `bytes` is null. */

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { DiskFile } from '../../../proto/host.ts';
+import type { DiskFile } from '../../../proto/runtime/host.ts';
 import { VirtualClock } from './clock.ts';
 import { SimDisk } from './disk.ts';
 import { SeededRandom } from './random.ts';

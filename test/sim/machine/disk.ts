@@ -3,7 +3,7 @@
  * loses all other changes, random sectors of them, or the end of the last write. Faults can be injected: a full disk, errors of
  * operations, flipped bits, a slow disk, a disk that hangs.
  */
-import type { Clock, Disk, DiskFile, DiskSpace, OpenOptions, Random } from '../../../proto/host.ts';
+import type { Clock, Disk, DiskFile, DiskSpace, OpenOptions, Random } from '../../../proto/runtime/host.ts';
 import { SimFile } from './disk-file.ts';
 
 export interface SimDiskOptions {

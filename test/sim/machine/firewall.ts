@@ -1,5 +1,5 @@
 /** Rules that drop or reject packets between hosts, and how TCP on Linux reacts to them. */
-import type { Clock } from '../../../proto/host.ts';
+import type { Clock } from '../../../proto/runtime/host.ts';
 import type { SeededRandom } from './random.ts';
 
 export const allTraffic = ['gossip-udp', 'gossip-tcp', 'rpc'] as const;

@@ -3,7 +3,7 @@
  * paused. The host can lose power, and then its disk loses unsynced writes.
  */
 import { assert } from '../../../proto/assert.ts';
-import type { Clock, Timer } from '../../../proto/host.ts';
+import type { Clock, Timer } from '../../../proto/runtime/host.ts';
 import { type CrashKind, SimDisk } from './disk.ts';
 import type { VirtualNetwork } from './network.ts';
 import { VirtualProcess } from './process.ts';

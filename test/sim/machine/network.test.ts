@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { StreamFailure } from '../../../agent/gossip/stream-transport.ts';
-import type { Endpoint } from '../../../proto/host.ts';
+import type { StreamFailure } from '../../../agent/gossip/core/stream-transport.ts';
+import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { VirtualClock } from './clock.ts';
 import { type LinkQuality, perfectLink, VirtualNetwork } from './network.ts';
 import { SeededRandom } from './random.ts';

@@ -4,8 +4,8 @@
  *
  * A site is the IP address of a host. A host with power refuses connections to closed ports; one without power does not answer.
  */
-import type { StreamFailure, StreamReader } from '../../../agent/gossip/stream-transport.ts';
-import type { Clock, Endpoint } from '../../../proto/host.ts';
+import type { StreamFailure, StreamReader } from '../../../agent/gossip/core/stream-transport.ts';
+import type { Clock, Endpoint } from '../../../proto/runtime/host.ts';
 import { Firewall, type Flow, reverse } from './firewall.ts';
 import type { SeededRandom } from './random.ts';
 

@@ -3,7 +3,7 @@
  * buffer. When it is resumed, it first runs the timers that were due and then reads, as an event loop does. After `stop`
  * (SIGKILL) nothing runs any more. With blocked messages it runs, but receives and sends nothing.
  */
-import type { Clock, Timer } from '../../../proto/host.ts';
+import type { Clock, Timer } from '../../../proto/runtime/host.ts';
 
 /** Messages that wait in each direction; further ones are lost. */
 const socketBufferMax = 1_000;

@@ -1,6 +1,6 @@
 /** Random numbers from a seed: the same on every machine. */
 import { createHash } from 'node:crypto';
-import type { Random } from '../../../proto/host.ts';
+import type { Random } from '../../../proto/runtime/host.ts';
 
 /** sfc32 (Chris Doty-Humphrey, PractRand): fast, with 128 bits of state. */
 export class SeededRandom implements Random {

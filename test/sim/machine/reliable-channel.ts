@@ -1,5 +1,5 @@
 /** One direction of a simulated connection: everything arrives once and in order, unless the channel is closed. */
-import type { Clock } from '../../../proto/host.ts';
+import type { Clock } from '../../../proto/runtime/host.ts';
 import type { VirtualNetwork } from './network.ts';
 import type { VirtualProcess } from './process.ts';
 import type { Trace } from './trace.ts';

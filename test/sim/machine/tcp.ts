@@ -3,7 +3,6 @@
  * connections, unless the host has lost power.
  */
 import { ExpectedError } from '../../../proto/errors.ts';
-import type { Endpoint } from '../../../proto/host.ts';
 import type {
   ByteStream,
   ByteStreamEvents,
@@ -11,6 +10,7 @@ import type {
   StreamNetwork,
   StreamServer,
 } from '../../../proto/rpc/byte-stream.ts';
+import type { Endpoint } from '../../../proto/runtime/host.ts';
 import type { Firewall, Flow } from './firewall.ts';
 import type { SimHost } from './host.ts';
 import type { VirtualProcess } from './process.ts';

@@ -1,5 +1,5 @@
 /** The monitored nodes of the simulation: changes them through the servers, and knows what the receivers must have got. */
-import type { CommandBody } from '../../../server/fsm/command.ts';
+import type { CommandBody } from '../../../server/state/fsm/command.ts';
 import { setCheck, silenceNodes } from '../../server/notify/commands.ts';
 import type { NotifiedProblems, Reason } from '../checkers/notified-problems.ts';
 

@@ -4,9 +4,9 @@
  */
 import { isExpected } from '../../../proto/errors.ts';
 import { type NotifySettings, notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
+import { forwarded } from '../../server/api/rpc/forwarded.ts';
 import { TestCluster, type TestServer, until } from '../../server/cluster.ts';
 import { webhook } from '../../server/notify/receivers.ts';
-import { forwarded } from '../../server/rpc/forwarded.ts';
 import { restoreSnapshot, saveSnapshot } from '../../server/snapshots.ts';
 import { NotificationsChecker } from '../checkers/notifications.ts';
 import { NotifiedProblems } from '../checkers/notified-problems.ts';

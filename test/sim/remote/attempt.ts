@@ -1,11 +1,12 @@
 /** The steps of `proto/remote/attempt.ts` with the messages of `opening.ts`. The names and the texts of the failures are the real ones. */
-import { basicAuthorization } from '../../../proto/http-tunnel.ts';
+
 import type { DialAttempt } from '../../../proto/remote/dial.ts';
 import { failureOfConnect, failureOfError, failureOfUpgrade } from '../../../proto/remote/failures.ts';
 import type { Names } from '../../../proto/remote/names.ts';
 import { type DialStep, RemoteDialError } from '../../../proto/remote/network.ts';
 import type { Purpose } from '../../../proto/remote/upgrade.ts';
 import type { PeerCertificate } from '../../../proto/rpc/byte-stream.ts';
+import { basicAuthorization } from '../../../proto/runtime/network/http-tunnel.ts';
 import { type Internet, systemError } from './internet.ts';
 import { type Opening, read, send } from './opening.ts';
 import type { Owner, Socket } from './socket.ts';

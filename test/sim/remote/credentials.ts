@@ -1,9 +1,9 @@
 /** What `rollcall enroll` leaves on a remote host: the certificate that its agent renews, and the hashes of its tokens. */
 import { rootCertificates } from 'node:tls';
-import { filesIn } from '../../../agent/enrollment/files.ts';
-import { validityOf } from '../../../agent/enrollment/renewal.ts';
+import { filesIn } from '../../../agent/config/enrollment-paths.ts';
+import { validityOf } from '../../../agent/link/enrollment/renewal.ts';
 import { backdateMs } from '../../../proto/enrollment/exchange.ts';
-import { writeJsonAtomically } from '../../../proto/store/atomic-file.ts';
+import { writeJsonAtomically } from '../../../proto/runtime/store/atomic-file.ts';
 import { certificateIssuedAt } from '../system/certificate.ts';
 import type { WholeSystem } from '../system/cluster.ts';
 import { enrollingHost } from '../system/enrollment.ts';

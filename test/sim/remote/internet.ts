@@ -1,6 +1,6 @@
 /** The network between remote hosts and the servers: names, public addresses and TCP connections. */
 import { isIP } from 'node:net';
-import type { Clock } from '../../../proto/host.ts';
+import type { Clock } from '../../../proto/runtime/host.ts';
 import type { SimHost } from '../machine/host.ts';
 import type { SeededRandom } from '../machine/random.ts';
 import { type Owner, type Route, Socket } from './socket.ts';

@@ -1,5 +1,5 @@
 /** What a subscriber and the receivers of a simulated cluster have learned, as short lines that a test can compare. */
-import type { Clock } from '../../../proto/host.ts';
+import type { Clock } from '../../../proto/runtime/host.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { Notification, Receiver } from '../../../server/notify/notification.ts';
 import { timeOf } from '../checkers/node-history.ts';

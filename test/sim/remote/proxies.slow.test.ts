@@ -1,7 +1,7 @@
 /** HTTP proxies, and what the log and `rollcall doctor` say about proxies. The numbers are those of the scenarios in README.md. */
 import { expect, test } from 'vitest';
 // The agent imports this when it needs it, and virtual time does not wait for `import()`.
-import '../../../agent/doctor/diagnose.ts';
+import '../../../agent/run/doctor/diagnose.ts';
 import { refusalHeader } from '../../../proto/remote/upgrade.ts';
 import { type RemoteCluster, siteOf } from './cluster.ts';
 import { proxySecrets } from './http-proxy.ts';

@@ -1,7 +1,7 @@
 /** What a stolen remote host and a stranger can do. The numbers are those of the scenarios in README.md; `../liar` tries random lies. */
 import { expect, test } from 'vitest';
 import { connectRpc, makeRpcHost, type RpcConnection } from '../../../proto/rpc/client.ts';
-import { refusalsPerAddressMax } from '../../../server/enrollment/exchanges.ts';
+import { refusalsPerAddressMax } from '../../../server/api/enrollment/exchanges.ts';
 import { VirtualProcess } from '../machine/process.ts';
 import { apply, callLeader, targetOf } from '../system/applying.ts';
 import { gossipKey, tokenOf, tokenPurposes } from '../system/enrollment.ts';

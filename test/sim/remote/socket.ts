@@ -2,8 +2,9 @@
  * A simulated TCP connection over the internet. Unlike in `VirtualTcp`, each connection has its own route, because a NAT can forget
  * one connection and pass the next. Each write arrives as one chunk.
  */
-import type { Clock, Endpoint } from '../../../proto/host.ts';
+
 import type { ByteStream, ByteStreamEvents, PeerCertificate } from '../../../proto/rpc/byte-stream.ts';
+import type { Clock, Endpoint } from '../../../proto/runtime/host.ts';
 import type { SimHost } from '../machine/host.ts';
 import type { VirtualProcess } from '../machine/process.ts';
 

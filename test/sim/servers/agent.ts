@@ -3,10 +3,10 @@
  * random and subscribers that resume after a restart.
  */
 
+import { AntiEntropy } from '../../../agent/link/journal/anti-entropy.ts';
+import { Journal } from '../../../agent/link/journal/journal.ts';
+import { type KnownServer, ServerPool } from '../../../agent/link/servers/server-pool.ts';
 import { LocalState } from '../../../agent/local/local-state.ts';
-import { type KnownServer, ServerPool } from '../../../agent/server-client/server-pool.ts';
-import { AntiEntropy } from '../../../agent/sync/anti-entropy.ts';
-import { Journal } from '../../../agent/sync/journal.ts';
 import type { OwnCheck } from '../../../proto/schema/catalog.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { isReachable } from '../../../proto/schema/member-report.ts';

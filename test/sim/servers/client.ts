@@ -3,7 +3,7 @@
  * server. It reads in all three consistency modes. All operations and answers are recorded in the history.
  */
 import { type ErrorCode, ExpectedError, isExpected } from '../../../proto/errors.ts';
-import type { IdempotencyKey, ReadMode, Rpc } from '../../../proto/rpc.ts';
+import type { IdempotencyKey, ReadMode, Rpc } from '../../../proto/rpc/rpc.ts';
 import type { CatalogCommand } from '../../../proto/schema/command.ts';
 import { type ValuesChecker, valueCheck } from '../checkers/values.ts';
 import type { Violations } from '../checkers/violations.ts';

@@ -2,14 +2,14 @@
  * A simulated cluster of servers, agents and clients, with the checkers that observe it. Faults are injected by `faults.ts`.
  */
 
-import type { KnownServer } from '../../../agent/server-client/server-pool.ts';
+import type { KnownServer } from '../../../agent/link/servers/server-pool.ts';
 import { isExpected } from '../../../proto/errors.ts';
-import type { Logger } from '../../../proto/logger.ts';
-import type { Entry, Membership } from '../../../proto/raft.ts';
-import type { Rpc } from '../../../proto/rpc.ts';
-import type { Consensus } from '../../../server/consensus/consensus.ts';
-import type { Applied, Fsm } from '../../../server/fsm/fsm.ts';
+import type { Entry, Membership } from '../../../proto/raft/raft.ts';
+import type { Rpc } from '../../../proto/rpc/rpc.ts';
+import type { Logger } from '../../../proto/runtime/logger.ts';
+import type { Consensus } from '../../../server/raft/consensus/consensus.ts';
 import type { ServerConfig } from '../../../server/server.ts';
+import type { Applied, Fsm } from '../../../server/state/fsm/fsm.ts';
 import { RaftChecker, type WatchedServer } from '../checkers/raft.ts';
 import { ReferenceLog } from '../checkers/reference-log.ts';
 import { StateChecker } from '../checkers/state.ts';

@@ -3,8 +3,8 @@
  * rare situations happen within a minute.
  */
 
-import type { ConsensusLimits } from '../../../server/consensus/consensus.ts';
 import type { AutopilotLimits } from '../../../server/leader/autopilot.ts';
+import type { ConsensusLimits } from '../../../server/raft/consensus/consensus.ts';
 import type { LinkQuality } from '../machine/network.ts';
 import { SeededRandom } from '../machine/random.ts';
 

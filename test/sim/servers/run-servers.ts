@@ -3,7 +3,7 @@
  * operators under load, while the checkers look for violated rules. In the liveness phase all faults end, and the cluster must
  * converge within a bounded time: one leader, equal logs and states, and no operation, journal record or event outstanding.
  */
-import type { Logger } from '../../../proto/logger.ts';
+import type { Logger } from '../../../proto/runtime/logger.ts';
 import type { Violation } from '../checkers/violations.ts';
 import { ServerCluster } from './cluster.ts';
 import { type Configuration, randomConfiguration, type ServerRunOptions } from './configuration.ts';

@@ -3,20 +3,20 @@
  */
 
 import { type ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
-import type { Endpoint } from '../../../proto/host.ts';
-import type { Logger } from '../../../proto/logger.ts';
-import type { Entry, RaftMessage, ServerId } from '../../../proto/raft.ts';
-import { unpackMessage } from '../../../proto/raft-encoding.ts';
-import { DataFolder } from '../../../proto/store/data-dir.ts';
-import type { Consensus } from '../../../server/consensus/consensus.ts';
-import type { Applied, Fsm } from '../../../server/fsm/fsm.ts';
+import { unpackMessage } from '../../../proto/raft/encoding.ts';
+import type { Entry, RaftMessage, ServerId } from '../../../proto/raft/raft.ts';
+import type { Endpoint } from '../../../proto/runtime/host.ts';
+import type { Logger } from '../../../proto/runtime/logger.ts';
+import { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
 import type { ServerTags } from '../../../server/gossip-view.ts';
+import type { Consensus } from '../../../server/raft/consensus/consensus.ts';
 import {
   Server,
   type ServerConfig,
   type ServerTransport,
   type TransportHost,
 } from '../../../server/server.ts';
+import type { Applied, Fsm } from '../../../server/state/fsm/fsm.ts';
 import type { SimHost } from '../machine/host.ts';
 import type { VirtualProcess } from '../machine/process.ts';
 import type { SeededRandom } from '../machine/random.ts';

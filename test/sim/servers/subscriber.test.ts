@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Rpc } from '../../../proto/rpc.ts';
+import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import type { StreamRecord } from '../../../proto/schema/event.ts';
 import { VirtualClock } from '../machine/clock.ts';
 import { SeededRandom } from '../machine/random.ts';

@@ -1,9 +1,9 @@
 /** A subscriber that resumes at its last offset after its agent or server has failed. */
-import { followEvents } from '../../../agent/server-client/event-feed.ts';
+import { followEvents } from '../../../agent/link/servers/event-feed.ts';
 import { isExpected } from '../../../proto/errors.ts';
 import { everyEvent } from '../../../proto/filter/event-filter.ts';
-import type { Clock } from '../../../proto/host.ts';
-import type { Rpc } from '../../../proto/rpc.ts';
+import type { Rpc } from '../../../proto/rpc/rpc.ts';
+import type { Clock } from '../../../proto/runtime/host.ts';
 import type { StreamRecord } from '../../../proto/schema/event.ts';
 import type { SeededRandom } from '../machine/random.ts';
 

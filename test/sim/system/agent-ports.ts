@@ -1,12 +1,12 @@
 /** The simulated host of an agent, in place of the real one of `openHost`. */
 
-import { loadGossipCluster, loadRemoteCluster } from '../../../agent/agent.ts';
-import { loadGossipHost, startGossip } from '../../../agent/gossip-runtime/gossip-client.ts';
-import type { HttpContext } from '../../../agent/http/context.ts';
-import type { AgentHost } from '../../../agent/start/context.ts';
+import type { HttpContext } from '../../../agent/api/http/context.ts';
+import { loadGossipHost, startGossip } from '../../../agent/gossip/runtime/gossip-client.ts';
+import { loadGossipCluster, loadRemoteCluster } from '../../../agent/run/agent.ts';
+import type { AgentHost } from '../../../agent/run/start/context.ts';
 import { type CheckHost, checkTypes } from '../../../checks/types/index.ts';
-import { NetworkError } from '../../../proto/check-host.ts';
-import type { Disk, Endpoint } from '../../../proto/host.ts';
+import { NetworkError } from '../../../proto/runtime/check-host.ts';
+import type { Disk, Endpoint } from '../../../proto/runtime/host.ts';
 import type { SimHost } from '../machine/host.ts';
 import type { VirtualNetwork } from '../machine/network.ts';
 import type { VirtualProcess } from '../machine/process.ts';

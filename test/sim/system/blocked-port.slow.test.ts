@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { checkEventName } from '../../../agent/gossip-events/check-event.ts';
-import { knownServers } from '../../../agent/server-client/known-servers.ts';
+import { checkEventName } from '../../../agent/gossip/events/check-event.ts';
+import { knownServers } from '../../../agent/link/servers/known-servers.ts';
 import { withoutProblems } from '../../server/fsm-harness.ts';
 import { allTraffic } from '../machine/firewall.ts';
 import { WholeSystem } from './cluster.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseCheckDefinition } from '../../../proto/schema/definitions.ts';
 import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
-import { operationOf, sessionOf } from '../../server/fsm/kv/fixtures.ts';
+import { operationOf, sessionOf } from '../../server/state/fsm/kv/fixtures.ts';
 import { wallStartMs } from '../machine/clock.ts';
 import { apply, callLeader } from './applying.ts';
 import { about, graceMs, hourMs, minuteMs, periodMs, started, wrongHosts, yearMs } from './clock-scenario.ts';

@@ -1,6 +1,6 @@
 /** What must be true of the whole system within a bounded time after the last fault. */
 import { isExpected } from '../../../proto/errors.ts';
-import type { CatalogRows } from '../../../proto/rpc.ts';
+import type { CatalogRows } from '../../../proto/rpc/rpc.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import { wrongReason } from '../checkers/absence-reasons.ts';
 import { missedFailure } from '../checkers/liveness.ts';

@@ -1,5 +1,5 @@
 /** Things without an agent, such as printers, in the simulation of the whole system. They record who connects to them. */
-import type { Clock } from '../../../proto/host.ts';
+import type { Clock } from '../../../proto/runtime/host.ts';
 
 export interface Device {
   /** Also its host name. */

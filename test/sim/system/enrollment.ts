@@ -6,7 +6,7 @@ import { rootCertificates } from 'node:tls';
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import type { EnrollingHost } from '../../../proto/schema/rpc/enrollment.ts';
-import type { Authority } from '../../../server/enrollment/authority.ts';
+import type { Authority } from '../../../server/authority.ts';
 import { wallStartMs } from '../machine/clock.ts';
 import { certificateIssuedAt, certificateTtlMs } from './certificate.ts';
 import { configOf, type WholeSystem } from './cluster.ts';

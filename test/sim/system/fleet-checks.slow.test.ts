@@ -3,8 +3,8 @@
 import { expect, test } from 'vitest';
 import { isExpected } from '../../../proto/errors.ts';
 import { define } from '../../checks/fakes.ts';
-import { sourcesOf } from '../../server/fleet/sources.ts';
 import { withoutProblems } from '../../server/fsm-harness.ts';
+import { sourcesOf } from '../../server/leader/fleet/sources.ts';
 import { apply, callLeader } from './applying.ts';
 import { WholeSystem } from './cluster.ts';
 import type { SystemHost } from './host.ts';

@@ -1,8 +1,8 @@
 /** An enrolled cluster, and a host that has only the gossip key. */
 
 import { expect, test } from 'vitest';
-import { textToIp } from '../../../agent/gossip/members/addresses.ts';
-import { encodeMeta, localProtocolVersions } from '../../../agent/gossip/members/local-node.ts';
+import { textToIp } from '../../../agent/gossip/core/members/addresses.ts';
+import { encodeMeta, localProtocolVersions } from '../../../agent/gossip/core/members/local-node.ts';
 import { everyEvent } from '../../../proto/filter/event-filter.ts';
 import { noLabel } from '../../../proto/gossip/label.ts';
 import { encodeMessage } from '../../../proto/gossip/memberlist-codec.ts';

@@ -1,7 +1,7 @@
 /** The simulated UDP and TCP sockets of gossip. */
-import { type StreamReader, type Streams, streamMore } from '../../../agent/gossip/stream-transport.ts';
-import type { TransportCounters, TransportOptions } from '../../../agent/gossip-runtime/transport.ts';
-import type { Endpoint, Send } from '../../../proto/host.ts';
+import { type StreamReader, type Streams, streamMore } from '../../../agent/gossip/core/stream-transport.ts';
+import type { TransportCounters, TransportOptions } from '../../../agent/gossip/runtime/transport.ts';
+import type { Endpoint, Send } from '../../../proto/runtime/host.ts';
 import type { VirtualNetwork } from '../machine/network.ts';
 import type { VirtualProcess } from '../machine/process.ts';
 

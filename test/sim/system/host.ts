@@ -4,17 +4,17 @@
  */
 
 import { setMaxListeners } from 'node:events';
-import { type Agent, startAgent } from '../../../agent/agent.ts';
+import type { HttpContext } from '../../../agent/api/http/context.ts';
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
-import { type ServerHostPorts, startServer } from '../../../agent/daemon/start-server.ts';
-import type { OwnCertificate } from '../../../agent/enrollment/renewal.ts';
-import type { HttpContext } from '../../../agent/http/context.ts';
+import type { OwnCertificate } from '../../../agent/link/enrollment/renewal.ts';
 import type { AgentLogger } from '../../../agent/logger.ts';
-import type { AgentHost } from '../../../agent/start/context.ts';
+import { type Agent, startAgent } from '../../../agent/run/agent.ts';
+import { type ServerHostPorts, startServer } from '../../../agent/run/daemon/start-server.ts';
+import type { AgentHost } from '../../../agent/run/start/context.ts';
 import { isExpected } from '../../../proto/errors.ts';
-import type { Clock, Disk, Endpoint } from '../../../proto/host.ts';
+import type { Clock, Disk, Endpoint } from '../../../proto/runtime/host.ts';
+import { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
 import { parseCheckDefinition } from '../../../proto/schema/definitions.ts';
-import { DataFolder } from '../../../proto/store/data-dir.ts';
 import { NodeHistory } from '../checkers/node-history.ts';
 import { SimDisk } from '../machine/disk.ts';
 import type { SimHost } from '../machine/host.ts';

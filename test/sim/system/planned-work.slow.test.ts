@@ -1,6 +1,6 @@
 /** Maintenance with a time limit, and the silences that a host adds for itself, in an enrolled cluster. */
 import { expect, test } from 'vitest';
-import type { CallMethod, ParamsOf } from '../../../proto/rpc.ts';
+import type { CallMethod, ParamsOf } from '../../../proto/rpc/rpc.ts';
 import type { SilenceDraft, SilenceMatch } from '../../../proto/schema/rpc/silences.ts';
 import { apply, callLeader, targetOf } from './applying.ts';
 import { about, hourMs, minuteMs, yearMs } from './clock-scenario.ts';

@@ -1,5 +1,5 @@
 /** Receivers of notifications outside of the cluster. They are slow, refuse some requests, and some of their answers are lost. */
-import type { Clock } from '../../../proto/host.ts';
+import type { Clock } from '../../../proto/runtime/host.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import type { DeliveryResult, Receiver } from '../../../server/notify/notification.ts';
 import type { NotificationsChecker } from '../checkers/notifications.ts';

@@ -1,9 +1,9 @@
 /** Servers and client agents that return with an old image of their disk. The seeds restore single hosts at random too. */
 import { describe, expect, test } from 'vitest';
-import { followEvents } from '../../../agent/server-client/event-feed.ts';
+import { followEvents } from '../../../agent/link/servers/event-feed.ts';
 import { everyEvent } from '../../../proto/filter/event-filter.ts';
 import type { StreamRecord } from '../../../proto/schema/event.ts';
-import { operationOf } from '../../server/fsm/kv/fixtures.ts';
+import { operationOf } from '../../server/state/fsm/kv/fixtures.ts';
 import type { SimDisk } from '../machine/disk.ts';
 import { WholeSystem } from './cluster.ts';
 import type { SystemHost } from './host.ts';

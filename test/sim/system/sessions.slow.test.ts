@@ -1,6 +1,6 @@
 /** Sessions and their locks while whole agents restart, stop and fail. */
 import { expect, test } from 'vitest';
-import { operationOf, sessionOf } from '../../server/fsm/kv/fixtures.ts';
+import { operationOf, sessionOf } from '../../server/state/fsm/kv/fixtures.ts';
 import { WholeSystem } from './cluster.ts';
 
 /** Each session holds the key with its name. */

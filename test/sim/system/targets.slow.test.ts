@@ -1,8 +1,8 @@
 /** Targets without an agent, checked by whole agents in virtual time. */
 
 import { expect, test } from 'vitest';
+import { forwarded } from '../../server/api/rpc/forwarded.ts';
 import { withoutProblems } from '../../server/fsm-harness.ts';
-import { forwarded } from '../../server/rpc/forwarded.ts';
 import { toldOf } from '../checkers/targets.ts';
 import { apply, callLeader, targetIntervalMs, targetOf } from './applying.ts';
 import { WholeSystem, type WholeSystemOptions } from './cluster.ts';

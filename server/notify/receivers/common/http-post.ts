@@ -1,5 +1,5 @@
 /** Sends notifications by HTTP. */
-import { NetworkError } from '../../../../proto/check-host.ts';
+import { NetworkError } from '../../../../proto/runtime/check-host.ts';
 import type { ReceiverConfig } from '../../../../proto/schema/notify/receivers.ts';
 import type { DeliveryResult, Notification } from '../../notification.ts';
 import type { ReceiverContext } from '../host.ts';

@@ -27,10 +27,10 @@ import {
   packBackup,
   type SavedFile,
   unpackBackup,
-} from '../../../../proto/store/backup-file.ts';
-import { writeArchive } from '../../../../proto/store/snapshot-archive.ts';
-import { snapshotBytes } from '../../../../proto/store/snapshot-file.ts';
-import { encodeState, viewState } from '../../../../server/fsm/snapshot.ts';
+} from '../../../../proto/runtime/store/backup-file.ts';
+import { writeArchive } from '../../../../proto/runtime/store/snapshot-archive.ts';
+import { snapshotBytes } from '../../../../proto/runtime/store/snapshot-file.ts';
+import { encodeState, viewState } from '../../../../server/state/fsm/snapshot.ts';
 import { rollcall } from '../harness.ts';
 
 const fixture = readFileSync(new URL('../../../fixtures/releases/1.0.0/server.backup', import.meta.url));

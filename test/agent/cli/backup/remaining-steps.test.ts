@@ -6,7 +6,7 @@ import { collectFiles } from '../../../../agent/cli/backup/collect-files.ts';
 import { FilePlan } from '../../../../agent/cli/backup/file-plan.ts';
 import { remainingSteps } from '../../../../agent/cli/backup/remaining-steps.ts';
 import { RestoredFiles } from '../../../../agent/cli/backup/restored-files.ts';
-import type { Backup } from '../../../../proto/store/backup-file.ts';
+import type { Backup } from '../../../../proto/runtime/store/backup-file.ts';
 import { freePort } from '../../../ports.ts';
 import { Terminal } from '../harness.ts';
 

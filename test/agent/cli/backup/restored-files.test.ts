@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Accounts } from '../../../../agent/cli/backup/accounts.ts';
 import { FilePlan } from '../../../../agent/cli/backup/file-plan.ts';
 import { RestoredFiles } from '../../../../agent/cli/backup/restored-files.ts';
-import type { Backup } from '../../../../proto/store/backup-file.ts';
+import type { Backup } from '../../../../proto/runtime/store/backup-file.ts';
 
 const isRoot = process.geteuid!() === 0;
 const accounts = new Accounts();

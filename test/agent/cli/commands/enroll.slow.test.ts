@@ -18,8 +18,8 @@ import { join } from 'node:path';
 import tls from 'node:tls';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { loadConfig } from '../../../../agent/config/load.ts';
-import { publicKeyOf } from '../../../../agent/daemon/own-certificate.ts';
-import { createCa, issueNodeCertificate } from '../../../../agent/enrollment/x509.ts';
+import { createCa, issueNodeCertificate } from '../../../../agent/link/enrollment/x509.ts';
+import { publicKeyOf } from '../../../../agent/run/daemon/own-certificate.ts';
 import { enrollmentByte, type Refusal } from '../../../../proto/enrollment/exchange.ts';
 import {
   fingerprintOf,
@@ -28,10 +28,10 @@ import {
   type Role,
 } from '../../../../proto/enrollment/join-token.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
+import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { dialTcp } from '../../../../proto/rpc/tcp.ts';
 import { type TlsMaterial, tlsNetwork } from '../../../../proto/rpc/tls.ts';
-import type { ParamsOf } from '../../../../proto/rpc.ts';
-import { EnrollmentExchanges } from '../../../../server/enrollment/exchanges.ts';
+import { EnrollmentExchanges } from '../../../../server/api/enrollment/exchanges.ts';
 import { silent } from '../../../server/fakes.ts';
 import { fakeAgent, rollcall } from '../harness.ts';
 import { replaceFlags } from '../replace-flags.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { startApi } from '../../http/harness.ts';
+import { startApi } from '../../api/http/harness.ts';
 import { fakeAgent, type Reply, rollcall, Terminal } from '../harness.ts';
 
 const polling = { timeout: 60_000 };

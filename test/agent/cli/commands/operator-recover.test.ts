@@ -2,10 +2,10 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { RealDisk } from '../../../../agent/host/disk.ts';
-import { folderLock } from '../../../../agent/host/folder-lock.ts';
-import { hostClock } from '../../../../proto/host-clock.ts';
-import { DataFolder } from '../../../../proto/store/data-dir.ts';
+import { folderLock } from '../../../../agent/run/daemon/folder-lock.ts';
+import { RealDisk } from '../../../../proto/runtime/disk/disk.ts';
+import { hostClock } from '../../../../proto/runtime/host-clock.ts';
+import { DataFolder } from '../../../../proto/runtime/store/data-dir.ts';
 import { SeededRandom } from '../../../sim/machine/random.ts';
 import { rollcall } from '../harness.ts';
 

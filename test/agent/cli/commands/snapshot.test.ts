@@ -2,10 +2,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
-import { RealDisk } from '../../../../agent/host/disk.ts';
-import { writeSnapshot } from '../../../../proto/store/snapshot-file.ts';
-import { encodeState, viewState } from '../../../../server/fsm/snapshot.ts';
-import { emptyState } from '../../../../server/fsm/state.ts';
+import { RealDisk } from '../../../../proto/runtime/disk/disk.ts';
+import { writeSnapshot } from '../../../../proto/runtime/store/snapshot-file.ts';
+import { encodeState, viewState } from '../../../../server/state/fsm/snapshot.ts';
+import { emptyState } from '../../../../server/state/fsm/state.ts';
 import { AgentHarness } from '../../agent-harness.ts';
 import { rollcall } from '../harness.ts';
 

@@ -6,12 +6,12 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { answerChallenge } from '../../../../agent/api/http/access/agent-proof.ts';
 import { apiOf } from '../../../../agent/cli/common-options.ts';
 import { linkLocalTokens } from '../../../../agent/cli/enrollment/local-tokens.ts';
 import { run } from '../../../../agent/cli/program.ts';
 import type { AgentConfig } from '../../../../agent/config/agent-config.ts';
-import { answerChallenge } from '../../../../agent/http/access/agent-proof.ts';
-import { startApi } from '../../http/harness.ts';
+import { startApi } from '../../api/http/harness.ts';
 import { fakeAgent, rollcall, Terminal } from '../harness.ts';
 
 const tokens = { 'operator.token': 'secret-of-the-operator', 'recovery.token': 'secret-for-recovery' };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import type { ApiHistory } from '../../../../agent/api/http/events/history-schemas.ts';
 import { formatHistory } from '../../../../agent/cli/output/format-history.ts';
-import type { ApiHistory } from '../../../../agent/http/events/history-schemas.ts';
 
 const startMs = Date.parse('2026-11-22T02:00:00.000Z');
 const at = (minutes: number) => new Date(startMs + minutes * 60_000).toISOString();

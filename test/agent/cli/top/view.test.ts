@@ -1,14 +1,14 @@
 import { stripVTControlCharacters } from 'node:util';
 import { expect, test } from 'vitest';
+import type { ClusterStatus, ServerState } from '../../../../agent/api/http/ui/cluster-status-schemas.ts';
 import { Api } from '../../../../agent/cli/http-api.ts';
 import { printable } from '../../../../agent/cli/output/own-sequences.ts';
 import { widthOf } from '../../../../agent/cli/output/width.ts';
 import { ClusterData } from '../../../../agent/cli/top/cluster-data.ts';
 import { TopView } from '../../../../agent/cli/top/view.ts';
-import type { ClusterStatus, ServerState } from '../../../../agent/http/ui/cluster-status-schemas.ts';
-import { countProblems } from '../../../../proto/problem-summary.ts';
 import type { ApiProblem } from '../../../../proto/schema/api/problem.ts';
 import type { ListedCheck, ListedNode, ListPage } from '../../../../proto/schema/lists.ts';
+import { countProblems } from '../../../../proto/text/problem-summary.ts';
 import { noProblems, problem } from '../../ui/problem.ts';
 import { fakeAgent } from '../harness.ts';
 

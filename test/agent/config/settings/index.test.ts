@@ -7,7 +7,7 @@ import { loadConfig } from '../../../../agent/config/load.ts';
 import { applyReloadable } from '../../../../agent/config/reload/config-diff.ts';
 import { keysAt } from '../../../../agent/config/schema.ts';
 import { allKeys } from '../../../../agent/config/settings/index.ts';
-import { startApi } from '../../http/harness.ts';
+import { startApi } from '../../api/http/harness.ts';
 
 function load(text: string) {
   const folder = mkdtempSync(join(tmpdir(), 'settings-'));

@@ -3,9 +3,9 @@
  * handshakes share one thread and time out, and their repetitions keep that thread busy for good.
  */
 import { ExpectedError } from '../../../../proto/errors.ts';
-import type { Clock, Timer } from '../../../../proto/host.ts';
-import { hostClock } from '../../../../proto/host-clock.ts';
 import type { RpcConnection } from '../../../../proto/rpc/client.ts';
+import type { Clock, Timer } from '../../../../proto/runtime/host.ts';
+import { hostClock } from '../../../../proto/runtime/host-clock.ts';
 
 const limits = {
   /** The attempts of this process that run at a time. */

@@ -1,7 +1,7 @@
 /** A process with thousands of light agents. Its argument is the first two bytes of their source addresses, such as `127.25`. */
 import { Socket, type TcpSocketConnectOpts } from 'node:net';
 import tls from 'node:tls';
-import type { Logger } from '../../../../proto/logger.ts';
+import type { Logger } from '../../../../proto/runtime/logger.ts';
 import type { CheckChange } from '../messages.ts';
 import { type EnrolledHost, enrollHost, enrollInBulk } from './enroll.ts';
 import { type LightAgent, type RemoteSettings, startLightAgent } from './light-agent.ts';

@@ -2,15 +2,15 @@
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { findRemoteCluster, requestEnrollment } from '../../../../agent/cli/enrollment/ask-servers.ts';
-import { loadAuthority } from '../../../../agent/daemon/authority.ts';
-import { selfSign } from '../../../../agent/enrollment/x509.ts';
+import { selfSign } from '../../../../agent/link/enrollment/x509.ts';
+import { loadAuthority } from '../../../../agent/run/daemon/authority.ts';
 import { hashSecret } from '../../../../proto/acl/secret.ts';
 import { parseJoinToken } from '../../../../proto/enrollment/join-token.ts';
-import { hostClock } from '../../../../proto/host-clock.ts';
-import { hostRandom } from '../../../../proto/host-random.ts';
 import { RemoteDialer } from '../../../../proto/remote/dialer.ts';
 import { connectRpc, makeRpcHost } from '../../../../proto/rpc/client.ts';
 import { serverNameOf, tlsNetwork } from '../../../../proto/rpc/tls.ts';
+import { hostClock } from '../../../../proto/runtime/host-clock.ts';
+import { hostRandom } from '../../../../proto/runtime/host-random.ts';
 
 export interface EnrolledHost {
   readonly node: string;

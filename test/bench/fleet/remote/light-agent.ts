@@ -1,35 +1,36 @@
 /**
  * A remote agent without checks that run, files, listeners, or timers that only look at the host. Everything that talks to the servers
- * is the product's own code, put together as in `agent/start/remote-cluster.ts`, so the servers have the same work as with a real agent.
+ * is the product's own code, put together as in `agent/run/start/remote-cluster.ts`, so the servers have the same work as with a real agent.
  */
-import { FleetWork } from '../../../../agent/fleet/fleet-work.ts';
-import { MemoryDisk } from '../../../../agent/host/memory-disk.ts';
+
+import { AntiEntropy } from '../../../../agent/link/journal/anti-entropy.ts';
+import { Journal } from '../../../../agent/link/journal/journal.ts';
+import { connectRemote } from '../../../../agent/link/remote/connect.ts';
+import { LinkHistory } from '../../../../agent/link/remote/link-history.ts';
+import { RemoteLink } from '../../../../agent/link/remote/remote-link.ts';
+import { ServerUrls } from '../../../../agent/link/remote/server-urls.ts';
+import { NodeIdCheck } from '../../../../agent/link/servers/node-id-check.ts';
+import { FleetWork } from '../../../../agent/local/fleet/fleet-work.ts';
 import { LocalState } from '../../../../agent/local/local-state.ts';
-import { connectRemote } from '../../../../agent/remote/connect.ts';
-import { LinkHistory } from '../../../../agent/remote/link-history.ts';
-import { RemoteLink } from '../../../../agent/remote/remote-link.ts';
-import { ServerUrls } from '../../../../agent/remote/server-urls.ts';
-import { NodeIdCheck } from '../../../../agent/server-client/node-id-check.ts';
-import { AntiEntropy } from '../../../../agent/sync/anti-entropy.ts';
-import { Journal } from '../../../../agent/sync/journal.ts';
-import { hostRandom } from '../../../../proto/host-random.ts';
-import type { Logger } from '../../../../proto/logger.ts';
-import { sleep } from '../../../../proto/notifier.ts';
 import { RemoteDialer } from '../../../../proto/remote/dialer.ts';
 import { makeRpcHost } from '../../../../proto/rpc/client.ts';
+import { remoteCompareIntervalMs } from '../../../../proto/rpc/sync-interval.ts';
 import { tcp } from '../../../../proto/rpc/tcp.ts';
+import { MemoryDisk } from '../../../../proto/runtime/disk/memory-disk.ts';
+import type { StoredValue } from '../../../../proto/runtime/host.ts';
+import { hostRandom } from '../../../../proto/runtime/host-random.ts';
+import type { Logger } from '../../../../proto/runtime/logger.ts';
+import { sleep } from '../../../../proto/runtime/tasks/notifier.ts';
+import { retryUntilDone } from '../../../../proto/runtime/tasks/tasks.ts';
 import type { AgentIdentity } from '../../../../proto/schema/journal.ts';
-import { remoteCompareIntervalMs } from '../../../../proto/sync-interval.ts';
-import { retryUntilDone } from '../../../../proto/tasks.ts';
 import { commandLevels, programVersion } from '../../../../proto/version.ts';
 import { checkIds, outputOf, serviceOf } from './checks.ts';
 import { QueueClock } from './connect-queue.ts';
 import type { EnrolledHost } from './enroll.ts';
-import type { StoredValue } from '../../../../proto/host.ts';
 
 /** `hostRandom().unit` calls OpenSSL for each number. */
 const random = { ...hostRandom(), unit: Math.random };
-/** As in `agent/start/remote-cluster.ts`. */
+/** As in `agent/run/start/remote-cluster.ts`. */
 const claimWaitMs = 1_500;
 
 /** `remote.urls` and `remote.failed_after`. */

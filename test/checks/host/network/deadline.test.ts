@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { unlessAborted, withinDeadline } from '../../../../checks/host/network/deadline.ts';
-import { NetworkError } from '../../../../proto/check-host.ts';
-import type { LightAbortSignal } from '../../../../proto/light-abort.ts';
+import { NetworkError } from '../../../../proto/runtime/check-host.ts';
+import type { LightAbortSignal } from '../../../../proto/runtime/tasks/light-abort.ts';
 
 const timedOut = () => new NetworkError('ETIMEDOUT', 'too late');
 const never = (signal: LightAbortSignal) => unlessAborted(signal, new Promise<never>(() => {}));

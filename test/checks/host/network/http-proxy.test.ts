@@ -7,7 +7,7 @@ import { hostHttp } from '../../../../checks/host/network/http.ts';
 import { type ProxyFor, proxyFromEnvironment } from '../../../../checks/host/network/http-proxy.ts';
 import { textOf } from '../../../../checks/output-buffer.ts';
 import { httpCheck } from '../../../../checks/types/http.ts';
-import { hostClock } from '../../../../proto/host-clock.ts';
+import { hostClock } from '../../../../proto/runtime/host-clock.ts';
 import type { SpecOf } from '../../../../proto/schema/definitions.ts';
 import { define } from '../../fakes.ts';
 import { context } from '../../real-host.ts';

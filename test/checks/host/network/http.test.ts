@@ -5,7 +5,7 @@ import { hostLookup, type Lookup } from '../../../../checks/host/dns/lookup.ts';
 import { unlessAborted } from '../../../../checks/host/network/deadline.ts';
 import { hostHttp } from '../../../../checks/host/network/http.ts';
 import { textOf } from '../../../../checks/output-buffer.ts';
-import type { HttpRequest } from '../../../../proto/check-host.ts';
+import type { HttpRequest } from '../../../../proto/runtime/check-host.ts';
 import {
   closedPort,
   closeServers,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { LookupError } from '../../../../checks/host/dns/name-servers.ts';
 import { networkError, timeoutError } from '../../../../checks/host/network/network-error.ts';
-import { NetworkError } from '../../../../proto/check-host.ts';
+import { NetworkError } from '../../../../proto/runtime/check-host.ts';
 
 const target = { host: '127.0.0.20', port: 9 };
 const nodeError = (code: string, message = code) => Object.assign(new Error(message), { code });

@@ -3,7 +3,7 @@ import { connect, type Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { afterAll, expect, test, vi } from 'vitest';
 import { chunksOf } from '../../../../checks/host/network/socket-chunks.ts';
-import { LightAbortController } from '../../../../proto/light-abort.ts';
+import { LightAbortController } from '../../../../proto/runtime/tasks/light-abort.ts';
 import { closeServers, tcpServer } from '../servers.ts';
 
 afterAll(closeServers);

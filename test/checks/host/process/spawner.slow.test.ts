@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { hostSpawner } from '../../../../checks/host/process/spawner.ts';
 import { textOf } from '../../../../checks/output-buffer.ts';
-import type { SpawnRequest, SpawnResult } from '../../../../proto/host.ts';
+import type { SpawnRequest, SpawnResult } from '../../../../proto/runtime/host.ts';
 import { inOwnSession, openFiles, pidsWith, sleepDuration, until } from '../../real-host.ts';
 
 const spawner = hostSpawner();

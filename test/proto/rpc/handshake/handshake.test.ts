@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { encode } from '../../../../proto/codec.ts';
+import { encode } from '../../../../proto/encoding/codec.ts';
 import { encodeFrame } from '../../../../proto/rpc/frames.ts';
 import {
   type HandshakeResult,

@@ -1,5 +1,5 @@
 /** Notifications for tests of receivers. */
-import { realReceiverHost } from '../../../../agent/daemon/receiver-host.ts';
+import { realReceiverHost } from '../../../../agent/run/daemon/receiver-host.ts';
 import type { ReceiverConfig } from '../../../../proto/schema/notify/receivers.ts';
 import type { Alert, DeliveryResult, Notification } from '../../../../server/notify/notification.ts';
 import { makeReceiver } from '../../../../server/notify/receivers/index.ts';

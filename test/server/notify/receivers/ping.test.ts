@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from 'vitest';
-import { realReceiverHost } from '../../../../agent/daemon/receiver-host.ts';
+import { realReceiverHost } from '../../../../agent/run/daemon/receiver-host.ts';
 import { ping } from '../../../../server/notify/receivers/ping.ts';
 import { closedPort, closeServers, httpServer } from '../../../checks/host/servers.ts';
 

@@ -3,18 +3,18 @@
  * looks at everything in one step. The long-lived one takes steps of a few keys. The histories of `test/sim/histories` get 14 more nodes for dependencies, bursts and outages.
  */
 import assert from 'node:assert/strict';
+import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
 import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
 import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
-import { runAtOnce } from '../../../../proto/slices/scheduler.ts';
-import type { CommandBody } from '../../../../server/fsm/command.ts';
-import { ChangeFeed, noChanges } from '../../../../server/fsm/problems/change-feed.ts';
-import { dueCommand } from '../../../../server/fsm/problems/deadlines.ts';
 import { Reconciler } from '../../../../server/notify/reconcile/reconcile.ts';
 import {
   notifiedOf,
   type ReceiverInput,
   type Reconciled,
 } from '../../../../server/notify/reconcile/types.ts';
+import type { CommandBody } from '../../../../server/state/fsm/command.ts';
+import { ChangeFeed, noChanges } from '../../../../server/state/fsm/problems/change-feed.ts';
+import { dueCommand } from '../../../../server/state/fsm/problems/deadlines.ts';
 import { AgentCommands, settingsOf, silenceCommand } from '../../../sim/histories/commands.ts';
 import { randomHistory } from '../../../sim/histories/random-history.ts';
 import { wallStartMs } from '../../../sim/machine/clock.ts';

@@ -1,8 +1,8 @@
 /** What notifications claim about durations, causes and severities. */
 import { expect, test } from 'vitest';
-import { runAtOnce } from '../../../../proto/slices/scheduler.ts';
-import { listProblems } from '../../../../server/fsm/problems/list.ts';
+import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
 import { notificationsOf } from '../../../../server/notify/explain.ts';
+import { listProblems } from '../../../../server/state/fsm/problems/list.ts';
 import { setCheck } from '../commands.ts';
 import { type Route, Scenario } from '../scenario.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { ChangeFeed, feedSizeMax } from '../../../../server/fsm/problems/change-feed.ts';
-import { feeds } from '../../../../server/fsm/problems/state.ts';
 import { reviewMs } from '../../../../server/notify/core.ts';
 import { costPerStep } from '../../../../server/notify/reconcile/steps.ts';
+import { ChangeFeed, feedSizeMax } from '../../../../server/state/fsm/problems/change-feed.ts';
+import { feeds } from '../../../../server/state/fsm/problems/state.ts';
 import { serviceOf } from '../../fsm-harness.ts';
 import { setCheck } from '../commands.ts';
 import { CoreHarness } from '../core-harness.ts';

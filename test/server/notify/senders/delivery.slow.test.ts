@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { forwarded } from '../../api/rpc/forwarded.ts';
 import { TestCluster, until } from '../../cluster.ts';
-import { forwarded } from '../../rpc/forwarded.ts';
-import { startSystem } from '../../self-monitoring/system.ts';
+import { startSystem } from '../../leader/self-monitoring/system.ts';
 import { setCheck } from '../commands.ts';
 import { TestReceivers, webhook } from '../receivers.ts';
 

@@ -1,9 +1,9 @@
 /** A cluster without receivers. A new leader judges the problems after every command and every second, from what is saved in Raft. */
 import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
-import type { CommandBody } from '../../../../server/fsm/command.ts';
+import { warningAnnouncements } from '../../../../server/leader/self-monitoring/warning-events.ts';
 import { NotifyCore } from '../../../../server/notify/core.ts';
-import { warningAnnouncements } from '../../../../server/self-monitoring/warning-events.ts';
-import { ProblemsHarness } from '../../fsm/problems/harness.ts';
+import type { CommandBody } from '../../../../server/state/fsm/command.ts';
+import { ProblemsHarness } from '../../state/fsm/problems/harness.ts';
 
 export class JudgedCluster extends ProblemsHarness {
   override apply(body: CommandBody): void {

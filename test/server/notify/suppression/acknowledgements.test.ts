@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import type { RpcPeer } from '../../../../proto/rpc.ts';
-import { acknowledgementsMax } from '../../../../server/fsm/problems/acknowledgements.ts';
-import { listProblems } from '../../../../server/fsm/problems/list.ts';
-import { encodeState, StateBuilder, viewState } from '../../../../server/fsm/snapshot.ts';
+import type { RpcPeer } from '../../../../proto/rpc/rpc.ts';
 import { ackUrl, isSigned } from '../../../../server/notify/ack-links.ts';
 import { acknowledgedBy } from '../../../../server/notify/suppression/suppression.ts';
+import { acknowledgementsMax } from '../../../../server/state/fsm/problems/acknowledgements.ts';
+import { listProblems } from '../../../../server/state/fsm/problems/list.ts';
+import { encodeState, StateBuilder, viewState } from '../../../../server/state/fsm/snapshot.ts';
 import { TestCluster, until } from '../../cluster.ts';
 import { checkOf, FsmHarness, put, turned } from '../../fsm-harness.ts';
 

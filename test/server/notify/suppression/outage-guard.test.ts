@@ -5,7 +5,7 @@ import {
   surveyOutages,
 } from '../../../../server/notify/suppression/outage-guard.ts';
 import { checkOf, FsmHarness, put, serviceOf } from '../../fsm-harness.ts';
-import { addRemote, remoteIdentityOf } from '../../liveness/remote-fixtures.ts';
+import { addRemote, remoteIdentityOf } from '../../leader/liveness/remote-fixtures.ts';
 
 class Fleet extends FsmHarness {
   readonly #revisions = new Map<string, number>();

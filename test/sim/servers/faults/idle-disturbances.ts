@@ -4,8 +4,8 @@
  * every server must answer reads.
  */
 import { isExpected } from '../../../../proto/errors.ts';
-import type { Rpc } from '../../../../proto/rpc.ts';
-import { majority } from '../../../../server/raft/quorum.ts';
+import type { Rpc } from '../../../../proto/rpc/rpc.ts';
+import { majority } from '../../../../server/raft/core/quorum.ts';
 import type { SeededRandom } from '../../machine/random.ts';
 import { readValue, registration } from '../client.ts';
 import type { ServerCluster } from '../cluster.ts';

@@ -1,6 +1,7 @@
 /** Calls to one server. Connects when there is no connection. */
-import type { Endpoint } from '../../../../proto/host.ts';
-import type { Rpc } from '../../../../proto/rpc.ts';
+
+import type { Rpc } from '../../../../proto/rpc/rpc.ts';
+import type { Endpoint } from '../../../../proto/runtime/host.ts';
 import type { SimConnection } from './rpc-connection.ts';
 import type { RpcClient, RpcNetwork } from './rpc-network.ts';
 

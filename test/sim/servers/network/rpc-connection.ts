@@ -17,7 +17,7 @@ import type {
   RpcPeer,
   RpcStreams,
   StreamMethod,
-} from '../../../../proto/rpc.ts';
+} from '../../../../proto/rpc/rpc.ts';
 import { type ChannelEnd, type ChannelEnvironment, ReliableChannel } from '../../machine/reliable-channel.ts';
 
 export interface ConnectionEnd extends ChannelEnd {

@@ -3,9 +3,9 @@
  * Raft must tolerate it.
  */
 import { ExpectedError } from '../../../../proto/errors.ts';
-import type { Endpoint } from '../../../../proto/host.ts';
-import type { RaftMessage, ServerId } from '../../../../proto/raft.ts';
+import type { RaftMessage, ServerId } from '../../../../proto/raft/raft.ts';
 import { dialTimeoutMs } from '../../../../proto/rpc/client.ts';
+import type { Endpoint } from '../../../../proto/runtime/host.ts';
 import type { SimHost } from '../../machine/host.ts';
 import type { SeededRandom } from '../../machine/random.ts';
 import {

@@ -1,0 +1,224 @@
+/** Reads the event log: `events` waits for new events, `read` ends with the newest one. */
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { LocalRecord } from '../../../proto/schema/local-event.ts';
+import { AgentList, type ConnectOptions, LogChangedError } from './agent-list.ts';
+import { CursorCommits } from './cursor-commits.ts';
+import { ConnectionError, reasonOf } from './errors.ts';
+import { follow } from './follow.ts';
+import { ReadPosition, type StartPosition } from './position.ts';
+import { type EventSelection, type Query, selectionQuery } from './query.ts';
+import { type GapRecord, isRewind, type LogRecord, parseRecord } from './records.ts';
+
+/** Options for following the event log. Without `after` and `cursor`, reading starts with the next new event. */
+export interface ListenOptions extends StartPosition {
+  /** An AbortSignal that stops reading. The `for await` loop then ends without an error. */
+  readonly signal?: AbortSignal;
+}
+
+export interface ReadOptions extends Omit<ListenOptions, 'cursor' | 'warnAfter'> {
+  /** Number of newest events to read. Use it instead of `after`. */
+  readonly last?: number;
+}
+
+/** The problems that are open at one offset of the event log. */
+export interface OpenProblems {
+  /** The `problem.opened` event of each problem, oldest first, with its current `To`, `Output` and `Suppressed`. */
+  readonly events: readonly HealthEvent[];
+  /** Pass `after` and `log` to `Client.events` to get every later change. */
+  readonly after: number;
+  readonly log: string;
+}
+
+const connectionLost: GapRecord = {
+  Gap: { From: 0, To: 0, Reason: 'the connection was lost, events in between are missing' },
+};
+
+export class Client {
+  readonly #agents: AgentList;
+  readonly #options: ConnectOptions;
+  #log = '';
+
+  constructor(agents: readonly string[], options: ConnectOptions) {
+    this.#agents = new AgentList(agents, options);
+    this.#options = options;
+  }
+
+  /** Id of the event log to which the offsets belong; '' before the first response. */
+  get log(): string {
+    return this.#log;
+  }
+
+  /**
+   * Yields events in order, and a `Gap` record where events are missing. Reconnects until the AbortSignal in the
+   * options aborts. Throws `RequestError` if the request is invalid.
+   */
+  async *events(options: ListenOptions = {}): AsyncGenerator<HealthEvent | GapRecord, void, undefined> {
+    for await (const record of this.records(options)) if (!('Position' in record)) yield record;
+  }
+
+  /** Yields the same as `events`, plus `Position` records, which say up to which offset a filtered stream has read. */
+  async *records(options: ListenOptions = {}): AsyncGenerator<LogRecord, void, undefined> {
+    const { signal } = options;
+    const position = new ReadPosition(options, this.#log);
+    const commits = this.#makeCommits(options);
+    const onOpen = (headers: Headers) => {
+      this.#noteLog(position, headers);
+      const start = headers.get('x-rollcall-offset');
+      if (start !== null) position.offset ??= Number(start);
+      commits?.begin(position.offset ?? 0, options.after === undefined);
+    };
+    const { retryMsMax } = this.#options;
+    try {
+      while (!signal?.aborted) {
+        const query = () => position.query();
+        const stream = follow<LogRecord>(this.#agents, '/v1/events/stream', query, {
+          signal,
+          retryMsMax,
+          onOpen,
+        });
+        try {
+          yield* deliver(stream, position, commits);
+        } catch (error) {
+          if (!(error instanceof LogChangedError)) throw error;
+          commits?.reset();
+          yield position.startNewLog();
+        }
+      }
+    } finally {
+      await commits?.end();
+    }
+  }
+
+  /**
+   * Yields the events up to the current end of the log. Without `after` and `last`, it starts at the oldest event.
+   * Throws `RequestError` for an invalid request or if the agents reach no server, and `ConnectionError` if no agent
+   * responds.
+   */
+  async *read(options: ReadOptions = {}): AsyncGenerator<HealthEvent | GapRecord, void, undefined> {
+    const { last, signal } = options;
+    const position = new ReadPosition(options, this.#log);
+    if (last === undefined) position.offset ??= 0;
+    const logEnd = new ReadPosition({}, '');
+    for (const record of await this.#page([['limit', '1']], logEnd, signal)) logEnd.advance(record);
+    let isOver = false;
+    while (!isOver && !signal?.aborted) {
+      const from = position.offset;
+      const isFirst = last !== undefined && from === undefined;
+      const query: Query = isFirst ? [['last', String(last)], ...position.query()] : position.query();
+      try {
+        for (const record of await this.#page(query, position, signal))
+          if (position.advance(record) && !('Position' in record)) yield record;
+        isOver = position.offset === from || (position.offset ?? 0) >= (logEnd.offset ?? 0);
+      } catch (error) {
+        if (!(error instanceof LogChangedError)) throw error;
+        yield position.startNewLog();
+      }
+    }
+  }
+
+  /**
+   * Returns the open problems that match the selection, and the position from which to follow them. Throws `RequestError` for an invalid
+   * request or if the servers have no leader, and `ConnectionError` if no agent responds.
+   */
+  async openProblems(
+    options: EventSelection & { readonly signal?: AbortSignal } = {},
+  ): Promise<OpenProblems> {
+    const position = new ReadPosition({}, '');
+    const records = await this.#page(
+      selectionQuery(options),
+      position,
+      options.signal,
+      '/v1/events/problems',
+    );
+    const last = records.at(-1);
+    if (last === undefined || !('Position' in last)) throw new ConnectionError('the response is incomplete');
+    return {
+      events: records.filter((record) => 'Offset' in record),
+      after: last.Position,
+      log: position.log,
+    };
+  }
+
+  /** Yields new events that the agent receives by gossip; needs no servers. Yields a gap after a lost connection. */
+  async *localEvents(
+    options: EventSelection & { readonly signal?: AbortSignal } = {},
+  ): AsyncGenerator<LocalRecord, void, undefined> {
+    const query = selectionQuery(options);
+    let opened = 0;
+    const stream = follow<LocalRecord>(this.#agents, '/v1/events/local/stream', () => query, {
+      signal: options.signal,
+      retryMsMax: this.#options.retryMsMax,
+      onOpen: () => {
+        opened += 1;
+      },
+    });
+    let reported = 1;
+    for await (const record of stream) {
+      if (opened > reported) yield connectionLost;
+      reported = opened;
+      yield record;
+    }
+  }
+
+  #makeCommits({ cursor }: StartPosition): CursorCommits | undefined {
+    if (cursor === undefined) return undefined;
+    const path = `/v1/events/cursors/${encodeURIComponent(cursor)}`;
+    return new CursorCommits(
+      (Offset) => this.#agents.put(path, { Offset }),
+      (message) => this.#options.onError?.(message),
+    );
+  }
+
+  #noteLog(position: ReadPosition, headers: Headers): void {
+    position.log = headers.get('x-rollcall-log') ?? position.log;
+    this.#log = position.log;
+  }
+
+  /**
+   * Fetches one page of `/v1/events`. Its last record is a `Position` record with the offset to continue from. Tries
+   * the next agent if a response is incomplete.
+   */
+  async #page(
+    query: Query,
+    position: ReadPosition,
+    signal: AbortSignal | undefined,
+    path = '/v1/events',
+  ): Promise<LogRecord[]> {
+    for (let attempt = 1; ; attempt++) {
+      const { headers, lines } = await this.#agents.open(path, query, signal);
+      this.#noteLog(position, headers);
+      const records: LogRecord[] = [];
+      try {
+        for await (const line of lines) records.push(parseRecord<LogRecord>(line));
+        return records;
+      } catch (error) {
+        this.#agents.useNext(error);
+        if (attempt >= this.#agents.count) throw new ConnectionError(reasonOf(error), { cause: error });
+      }
+    }
+  }
+}
+
+/**
+ * Yields records to the consumer, and acknowledges each record when the consumer asks for the next. It ends early if
+ * the process was paused so long that another subscriber may have taken over the cursor. The caller must then request
+ * the remaining records again.
+ */
+async function* deliver(
+  records: AsyncIterable<LogRecord>,
+  position: ReadPosition,
+  commits: CursorCommits | undefined,
+): AsyncGenerator<LogRecord, void, undefined> {
+  for await (const record of records) {
+    if (commits?.wasPaused) return;
+    if (!position.advance(record)) continue;
+    const offset = position.offset ?? 0;
+    if (isRewind(record)) {
+      commits?.reset();
+      commits?.begin(offset);
+    }
+    commits?.deliver(offset);
+    yield record;
+    commits?.markHandled(offset);
+  }
+}

@@ -1,0 +1,35 @@
+/** Schemas of the routes in `acl-login.ts`. */
+import { z } from 'zod';
+import { bindTypes, jwtConfig } from '../../../../proto/schema/acl.ts';
+import { count, text } from '../../../../proto/schema/api/fields.ts';
+import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
+
+export { authMethodBody, bindingRuleBody, loginBody } from './acl-login-bodies.ts';
+export { token } from './acl-schemas.ts';
+
+const indexes = { CreateIndex: count, ModifyIndex: count };
+
+export const listedMethod = z.object({
+  Name: text,
+  Type: z.literal('jwt'),
+  DisplayName: text.optional(),
+  Description: text.optional(),
+  MaxTokenTTL: text.optional().describe('Without it, tokens do not expire.'),
+  TokenLocality: text.optional(),
+  ...indexes,
+});
+export type ListedAuthMethod = JsonOf<typeof listedMethod>;
+
+export const method = listedMethod.extend({ Config: jwtConfig });
+export type AuthMethod = JsonOf<typeof method>;
+
+export const rule = z.object({
+  ID: text,
+  Description: text,
+  AuthMethod: text,
+  Selector: text.describe('A filter expression with `value.NAME` and `list.NAME`. Empty: every login.'),
+  BindType: z.enum(bindTypes),
+  BindName: text,
+  ...indexes,
+});
+export type BindingRule = JsonOf<typeof rule>;

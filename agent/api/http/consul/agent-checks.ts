@@ -1,0 +1,201 @@
+/** `/v1/agent/check…`: the checks of this host, and the TTL checks that API clients update. */
+
+import { ExpectedError } from '../../../../proto/errors.ts';
+import { checkFields } from '../../../../proto/filter/catalog-fields.ts';
+import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
+import { isRestrictedInApi, runsPrograms } from '../../../../proto/schema/definitions/runs-programs.ts';
+import type { CheckDefinition } from '../../../../proto/schema/definitions.ts';
+import { hideOwnSecrets } from '../../../../proto/text/redact.ts';
+import { parseBody, parseDefinition } from '../body.ts';
+import { error500 } from '../consul-errors.ts';
+import { filter } from '../openapi/parameters.ts';
+import type { ApiRequest } from '../request.ts';
+import { type ApiResponse, empty, json } from '../response.ts';
+import { defineRoutes, type Handler, type RouteContext } from '../route.ts';
+import type { ApiCheckRun } from './agent-checks-schemas.ts';
+import { applyFilter } from './filter-fields.ts';
+import { shapeLocalCheck, shapeRun } from './json-shapes.ts';
+import {
+  requireCheckUpdate,
+  requireCheckWrite,
+  requireOwnerWrite,
+  requireReplacedChecks,
+  withAliasToken,
+} from './local-access.ts';
+import type { ApiLocalCheck } from './row-schemas.ts';
+
+type Status = 'passing' | 'warning' | 'critical';
+
+const schemas = lazyImport(() => import('./agent-checks-schemas.ts'));
+
+const noteQuery = { note: 'Output of the check.' };
+const ownerRights =
+  'the token needs `service:write` for the service to which the check belongs, or `node:write` for this node if the check belongs to no service.';
+const updateRights =
+  'the token needs `check:write` for the id of the check. Alternatively, it needs `service:write` for the service to which the check belongs, or `node:write` for this node if the check belongs to no service.';
+
+export const agentCheckRoutes = defineRoutes(schemas, {
+  'GET /v1/agent/checks': {
+    summary: 'Returns the checks of this host, as a map from the id of each check to the check.',
+    access: { filtered: ['node:read', 'service:read'] },
+    rights:
+      'the response contains the checks of a service only if the token has `service:read` for that service, and the checks of the node only if it has `node:read` for this node.',
+    query: filter,
+    answer: 'checksById',
+    handler: list,
+  },
+  'PUT /v1/agent/check/register': {
+    summary:
+      'Registers a check on this host. The new check replaces an existing check with the same id. But if the existing check belongs to another service and does not come from `rollcall apply`, the request fails with status 400.',
+    access: { inHandler: ['node:write', 'service:write'] },
+    rights: `${ownerRights} The same rule applies to the check that is replaced. Replacing a check that comes from \`rollcall apply\` always needs \`node:write\`.`,
+    body: 'checkInput',
+    handler: persisted(register),
+  },
+  'PUT /v1/agent/check/deregister/{check_id}': {
+    summary: 'Deregisters a check.',
+    access: { inHandler: ['node:write', 'service:write'] },
+    rights: ownerRights,
+    handler: persisted(deregister),
+  },
+  'PUT /v1/agent/check/run/{check_id}': {
+    summary: 'Runs a check of this host at once, and returns the result.',
+    access: { inHandler: ['node:write', 'service:write', 'check:write'] },
+    rights: updateRights,
+    answer: 'checkRun',
+    handler: persisted(run),
+  },
+  'PUT /v1/agent/check/pass/{check_id}': {
+    summary: 'Sets a TTL check to passing.',
+    access: { inHandler: ['node:write', 'service:write', 'check:write'] },
+    rights: updateRights,
+    query: noteQuery,
+    handler: persisted(setTtlStatus('passing')),
+  },
+  'PUT /v1/agent/check/warn/{check_id}': {
+    summary: 'Sets a TTL check to warning.',
+    access: { inHandler: ['node:write', 'service:write', 'check:write'] },
+    rights: updateRights,
+    query: noteQuery,
+    handler: persisted(setTtlStatus('warning')),
+  },
+  'PUT /v1/agent/check/fail/{check_id}': {
+    summary: 'Sets a TTL check to critical.',
+    access: { inHandler: ['node:write', 'service:write', 'check:write'] },
+    rights: updateRights,
+    query: noteQuery,
+    handler: persisted(setTtlStatus('critical')),
+  },
+  'PUT /v1/agent/check/update/{check_id}': {
+    summary: 'Sets the status of a TTL check.',
+    access: { inHandler: ['node:write', 'service:write', 'check:write'] },
+    rights: updateRights,
+    body: 'ttlUpdate',
+    handler: persisted(update),
+  },
+});
+
+/**
+ * Wraps a handler so that it responds only after its change is on disk. Otherwise a crash could undo a change that the
+ * client believes is done.
+ */
+export function persisted<Body>(handler: Handler<Body>): Handler<Body> {
+  return async (request, context) => {
+    const response = await handler(request, context);
+    await context.saved();
+    return response;
+  };
+}
+
+async function list(
+  request: ApiRequest,
+  context: RouteContext,
+): Promise<ApiResponse<Record<string, ApiLocalCheck>>> {
+  const { facts, local, clock } = context;
+  const { access } = request;
+  const canRead = ({ serviceName }: { readonly serviceName: string }) =>
+    serviceName === '' ? access.allows('node:read', facts.node) : access.allows('service:read', serviceName);
+  const pending = context.config().pendingStatus;
+  const checks = local
+    .checks()
+    .filter(canRead)
+    .map((check) => shapeLocalCheck(check, facts.node, pending));
+  const selected = await applyFilter(request, clock, checks, checkFields);
+  return json(Object.fromEntries(selected.map((check) => [check.CheckID, check])));
+}
+
+async function register(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+  const definition = parseDefinition(request, (await schemas()).parseCheckDefinition);
+  rejectRestricted([definition], context);
+  const { serviceId } = definition;
+  if (serviceId !== '' && !context.local.services().some(({ id }) => id === serviceId)) {
+    throw error500(`ServiceID ${JSON.stringify(serviceId)} does not exist`, 'NOT_FOUND');
+  }
+  requireOwnerWrite(request.access, context, serviceId);
+  requireReplacedChecks(request.access, context, [definition]);
+  const hasNodeWrite = request.access.allows('node:write', context.facts.node);
+  context.local.registerCheck(withAliasToken(request, definition), { hasNodeWrite });
+  return empty();
+}
+
+/**
+ * Throws if a definition runs a program or reads containers, and `enable_script_checks` is off. Such checks let every
+ * API client run programs on this host or use its Unix sockets, so the operator must allow them explicitly.
+ */
+export function rejectRestricted(definitions: readonly CheckDefinition[], context: RouteContext): void {
+  const type = definitions.map(({ spec }) => spec.type).find(isRestrictedInApi);
+  if (type === undefined || context.config().enableScriptChecks) return;
+  const subject = runsPrograms(type) ? 'Scripts' : 'Container checks';
+  throw error500(
+    `${subject} are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true`,
+  );
+}
+
+/** Deregisters a check. Also succeeds for an unknown check, because clients that clean up may deregister twice. */
+function deregister(request: ApiRequest, context: RouteContext): ApiResponse {
+  const id = request.required('CheckID missing', 500);
+  requireCheckWrite(request, context, id);
+  context.local.deregisterCheck(id);
+  return empty();
+}
+
+/** Runs the check now. Consul has no such endpoint. */
+async function run(request: ApiRequest, context: RouteContext): Promise<ApiResponse<ApiCheckRun>> {
+  const id = request.required('CheckID missing', 500);
+  requireCheckUpdate(request, context, id);
+  const result = await context.local.runCheck(id);
+  if (result === 'unknown') throw unknownCheck(id);
+  if (result === 'not run') {
+    const message = `Check ${JSON.stringify(id)} cannot be run: it is a TTL or alias check, or was removed`;
+    throw new ExpectedError('BAD_REQUEST', message);
+  }
+  return json(shapeRun(id, result, context.config().pendingStatus));
+}
+
+function setTtlStatus(status: Status): Handler {
+  return (request, context) => updateTtl(request, context, status, request.get('note'));
+}
+
+async function update(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+  const { status, output } = await parseBody(request, (await schemas()).ttlUpdate);
+  if (!isStatus(status)) throw new ExpectedError('BAD_REQUEST', `Invalid check status: '${status}'`);
+  return updateTtl(request, context, status || 'passing', output);
+}
+
+function isStatus(status: string): status is Status | '' {
+  return ['', 'passing', 'warning', 'critical'].includes(status);
+}
+
+function updateTtl(request: ApiRequest, context: RouteContext, status: Status, output: string): ApiResponse {
+  const id = request.required('CheckID missing', 500);
+  requireCheckUpdate(request, context, id);
+  const result = context.local.updateTtl(id, status, hideOwnSecrets(output));
+  if (result === 'unknown') throw unknownCheck(id);
+  if (result === 'updated') return empty();
+  throw error500(`CheckID ${JSON.stringify(id)} does not have associated TTL`);
+}
+
+function unknownCheck(id: string): ExpectedError {
+  const advice = 'Ensure that the check ID is passed, not the check name.';
+  return new ExpectedError('NOT_FOUND', `Unknown check ID ${JSON.stringify(id)}. ${advice}`);
+}

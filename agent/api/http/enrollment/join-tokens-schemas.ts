@@ -1,0 +1,32 @@
+/** Schemas of the routes in `join-tokens.ts`. */
+
+import { z } from 'zod';
+import { roles } from '../../../../proto/enrollment/join-token.ts';
+import { servicePatterns } from '../../../../proto/schema/api/allowed-services.ts';
+import { text } from '../../../../proto/schema/api/fields.ts';
+import { joinToken } from '../../../../proto/schema/api/join-tokens.ts';
+import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
+import { duration } from '../../../../proto/schema/definitions/duration.ts';
+import { joinTokenMsMax, siteName } from '../../../../proto/schema/rpc/enrollment.ts';
+
+export const joinTokenBody = z.strictObject({
+  role: z.enum(roles),
+  ttl: duration.refine(
+    (ms) => ms >= 1_000 && ms <= joinTokenMsMax,
+    'must be between 1s and 8784h (366 days)',
+  ),
+  max_uses: z.int().min(1, 'must be at least 1; leave it out for any number of hosts').optional(),
+  description: text.max(256).default(''),
+  services: servicePatterns
+    .unwrap()
+    .optional()
+    .describe(
+      'Patterns for the services that its hosts may register. Default: any, or none for the role `remote`.',
+    ),
+  site: siteName.optional().describe('The site of its hosts. Only for the role `remote`. Default: none.'),
+});
+
+export const createdJoinToken = joinToken.extend({
+  Token: text.describe('For `rollcall enroll`; shown only here.'),
+});
+export type CreatedJoinToken = JsonOf<typeof createdJoinToken>;

@@ -1,0 +1,31 @@
+/** Schemas of the routes in `event-routes.ts`. */
+import { z } from 'zod';
+import { count, text } from '../../../../proto/schema/api/fields.ts';
+import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
+import { healthEvent } from '../../../../proto/schema/event.ts';
+import { catalogService, check, node } from '../consul/row-schemas.ts';
+
+export const event = healthEvent.meta({ id: 'Event' });
+
+export const snapshot = z.object({
+  Offset: count,
+  Log: text,
+  Nodes: z.array(node.extend({ State: text, Life: count })),
+  Services: z.array(catalogService),
+  Checks: z.array(check),
+});
+export type ApiSnapshot = JsonOf<typeof snapshot>;
+
+export const foundEvents = z.object({
+  Events: z
+    .array(z.object({ Event: event, CheckName: text.describe("The name that the check has now, or ''.") }))
+    .describe('Newest first.'),
+  Before: count.describe(
+    'The `before` of the request for older events; 0 if there are none. With `filter` or `q`, one request examines at most 10,000 events.',
+  ),
+  Since: text.describe("Time back to which the log was searched; '' if that is its very first event."),
+  Gaps: z.array(z.object({ From: count, To: count, Reason: text })).describe('All gaps of the log.'),
+  Offset: count.describe('Of the last event of the log.'),
+  Log: text,
+});
+export type ApiFoundEvents = JsonOf<typeof foundEvents>;

@@ -1,0 +1,146 @@
+/** `/v1/events…`: the event log, and a snapshot of the catalog to start from. */
+
+import { filterSliced, mapSliced } from '../../../../proto/runtime/slices/lists.ts';
+import { runSliced, type Work } from '../../../../proto/runtime/slices/scheduler.ts';
+import { shapeCatalogService, shapeCheck, shapeNode } from '../../../../proto/schema/consul-shapes.ts';
+import type { HealthEvent } from '../../../../proto/schema/event.ts';
+import { Calendar } from '../../../../proto/text/period.ts';
+import { readHeaders, readOptions } from '../consul/blocking-query.ts';
+import { eventFilter } from '../openapi/parameters.ts';
+import type { ApiRequest } from '../request.ts';
+import { type ApiResponse, json } from '../response.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
+import { pageEventsMax, pageResponse, pollEvents } from './event-long-poll.ts';
+import { parseEventFilter, parseOffset } from './event-request.ts';
+import type { ApiFoundEvents, ApiSnapshot } from './event-routes-schemas.ts';
+import { streamEvents } from './event-stream.ts';
+import { indexTimeoutMs } from './history.ts';
+import { timeOf } from './periods.ts';
+
+const positionQuery = {
+  after: 'Offset of the last event that you have read. The response begins with the next event.',
+  last: 'Begin with this number of the newest events. Use it instead of `after`.',
+  log: 'Id of the event log to which your offset belongs, from the response header `X-Rollcall-Log`.',
+};
+
+export const eventRoutes = defineRoutes(() => import('./event-routes-schemas.ts'), {
+  'GET /v1/events': {
+    summary:
+      'Returns events from the event log, oldest first. To get the next events, pass the value of the response header `X-Rollcall-Offset` as the parameter `after` of your next request.',
+    access: { filtered: ['node:read', 'service:read'] },
+    query: {
+      ...positionQuery,
+      wait: 'If there is no new event, wait at most this long for one.',
+      limit: 'Maximum number of events.',
+      ...eventFilter,
+    },
+    answer: 'event[]',
+    handler: pollEvents,
+  },
+  'GET /v1/events/stream': {
+    summary:
+      'Keeps the connection open, and sends events as they happen: as JSON lines, as server-sent events, or over a WebSocket.',
+    access: { filtered: ['node:read', 'service:read'] },
+    query: {
+      ...positionQuery,
+      cursor: 'Continue after the acknowledged offset of this cursor.',
+      warn_after:
+        'Sets how long an event may wait for the cursor before the servers warn: a duration, or `never`. A new cursor has `5m`.',
+      ...eventFilter,
+    },
+    answer: 'application/x-ndjson',
+    handler: streamEvents,
+  },
+  'GET /v1/events/search': {
+    summary: 'Searches the whole event log, and returns the newest events that match.',
+    access: { filtered: ['node:read', 'service:read'] },
+    query: {
+      ...eventFilter,
+      q: 'Only events that contain all of these words, in their names, their kind or their output.',
+      since: 'Only events that were written at this time or later, such as `2026-11-01T03:00:00Z`.',
+      before: 'Only events before this offset.',
+      after: 'Only events after this offset.',
+      limit: 'Maximum number: at most 1,000; default 100.',
+    },
+    answer: 'foundEvents',
+    handler: search,
+  },
+  'GET /v1/events/snapshot': {
+    summary:
+      'Returns the current catalog, together with the offset (the sequence number) of the last event that this catalog reflects. A program can load the catalog, and then follow the events after that offset.',
+    access: { filtered: ['node:read', 'service:read'] },
+    answer: 'snapshot',
+    handler: snapshot,
+  },
+  'GET /v1/events/problems': {
+    summary:
+      'Returns one `problem.opened` event for each current problem, such as a failing check or a failed host. The fields `To`, `Output` and `Suppressed` have their current values, not those from when the problem began. To follow later changes, pass the value of the response header `X-Rollcall-Offset` as the parameter `after` of `/v1/events/stream`. The request fails while the servers have no leader.',
+    access: { filtered: ['node:read', 'service:read'] },
+    query: eventFilter,
+    answer: 'event[]',
+    handler: openProblems,
+  },
+});
+
+const searchLimitDefault = 100;
+
+async function search(
+  request: ApiRequest,
+  { rpc, clock }: RouteContext,
+): Promise<ApiResponse<ApiFoundEvents>> {
+  const offsetOf = (name: string) => parseOffset(request.single(name) || '0', name);
+  const sinceWallMs = timeOf(request, 'since', new Calendar('UTC'), clock.wallMs());
+  const params = {
+    filter: parseEventFilter(request),
+    text: request.get('q'),
+    after: offsetOf('after'),
+    before: offsetOf('before') || null,
+    ...(sinceWallMs !== null && { sinceWallMs }),
+    limit: Math.min(pageEventsMax, request.count('limit', 1) ?? searchLimitDefault),
+  };
+  const found = await rpc.call('events.search', params, { timeoutMs: indexTimeoutMs });
+  return json({
+    Events: found.events.map(({ event, checkName }) => ({ Event: event, CheckName: checkName })),
+    Before: found.before,
+    Since: found.since,
+    Gaps: found.gaps.map(({ from, to, reason }) => ({ From: from, To: to, Reason: reason })),
+    Offset: found.offset,
+    Log: found.logId,
+  });
+}
+
+/**
+ * Returns the whole catalog as of one event offset. A client that has missed events reads this snapshot, and then
+ * follows the events after that offset.
+ */
+async function snapshot(
+  request: ApiRequest,
+  { rpc, config, catalog, clock }: RouteContext,
+): Promise<ApiResponse<ApiSnapshot>> {
+  const { mode, maxStaleMs } = readOptions(request);
+  const query = { of: 'all' } as const;
+  const { rows, ...metadata } = await rpc.call('catalog.query', { query, mode, maxStaleMs });
+  function* shape(): Work<ApiSnapshot> {
+    const nodes = new Map(rows.nodes.map((row) => [row.name, row]));
+    const services = yield* filterSliced(rows.services, ({ node }) => nodes.has(node));
+    const { pendingStatus } = config();
+    return {
+      Offset: metadata.offset,
+      Log: metadata.logId,
+      Nodes: yield* mapSliced(rows.nodes, (row) => ({ ...shapeNode(row), State: row.state, Life: row.life })),
+      Services: yield* mapSliced(services, (row) => shapeCatalogService(row, nodes.get(row.node)!)),
+      Checks: yield* mapSliced(rows.checks, (row) => shapeCheck(row, pendingStatus)),
+    };
+  }
+  const body = await catalog.encode(request, rows, () => runSliced(clock, shape()));
+  return json<ApiSnapshot>(body, readHeaders(metadata, mode, request));
+}
+
+/** Returns the open problems as events, in the format of `/v1/events`. A subscriber then follows `problem.*` after the returned offset. */
+async function openProblems(
+  request: ApiRequest,
+  { rpc }: RouteContext,
+): Promise<ApiResponse<readonly HealthEvent[]>> {
+  const { events, offset, logId } = await rpc.call('problems.opened', { filter: parseEventFilter(request) });
+  return pageResponse(request, events, logId, offset);
+}

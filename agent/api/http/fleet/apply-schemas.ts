@@ -1,0 +1,76 @@
+/** Schemas of the routes in `apply.ts`. */
+
+import { z } from 'zod';
+import { ExpectedError } from '../../../../proto/errors.ts';
+import { count, text } from '../../../../proto/schema/api/fields.ts';
+import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
+import { appliedKinds } from '../../../../proto/schema/constants.ts';
+import { parseUntrusted } from '../../../../proto/schema/parse-untrusted.ts';
+
+const list = z.array(z.unknown()).optional();
+
+export const definitions = z
+  .strictObject({
+    fleet_checks: list,
+    targets: list,
+    cron_jobs: list,
+    notify: z
+      .unknown()
+      .optional()
+      .describe(
+        'The block `notify` of the configuration, in which `(hidden)` stands for a stored secret. The text `files` removes the applied block.',
+      ),
+  })
+  .describe(
+    'As a file for `rollcall apply`, without templates and defaults. The servers validate the items.',
+  );
+export type ApiDefinitions = JsonOf<typeof definitions>;
+
+/** Validates the outer shape of the body of `PUT /v1/apply`. Throws BAD_REQUEST. */
+export function parseDefinitions(body: unknown): ApiDefinitions {
+  const { data, error } = parseUntrusted(definitions, body);
+  if (data !== undefined) return data;
+  const { path, message } = error.issues[0]!;
+  throw new ExpectedError('BAD_REQUEST', `Invalid ${path.join('.') || 'body'}: ${message}`);
+}
+
+const hostList = z.object({ Count: count, Names: z.array(text).describe('The first 20.') });
+
+const change = z.object({
+  Action: z.enum(['add', 'change', 'remove']),
+  Kind: z.enum(appliedKinds),
+  Name: text,
+  Before: z.unknown().describe('The stored definition, or null.'),
+  After: z.unknown(),
+  Hosts: hostList
+    .extend({
+      Gaining: hostList.describe('The hosts that get the check.'),
+      Losing: hostList.describe('The hosts that no longer run the check.'),
+    })
+    .nullable()
+    .describe('Of a fleet check: the hosts that it selects, before or after the change.'),
+});
+
+export const applied = z.object({
+  Changes: z.array(change),
+  Unchanged: count,
+  Warnings: z.array(text).describe('Definitions that select no host, or that hosts refuse.'),
+  Rerouted: z
+    .object({
+      Count: count,
+      Problems: z
+        .array(
+          z.object({
+            Node: text,
+            ServiceName: text,
+            CheckID: text,
+            Before: z.array(text),
+            After: z.array(text),
+          }),
+        )
+        .describe('The first 100, each with the names of its receivers.'),
+    })
+    .describe('The open problems that the new `notify` routes to other receivers.'),
+  Offset: count.describe('Of the event `definitions.applied`; 0 if nothing was written.'),
+});
+export type ApiApplyResult = JsonOf<typeof applied>;

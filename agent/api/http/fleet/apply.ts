@@ -1,0 +1,149 @@
+/**
+ * `/v1/apply`: stores and reads the definitions of `rollcall apply`. These are fleet checks (checks for many hosts),
+ * targets (nodes without an agent, which other agents check) and cron jobs.
+ */
+import type { IncomingMessage } from 'node:http';
+import { ExpectedError } from '../../../../proto/errors.ts';
+import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
+import { fleetKinds } from '../../../../proto/schema/constants.ts';
+import type { FleetChange, HostList } from '../../../../proto/schema/rpc/fleet.ts';
+import { decodeJsonBody, readBody } from '../body.ts';
+import type { ApiRequest } from '../request.ts';
+import { type ApiResponse, json } from '../response.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
+import type { ApiApplyResult, ApiDefinitions } from './apply-schemas.ts';
+
+const schemas = lazyImport(() => import('./apply-schemas.ts'));
+
+/**
+ * Maximum size of the request body. The servers store at most 6 MiB of definitions, but they do not count the
+ * whitespace of the JSON, so the body may be larger.
+ */
+const bodyBytesMax = 16 * 1024 * 1024;
+/** The keys and values of definitions take more than four bytes on average, so valid bodies reach their size limit first. */
+const bodyValuesMax = bodyBytesMax / 4;
+/**
+ * Timeout of the RPC call. It is long because the leader may have to validate thousands of definitions in time slices.
+ */
+const timeoutMs = 25_000;
+
+export const applyRoutes = defineRoutes(schemas, {
+  'PUT /v1/apply': {
+    summary:
+      'Stores definitions on the servers, as `rollcall apply` does. A definition describes a fleet check (a check that many hosts run), a target (a website or device without an agent), a cron job, a receiver of notifications or another key of `notify`. Either all definitions of the request are stored, or none.',
+    access: 'operator:write',
+    query: {
+      'dry-run': 'Only report what would change.',
+      prune:
+        'Remove the stored definitions that the body does not have. A body without `notify` keeps the applied `notify`.',
+      by: 'Name of the author, which is recorded in the event `definitions.applied`.',
+    },
+    body: 'definitions',
+    answer: 'applied',
+    handler: apply,
+    streams: true,
+  },
+  'GET /v1/apply': {
+    summary:
+      'Returns all definitions that `rollcall apply` has stored. The secrets in `notify` are hidden. Checks may contain passwords, so reading them requires a write permission.',
+    access: 'operator:write',
+    answer: 'definitions',
+    handler: list,
+  },
+  'DELETE /v1/apply': {
+    summary:
+      'Removes single definitions, as `rollcall remove` does. A name that is not stored is skipped, and is reported in `Warnings`.',
+    access: 'operator:write',
+    query: {
+      kind: '`fleet_checks`, `targets` or `cron_jobs`.',
+      name: 'Name of a target or cron job, or id of a fleet check. It can be given up to 100 times.',
+      'dry-run': 'Only report what would be removed.',
+      by: 'Name of the author, for the event `definitions.applied`.',
+    },
+    answer: 'applied',
+    handler: remove,
+  },
+});
+
+async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiApplyResult>> {
+  const bytes = await readBody(request.stream as IncomingMessage, bodyBytesMax);
+  const body = (await schemas()).parseDefinitions(decodeJsonBody(bytes, bodyValuesMax));
+  const definitions = fleetKinds.flatMap((kind) =>
+    (body[kind] ?? []).map((definition) => ({ kind, source: JSON.stringify(definition) })),
+  );
+  const [prune, dryRun] = [request.flag('prune'), request.flag('dry-run')];
+  const hasNoList = fleetKinds.every((kind) => body[kind] === undefined);
+  if (prune && hasNoList && body.notify === undefined) {
+    const text = 'prune without any list would remove everything: if that is intended, write `targets: []`';
+    throw new ExpectedError('BAD_REQUEST', text);
+  }
+  const params = {
+    definitions,
+    ...(body.notify !== undefined && { notify: JSON.stringify(body.notify) }),
+    ...(hasNoList && { isOnlyNotify: true }),
+    prune,
+    dryRun,
+    by: request.get('by'),
+  };
+  const { changes, unchanged, warnings, rerouted, offset } = await rpc.call('fleet.put', params, {
+    timeoutMs,
+  });
+  const Problems = rerouted.problems.map(({ node, service, check, before, after }) => ({
+    Node: node,
+    ServiceName: service,
+    CheckID: check,
+    Before: before,
+    After: after,
+  }));
+  return json({
+    Changes: changes.map(changeJson),
+    Unchanged: unchanged,
+    Warnings: warnings,
+    Rerouted: { Count: rerouted.count, Problems },
+    Offset: offset,
+  });
+}
+
+async function remove(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiApplyResult>> {
+  const kind = fleetKinds.find((each) => each === request.get('kind'));
+  if (kind === undefined)
+    throw new ExpectedError('BAD_REQUEST', `Invalid kind: it must be one of ${fleetKinds.join(', ')}`);
+  const names = request.all('name');
+  if (names.length === 0) throw new ExpectedError('BAD_REQUEST', 'Missing name');
+  const params = { kind, names, dryRun: request.flag('dry-run'), by: request.get('by') };
+  const { changes, warnings, offset } = await rpc.call('fleet.remove', params, { timeoutMs });
+  return json({
+    Changes: changes.map(changeJson),
+    Unchanged: 0,
+    Warnings: warnings,
+    Rerouted: { Count: 0, Problems: [] },
+    Offset: offset,
+  });
+}
+
+const hostsJson = ({ count, names }: HostList) => ({ Count: count, Names: names });
+
+function changeJson({ kind, name, before, after, hosts }: FleetChange): ApiApplyResult['Changes'][number] {
+  return {
+    Action: before === null ? 'add' : after === null ? 'remove' : 'change',
+    Kind: kind,
+    Name: name,
+    Before: JSON.parse(before ?? 'null'),
+    After: JSON.parse(after ?? 'null'),
+    Hosts: hosts && {
+      ...hostsJson(hosts),
+      Gaining: hostsJson(hosts.gaining),
+      Losing: hostsJson(hosts.losing),
+    },
+  };
+}
+
+async function list(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiDefinitions>> {
+  const { definitions, notify } = await rpc.call('fleet.list', {});
+  const ofKind = (wanted: string) =>
+    definitions.filter(({ kind }) => kind === wanted).map(({ source }) => JSON.parse(source));
+  return json({
+    ...Object.fromEntries(fleetKinds.map((kind) => [kind, ofKind(kind)])),
+    ...(notify !== '' && { notify: JSON.parse(notify) }),
+  });
+}

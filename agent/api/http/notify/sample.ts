@@ -1,0 +1,33 @@
+/** `/v1/notify/test`: lets the leader send a sample, because the secrets of applied receivers do not leave the servers. */
+import { ExpectedError } from '../../../../proto/errors.ts';
+import { json } from '../response.ts';
+import { defineRoutes } from '../route.ts';
+
+/** Longer than the 20 s for which the leader waits for the receiver. */
+const timeoutMs = 25_000;
+
+export const sampleRoutes = defineRoutes(() => import('../../../../proto/schema/api/notify.ts'), {
+  'PUT /v1/notify/test': {
+    summary:
+      'Makes the leader send a sample notification to a receiver, and returns the answers of the receiver.',
+    access: 'operator:write',
+    query: {
+      receiver: 'Name of the receiver.',
+      severity: '`critical`, `warning` (the default) or `info`.',
+      resolve: 'Also send that the problem is over.',
+      by: 'Name of the author, for the text of the sample.',
+    },
+    answer: 'sampleResult[]',
+    handler: async (request, { rpc }) => {
+      const severity = request.get('severity') || 'warning';
+      if (severity !== 'critical' && severity !== 'warning' && severity !== 'info')
+        throw new ExpectedError('BAD_REQUEST', 'Invalid severity: must be critical, warning or info');
+      const params = {
+        receiver: request.get('receiver'),
+        resolve: request.flag('resolve'),
+        by: request.get('by'),
+      };
+      return json((await rpc.call('notify.test', { ...params, severity }, { timeoutMs })).results);
+    },
+  },
+});

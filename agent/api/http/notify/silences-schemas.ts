@@ -1,0 +1,44 @@
+/** Schemas of the routes in `silences.ts`. */
+import { z } from 'zod';
+import { count, optionalText, text } from '../../../../proto/schema/api/fields.ts';
+import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
+import { duration } from '../../../../proto/schema/definitions/duration.ts';
+import { silenceMsMax } from '../../../../proto/schema/rpc/silences.ts';
+
+export const silenceBody = z.strictObject({
+  node: optionalText,
+  service: optionalText,
+  check: optionalText,
+  tag: optionalText,
+  labels: z.record(z.string(), z.string()).default({}),
+  by: optionalText,
+  reason: optionalText,
+  for: duration.refine((ms) => ms >= 1_000 && ms <= silenceMsMax, 'must be between 1s and 8784h (366 days)'),
+  start: optionalText,
+  cron: optionalText,
+  timezone: optionalText,
+  end: optionalText,
+});
+
+export const silence = z.object({
+  ID: text,
+  Node: text,
+  Service: text,
+  Check: text,
+  Tag: text,
+  Labels: z.record(z.string(), text),
+  By: text,
+  ByHost: text.optional().describe('The name of the host, if a host has silenced itself.'),
+  Reason: text,
+  Start: text,
+  For: text,
+  Cron: text,
+  Timezone: text,
+  End: text,
+  ActiveUntil: text.describe("End of the silence that applies now, or ''."),
+  Next: text.describe("Start of the next one, or ''."),
+});
+export type ApiSilence = JsonOf<typeof silence>;
+
+export const addedSilence = silence.extend({ Nodes: count, Checks: count });
+export type AddedSilence = JsonOf<typeof addedSilence>;

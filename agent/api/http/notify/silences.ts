@@ -1,0 +1,150 @@
+/**
+ * `/v1/silences`: lists, adds and removes silences. A silence suppresses the notifications of matching failures for
+ * some time.
+ */
+
+import { requireSilencing, silencePermissions } from '../../../../proto/acl/on-call.ts';
+import { ExpectedError } from '../../../../proto/errors.ts';
+import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
+import type { SilenceDraft, SilenceStatus } from '../../../../proto/schema/rpc/silences.ts';
+import { formatDuration } from '../../../../proto/text/duration.ts';
+import { isoTime } from '../../../../proto/text/iso-time.ts';
+import { makeUuid } from '../../../../proto/text/uuid.ts';
+import { parseBody } from '../body.ts';
+import type { ApiRequest } from '../request.ts';
+import { type ApiResponse, empty, json } from '../response.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
+import type { AddedSilence, ApiSilence } from './silences-schemas.ts';
+
+const schemas = lazyImport(() => import('./silences-schemas.ts'));
+
+/** A host may silence itself with `node:write`. The servers decide whether a silence is within that right. */
+const changeAccess = { inHandler: [...silencePermissions, 'node:write'] } as const;
+
+export const silenceRoutes = defineRoutes(schemas, {
+  'GET /v1/silences': {
+    summary:
+      'Lists all silences. A silence is a rule that stops the notifications about certain nodes or checks for a limited time.',
+    access: 'operator:read',
+    answer: 'silence[]',
+    handler: list,
+  },
+  'GET /v1/agent/silences': {
+    summary: 'Lists the silences that this host has added for itself.',
+    access: 'node:write',
+    answer: 'silence[]',
+    handler: listOwn,
+  },
+  'PUT /v1/silences': {
+    summary:
+      'Creates a silence. While the silence lasts, nobody is notified of the failures that it matches.',
+    access: changeAccess,
+    body: 'silenceBody',
+    answer: 'addedSilence',
+    handler: add,
+  },
+  'DELETE /v1/silences/{id}': {
+    summary:
+      'Ends a silence, which is a rule that temporarily stops certain notifications. rollcall then sends notifications about the matching failures again.',
+    access: changeAccess,
+    handler: remove,
+  },
+});
+
+async function list(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiSilence[]>> {
+  const { silences } = await rpc.call('silence.list', {});
+  return json(silences.map(silenceJson));
+}
+
+async function listOwn(
+  _request: ApiRequest,
+  { rpc, facts }: RouteContext,
+): Promise<ApiResponse<ApiSilence[]>> {
+  const { silences } = await rpc.call('silence.list', { host: facts.node });
+  return json(silences.map(silenceJson));
+}
+
+/** Adds a silence. `Nodes` and `Checks` in the response count the nodes and checks that it currently matches. */
+async function add(request: ApiRequest, context: RouteContext): Promise<ApiResponse<AddedSilence>> {
+  requireChange(request, context);
+  const silence = await parseSilence(request, context);
+  const { silence: stored, nodes, checks } = await context.rpc.call('silence.put', { silence });
+  return json({ ...silenceJson(stored), Nodes: nodes, Checks: checks });
+}
+
+async function remove(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
+  requireChange(request, context);
+  await context.rpc.call('silence.remove', { id: request.required('Missing silence id') });
+  return empty();
+}
+
+function requireChange({ access }: ApiRequest, { facts }: RouteContext): void {
+  if (!access.allows('node:write', facts.node)) requireSilencing(access);
+}
+
+async function parseSilence(request: ApiRequest, { random, rpc }: RouteContext): Promise<SilenceDraft> {
+  const {
+    by,
+    reason,
+    for: durationMs,
+    start,
+    cron,
+    timezone,
+    end,
+    ...match
+  } = await parseBody(request, (await schemas()).silenceBody);
+  const { labels, ...names } = match;
+  if ([...Object.values(names), ...Object.values(labels)].every((pattern) => pattern === '')) {
+    throw invalid('Node: name a Node, Service, Check, Tag or Labels; `*` stands for all');
+  }
+  if (by === '') throw invalid('By: who wants the silence?');
+  if (reason === '') throw invalid('Reason: others need to know it');
+  if (cron === '' && (timezone !== '' || end !== '')) throw invalid('Cron: Timezone and End need it');
+  const startWallMs = timeOf('Start', start);
+  const endWallMs = timeOf('End', end);
+  const lastWallMs = cron === '' && startWallMs !== null ? startWallMs + durationMs : endWallMs;
+  // Ask the servers for the time, because the clock of this host may be wrong.
+  if (lastWallMs !== null && lastWallMs <= (await rpc.call('leader.time', {})).wallMs)
+    throw invalid('For: the silence would be over already');
+  return {
+    id: makeUuid(random).slice(0, 8),
+    by,
+    reason,
+    match,
+    startWallMs,
+    durationMs: Math.round(durationMs),
+    recurring: cron === '' ? null : { cron, timezone: timezone || 'UTC', endWallMs },
+  };
+}
+
+function timeOf(name: string, text: string): number | null {
+  if (text === '') return null;
+  const wallMs = Date.parse(text);
+  if (wallMs >= 0 && /^\d{4}-\d\d-\d\dT.*(Z|[+-]\d\d:\d\d)$/.test(text)) return wallMs;
+  throw invalid(`${name}: it must be a time such as 2026-11-22T03:00:00Z`);
+}
+
+function invalid(message: string): ExpectedError {
+  return new ExpectedError('BAD_REQUEST', `Invalid ${message}`);
+}
+
+function silenceJson({ match, recurring, ...silence }: SilenceStatus): ApiSilence {
+  return {
+    ID: silence.id,
+    Node: match.node,
+    Service: match.service,
+    Check: match.check,
+    Tag: match.tag,
+    Labels: match.labels,
+    By: silence.by,
+    ...(silence.host !== undefined && { ByHost: silence.host }),
+    Reason: silence.reason,
+    Start: isoTime(silence.startWallMs),
+    For: formatDuration(silence.durationMs),
+    Cron: recurring?.cron ?? '',
+    Timezone: recurring?.timezone ?? '',
+    End: isoTime(recurring?.endWallMs ?? null),
+    ActiveUntil: isoTime(silence.activeUntilWallMs),
+    Next: isoTime(silence.nextWallMs),
+  };
+}

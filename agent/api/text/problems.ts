@@ -1,0 +1,67 @@
+/** The texts about problems that the web page, `rollcall problems` and `rollcall top` share. */
+
+import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
+import type { ListedNode, ProblemCounts } from '../../../proto/schema/lists.ts';
+
+/** Formats a whole number such as `5,000`. The first call of `toLocaleString` would take a tenth of a command's time. */
+function withCommas(count: number): string {
+  return String(count).replace(/\B(?=(\d{3})+$)/g, ',');
+}
+
+/** Returns a text such as `1 host` or `5,000 hosts`. */
+export function countText(count: number, noun: string): string {
+  return `${withCommas(count)} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/**
+ * Returns the one-line summary of the cluster's problems. It says "Everything is passing" only if there are no problems
+ * and also no absent nodes or unhealthy instances.
+ */
+export function headlineOf({ Open, Expected, UnhealthyInstances, Nodes }: ProblemCounts): string {
+  if (Open > 0) return countText(Open, 'problem');
+  if (Nodes.Expected === 0) return 'No nodes are visible';
+  const isComplete = Nodes.Alive === Nodes.Expected && UnhealthyInstances === 0;
+  return Expected === 0 && isComplete ? 'Everything is passing' : 'No open problems';
+}
+
+export function nodesText({ Nodes }: ProblemCounts): string {
+  return `${withCommas(Nodes.Alive)} of ${countText(Nodes.Expected, 'host')} alive`;
+}
+
+/**
+ * Returns the text that counts the problems that need no action, such as silenced ones or those in maintenance. Returns
+ * '' if there are none.
+ */
+export function expectedText({ Expected }: ProblemCounts): string {
+  return Expected === 0 ? '' : `${Expected} silenced, in maintenance, starting or stopping`;
+}
+
+const pauseTexts = {
+  deregistered: 'The check was deregistered',
+  left: 'No result since the agent last stopped',
+  pending: 'The check has no new result yet',
+};
+
+/** Returns the output to show for a problem. If the check has no current result, the text says why. */
+export function outputOf({ Kind, Paused, Output }: ApiProblem): string {
+  if (Kind === 'service' && Paused === 'deregistered') return 'No instance is registered now.';
+  return Paused === '' || Kind !== 'check'
+    ? Output
+    : `${pauseTexts[Paused]}.${Output && ` Last output: ${Output}`}`;
+}
+
+/** Says why a remote agent knows no leader. `Error` is why no server responds, or ''. */
+export function remoteTrouble({ Error: error }: { readonly Error: string }): string {
+  return error === ''
+    ? 'The servers have no leader: nothing is recorded'
+    : 'This remote agent reaches no server: its changes are recorded later';
+}
+
+/** Keeps a summary such as "Everything is passing" on a remote host from being taken for that of the cluster. */
+export const remoteViewNote =
+  'This is a remote host, whose own token reads only this host. Run the command on a server to see the whole cluster.';
+
+/** Whether the servers have a node's agent as alive. A node without an agent is always alive, but has no `Since`. */
+export function isLiveAgent({ State, Since }: ListedNode): boolean {
+  return State === 'alive' && Since !== '';
+}

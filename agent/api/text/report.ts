@@ -1,0 +1,100 @@
+/** The uptime report as text, for the page and for `rollcall report`. */
+import type { ReportKind } from '../../../proto/schema/node-kind.ts';
+import type { Figures, Report } from '../../../proto/schema/report.ts';
+import { Calendar } from '../../../proto/text/period.ts';
+
+/** The name of each kind of row, for the heading of a column or page. */
+export const kindTitles: Readonly<Record<ReportKind, string>> = {
+  service: 'Service',
+  host: 'Host',
+  target: 'Target',
+  job: 'Cron job',
+  site: 'Site',
+};
+
+/**
+ * The report's columns on the web page and in `rollcall report`. Each heading maps to the function that formats its
+ * cells.
+ */
+export const figureColumns: Readonly<Record<string, (figures: Figures) => string>> = {
+  Uptime: ({ Uptime, Estimated }) => `${Estimated ? '~' : ''}${formatUptime(Uptime)}`,
+  Down: ({ DownSeconds }) => formatSeconds(DownSeconds),
+  Incidents: ({ Incidents, Ongoing }) => `${Incidents}${Ongoing ? ' (open)' : ''}`,
+  Recovery: ({ MeanRecoverySeconds }) => formatSeconds(MeanRecoverySeconds),
+  Longest: ({ LongestRecoverySeconds }) => formatSeconds(LongestRecoverySeconds),
+  Degraded: ({ DegradedSeconds }) => formatSeconds(DegradedSeconds),
+  Maintenance: ({ MaintenanceSeconds }) => formatSeconds(MaintenanceSeconds),
+  Unknown: ({ UnknownSeconds }) => formatSeconds(UnknownSeconds),
+};
+
+/** Formats a share from 0 to 1 as a percentage. It rounds down, so that 100 % means no downtime at all. */
+export function formatUptime(share: number | null): string {
+  if (share === null) return '-';
+  // Adding 1e-7 corrects floating-point errors, which would turn 0.29 into 28.999 %.
+  return share === 1
+    ? '100 %'
+    : `${(Math.min(99_999, Math.floor(share * 100_000 + 1e-7)) / 1_000).toFixed(3)} %`;
+}
+
+/** Formats a duration in at most two units, such as `3h20m`. Zero and null become `-`. */
+export function formatSeconds(seconds: number | null): string {
+  if (seconds === null || seconds === 0) return '-';
+  if (seconds < 1) return '<1s';
+  const whole = Math.round(seconds);
+  const counts = [whole / 86_400, (whole / 3_600) % 24, (whole / 60) % 60, whole % 60].map(Math.floor);
+  const first = counts.findIndex((count) => count > 0);
+  return counts.map((count, at) => (count === 0 || at > first + 1 ? '' : `${count}${'dhms'[at]}`)).join('');
+}
+
+export function periodText({ Since, Until, Timezone }: Report): string {
+  const calendar = new Calendar(Timezone);
+  return `From ${calendar.text(Date.parse(Since))} to ${calendar.text(Date.parse(Until))} (${Timezone})`;
+}
+
+/** Returns caveats about the report's figures, such as missing or estimated data. */
+export function notesOf({ Since, Timezone, RecordedSince, ForgottenUntil, Rows }: Report): string[] {
+  const timeText = (time: string) => new Calendar(Timezone).text(Date.parse(time));
+  const isEstimated = Rows.some((row) => row.Estimated || row.Days?.some((day) => day.Estimated));
+  return [
+    RecordedSince > Since ? `The record begins at ${timeText(RecordedSince)}.` : '',
+    ForgottenUntil &&
+      `Some that were removed until ${timeText(ForgottenUntil)} are missing: there were too many.`,
+    isEstimated ? 'Figures with ~ are estimated: the status changed too often to keep every change.' : '',
+  ].filter((note) => note !== '');
+}
+
+const csvColumns: Readonly<Record<string, (figures: Figures) => number | boolean | null>> = {
+  uptime_percent: ({ Uptime }) => (Uptime === null ? null : Math.floor(Uptime * 1e8 + 1e-4) / 1e6),
+  up_seconds: ({ UpSeconds }) => UpSeconds,
+  degraded_seconds: ({ DegradedSeconds }) => DegradedSeconds,
+  down_seconds: ({ DownSeconds }) => DownSeconds,
+  maintenance_seconds: ({ MaintenanceSeconds }) => MaintenanceSeconds,
+  unknown_seconds: ({ UnknownSeconds }) => UnknownSeconds,
+  incidents: ({ Incidents }) => Incidents,
+  mean_recovery_seconds: ({ MeanRecoverySeconds }) => MeanRecoverySeconds,
+  longest_recovery_seconds: ({ LongestRecoverySeconds }) => LongestRecoverySeconds,
+  ongoing: ({ Ongoing }) => Ongoing,
+  estimated: ({ Estimated }) => Estimated,
+};
+
+/** Formats a report as CSV, with one line per service or node. With `isDaily`, each of them has one line per day. */
+export function reportCsv({ Rows }: Report, isDaily = false): string {
+  const cellsOf = (figures: Figures) => Object.values(csvColumns).map((cell) => cell(figures) ?? '');
+  const lines = Rows.flatMap((row) => {
+    const subject = [row.Kind, csvText(row.Name), row.Removed];
+    return isDaily
+      ? (row.Days ?? []).map((day) => [...subject, day.Date, ...cellsOf(day)])
+      : [[...subject, ...cellsOf(row)]];
+  });
+  const header = ['kind', 'name', 'removed', ...(isDaily ? ['date'] : []), ...Object.keys(csvColumns)];
+  return [header, ...lines].map((cells) => `${cells.join(',')}\n`).join('');
+}
+
+/**
+ * Escapes a text for CSV. A text that looks like a formula gets a leading apostrophe, because a spreadsheet would run
+ * it, and anyone who may register a service can choose its name.
+ */
+function csvText(text: string): string {
+  const safe = /^[=+\-@\t\r]/.test(text) ? `'${text}` : text;
+  return /[",;\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
+}

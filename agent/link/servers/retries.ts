@@ -1,0 +1,60 @@
+/** What the links to the servers do with a call that has no connection, or has lost it. */
+
+import { ExpectedError } from '../../../proto/errors.ts';
+import { afterWait } from '../../../proto/rpc/delivery-times.ts';
+import type { CallMethod, ParamsOf, RpcCalls, StreamMethod } from '../../../proto/rpc/rpc.ts';
+
+/** Creates the NO_SERVERS error. Its message begins with Consul's wording, which API clients recognise. `reason` may be ''. */
+export function noServersError(reason: string): ExpectedError {
+  return new ExpectedError('NO_SERVERS', ['No known Consul servers', reason].filter(Boolean).join(': '));
+}
+
+/**
+ * Whether a stream is a reason to connect without a delay. Every agent opens `fleet.indexes` again as soon as its connection has closed,
+ * so that stream must wait, or else all agents of a server would connect at once.
+ */
+export function needsConnection(method: StreamMethod): boolean {
+  return method !== 'fleet.indexes';
+}
+
+/**
+ * Returns the parameters of a call that is sent `waitedMs` after it was made. The leader refuses a batch of changes whose times are old,
+ * and the agent would need two more round trips to correct that.
+ */
+export function paramsAfter<M extends CallMethod>(
+  method: M,
+  params: RpcCalls[M]['params'],
+  waitedMs: number,
+): RpcCalls[M]['params'] {
+  if (method !== 'journal.deliver') return params;
+  return afterWait(params as ParamsOf<'journal.deliver'>, Math.round(waitedMs)) as typeof params;
+}
+
+/** Whether a call without a response may be sent to another server without taking effect twice. */
+export function isRepeatable<M extends CallMethod>(method: M, params: RpcCalls[M]['params']): boolean {
+  if (method === 'catalog.write')
+    return (params as RpcCalls['catalog.write']['params']).idempotencyKey !== null;
+  return [
+    'agent.output',
+    'agent.values',
+    'catalog.query',
+    'catalog.versions',
+    'kv.query',
+    'kv.read',
+    'kv.versions',
+    'session.destroy',
+    'session.query',
+    'session.renew',
+    'session.versions',
+    'status',
+    'status.full',
+    'leader.time',
+    'journal.deliver',
+    'liveness.confirmLeave',
+    'liveness.observe',
+    'liveness.reportGaps',
+    'journal.digest',
+    'journal.compare',
+    'snapshot.restore',
+  ].includes(method);
+}

@@ -1,0 +1,61 @@
+/**
+ * Decides whether this host runs a check that was distributed with `rollcall apply`. The decision rests only on the
+ * check's definition and this host's own policy, not on anything that the servers claim about the check.
+ */
+import { isKnownType } from '../../../checks/types/index.ts';
+import { loadSafely } from '../../../proto/runtime/open-files.ts';
+import type { FleetCheckDefinition } from '../../../proto/schema/definitions/fleet.ts';
+import type { CheckDefinition, CheckSpec } from '../../../proto/schema/definitions.ts';
+import { type FleetPolicy, refusalOf, rightsNeeded, tooOldText } from '../../../proto/schema/fleet-rights.ts';
+import { parseCron } from '../../../proto/text/cron.ts';
+import { commandLevels } from '../../../proto/version.ts';
+
+/**
+ * Interval of the placeholder that stands in for a check that this host refuses to run. It is long because the
+ * placeholder's result never changes.
+ */
+const refusedIntervalMs = 3_600_000;
+
+/**
+ * Returns the definition to run: the check with its `${…}` references resolved, or a placeholder of type `refused` that
+ * gives the reason.
+ */
+export async function admit(
+  { definition, source, level = 1 }: FleetCheckDefinition,
+  policy: FleetPolicy,
+): Promise<CheckDefinition> {
+  // Running the check without the keys that this version does not know could report a failing service as passing.
+  if (level > commandLevels.supported) return refused(definition, tooOldText);
+  const reason = refusalOf(policy, rightsNeeded(definition.spec, source ?? '')) ?? whyUnable(definition);
+  if (reason !== null) return refused(definition, reason);
+  if (source === undefined) return marked(definition, definition.spec, []);
+  // Imported lazily, because the module loads the schemas, which take 12 MiB. Only hosts that allow `${env:…}` or
+  // `${file:…}` references in checks get here.
+  const { resolveCheck } = await loadSafely(() => import('./resolve-check.ts'));
+  const resolved = await resolveCheck(source, policy);
+  return 'reason' in resolved
+    ? refused(definition, resolved.reason)
+    : marked(definition, resolved.spec, resolved.secrets);
+}
+
+function whyUnable({ spec, cron }: CheckDefinition): string | null {
+  if (!isKnownType(spec.type)) return `this version of rollcall has no checks of type ${spec.type}`;
+  const schedule = cron && parseCron(cron.expression, cron.timezone);
+  return schedule?.ok === false ? `its schedule is not valid on this host: ${schedule.message}` : null;
+}
+
+function marked(definition: CheckDefinition, spec: CheckSpec, secrets: readonly string[]): CheckDefinition {
+  return { ...definition, spec: { ...spec, applied: { secrets } } };
+}
+
+function refused(definition: CheckDefinition, reason: string): CheckDefinition {
+  return {
+    ...definition,
+    initialStatus: null,
+    intervalMs: refusedIntervalMs,
+    cron: null,
+    startPeriodMs: 0,
+    affectsDiscovery: false,
+    spec: { type: 'refused', reason },
+  };
+}

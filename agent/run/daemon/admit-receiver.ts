@@ -1,0 +1,91 @@
+/** Decides whether this server uses a receiver or the heartbeat from `rollcall apply`, by the same policy as for applied checks. */
+
+import { constants, open, stat } from 'node:fs/promises';
+import { isIP } from 'node:net';
+import { basename, extname, isAbsolute, resolve } from 'node:path';
+import { endpointOf } from '../../../checks/host/network/http-connect.ts';
+import { isDirectlyAccessible } from '../../../checks/host/path-access.ts';
+import { defaultPath, interpreters } from '../../../checks/script/verify-program.ts';
+import { type FleetPolicy, refusalOf } from '../../../proto/schema/fleet-rights.ts';
+import { destinationRights, type NotifyDestination } from '../../../proto/schema/notify/applied.ts';
+import { receiverConfig } from '../../../proto/schema/notify/receivers.ts';
+import { notifySchema } from '../../../proto/schema/notify/settings.ts';
+import { redactor } from '../../../proto/text/redact.ts';
+import { secretsOf, type Destination as WithUrls } from '../../../proto/text/secrets.ts';
+import type { Admitted } from '../../../server/notify/rules.ts';
+import { rightsFor } from '../../local/fleet/address-rules.ts';
+import { resolveOnThisHost } from '../../local/fleet/resolve-check.ts';
+
+/** Returns why this server refuses a receiver with these needs, or null. A server that runs no applied checks must still notify. */
+export const receiverRefusal: typeof refusalOf = (policy, needed) =>
+  needed.length === 0 ? null : refusalOf(policy, needed, 'it');
+
+/** Resolves the references in a receiver or in the heartbeat, if `policy` allows all that it needs. */
+export async function admitDestination<Destination extends NotifyDestination>(
+  given: Destination,
+  policy: FleetPolicy,
+  apiPorts: ReadonlySet<number>,
+): Promise<Admitted<Destination>> {
+  const reason = receiverRefusal(policy, destinationRights(given));
+  if (reason !== null) return { reason };
+  const filled = await resolveOnThisHost(given);
+  if ('reason' in filled) return filled;
+  const schema = 'name' in given ? receiverConfig : notifySchema.shape.heartbeat;
+  const issue = schema.safeParse(filled.value).error?.issues[0];
+  // Leave out the message of the schema, which may quote a part of a secret.
+  if (issue !== undefined)
+    return { reason: `its ${issue.path.join('.')} is not valid with the values of this server` };
+  const resolved = filled.value as Destination;
+  // Every connection is checked too. Checking the IP addresses in the URLs now lets `rollcall apply` warn at once.
+  const { url, urls = url === undefined ? [] : [url] }: WithUrls = resolved;
+  const needed = urls.flatMap((text) => {
+    const { host, port } = endpointOf(new URL(text));
+    return isIP(host) === 0 ? [] : rightsFor(host, port, apiPorts);
+  });
+  const ofAddress = receiverRefusal(policy, [...new Set(needed)]);
+  if (ofAddress !== null) return { reason: ofAddress };
+  const ofFile = await unusableFile(resolved);
+  if (ofFile !== null) return { reason: redactor(filled.secrets)(ofFile) };
+  return { resolved, secrets: [...filled.secrets, ...secretsOf(resolved)] };
+}
+
+/** Returns why this server cannot run the program of a receiver or read one of its files, or null. */
+async function unusableFile(destination: NotifyDestination): Promise<string | null> {
+  const { args: [program, script = ''] = [], env }: WithUrls = destination;
+  const files = Object.entries(destination).filter(([key, path]) => key.endsWith('_file') && path !== '');
+  if (program !== undefined) {
+    const folders = program.includes('/') ? [''] : (env?.PATH ?? process.env.PATH ?? defaultPath).split(':');
+    const faults = await Promise.all(folders.map((folder) => faultOf(resolve(folder, program), 'run')));
+    if (!faults.includes(null))
+      return `its program ${program} ${faults.find((each) => each !== missing) ?? missing}`;
+    // Without an extension, `node /opt/page` may run page.js, or the package in that directory.
+    if (interpreters.test(basename(program)) && isAbsolute(script) && extname(script) !== '')
+      files.push(['script', script]);
+  }
+  for (const [key, path] of files) {
+    const fault = await faultOf(resolve(String(path)), 'read');
+    // Leave out the path, because the arguments of a program count as secrets.
+    if (fault !== null && !(key === 'script' && fault === directory)) return `its ${key} ${fault}`;
+  }
+  return null;
+}
+
+const missing = 'does not exist';
+const directory = 'is a directory';
+
+/** Reports only certain faults, because a fault takes the receiver out of use. */
+async function faultOf(path: string, use: 'read' | 'run'): Promise<string | null> {
+  try {
+    // A network file system may hang, and would then keep a thread that the Raft log needs.
+    if (!(await isDirectlyAccessible(path))) return null;
+    const facts = await stat(path);
+    if (facts.isDirectory()) return directory;
+    if (use === 'run') return (facts.mode & 0o111) === 0 ? 'cannot be run: it is not executable' : null;
+    // `access` would ignore the capabilities of the agent.
+    await (await open(path, constants.O_RDONLY | constants.O_NONBLOCK)).close();
+    return null;
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    return code === 'ENOENT' ? missing : `cannot be ${use} by the agent's user (${code})`;
+  }
+}

@@ -1,0 +1,284 @@
+/** Runs an agent until it ends, including the embedded server if the agent is a server. */
+
+import { rm } from 'node:fs/promises';
+import { findOpenFileError } from '../../../checks/open-file-limits.ts';
+import { ExpectedError, isExpected } from '../../../proto/errors.ts';
+import type { NodeIdHolder } from '../../../proto/rpc/rpc.ts';
+import type { Logger } from '../../../proto/runtime/logger.ts';
+import type { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
+import { startTask } from '../../../proto/runtime/tasks/tasks.ts';
+import type { AddressChoice } from '../../config/address/choose-address.ts';
+import type { AgentConfig } from '../../config/agent-config.ts';
+import type { LoadedConfig } from '../../config/load-in-child.ts';
+import { formatProblem } from '../../config/problems.ts';
+import { applyReloadable } from '../../config/reload/config-diff.ts';
+import { signatureOf } from '../../config/sources/files.ts';
+import { nameConflictAdvice } from '../../link/enrollment/advice.ts';
+import type { OwnCertificate } from '../../link/enrollment/renewal.ts';
+import { type AgentLogger, makeLogger } from '../../logger.ts';
+import { isUserError, oneLine } from '../../startup-errors.ts';
+import { type Agent, startAgent } from '../agent.ts';
+import type { AgentHost, AgentOptions } from '../start/context.ts';
+import { exitCodeAfterLeave, exitCodeOf, exitFailed, exitProcess } from './exit.ts';
+import { followAddress, withAddress } from './own-address.ts';
+import { openOwnCertificate } from './own-certificate.ts';
+import { startWithPortLock } from './port-lock.ts';
+import { openCheckHost, openHost } from './real-host.ts';
+import { type ServiceManager, serviceManager } from './service-manager.ts';
+import { Signals } from './signals.ts';
+import { TlsReloader } from './tls-reloader.ts';
+
+/**
+ * If stopping the agent takes longer than this, the process exits anyway. That is safe because the files on disk are
+ * valid at all times.
+ */
+const stopTimeoutMs = 5_000;
+/**
+ * Time limit for stopping the agent before it restarts with a new address. It is longer than `stopTimeoutMs` because no
+ * member answers the old address, so each step of the shutdown runs into its own timeout. Nobody waits for this stop.
+ */
+const restartTimeoutMs = 30_000;
+
+/** How long the process may stay alive after the agent has stopped. */
+const lingerMsMax = 3_000;
+
+/**
+ * Resolves with the exit code, and with a one-line reason if the agent cannot start or has to stop. After a normal stop
+ * the reason is ''. Rejects only because of a bug.
+ */
+export async function runAgent(
+  config: AgentConfig,
+  reload: () => Promise<LoadedConfig>,
+): Promise<{ reason: string; exitCode: number }> {
+  const logger = makeLogger(config);
+  const manager = serviceManager(logger);
+  const uncaught = handleUncaughtErrors(logger);
+  const tls = new TlsReloader();
+  const signals = new Signals(logger);
+  let folder: DataFolder | undefined;
+  let exitCode = exitFailed;
+  const failWith = (error: Error) => {
+    exitCode = exitCodeOf(error);
+    return { reason: oneLine(error), exitCode };
+  };
+  try {
+    const certificate = await openOwnCertificate(config, tls);
+    await tls.use(config);
+    const opened = await openHost(config, logger, tls);
+    folder = opened.folder;
+    // Version 1.1.0 kept a copy of the configuration in this file.
+    if (config.dataDir !== null) await rm(`${config.dataDir}/.config-cache`, { force: true }).catch(() => {});
+    let run: Run = { ...opened, config, reload, logger, tls, certificate, manager, signals, uncaught };
+    let end = await runOnce(run);
+    while (typeof end !== 'number') {
+      if (isExpected(end, 'NODE_ID_IN_USE')) await takeNewNodeId(folder, config, end, logger);
+      else if (end instanceof Error) return failWith(end);
+      else run = { ...run, config: end };
+      // The agent starts again inside the same process. Clear `previousKill`, because the run that has just
+      // ended was not killed by a signal.
+      const host = { ...run.host, checkHost: openCheckHost(folder, logger), previousKill: null };
+      end = await runOnce({ ...run, host });
+    }
+    exitCode = end;
+    return { reason: '', exitCode };
+  } catch (error) {
+    if (isUserError(error)) return failWith(error);
+    throw error;
+  } finally {
+    // Force the exit if the process has not ended by itself in time. A file operation or a script that hangs
+    // would otherwise keep the process alive.
+    setTimeout(exitProcess, lingerMsMax, exitCode).unref();
+    await folder?.release();
+    signals.close();
+  }
+}
+
+interface UncaughtErrors {
+  /** Function that stops the agent because of an uncaught error. Null while the agent is starting or stopping. */
+  end: ((error: Error) => void) | null;
+}
+
+/**
+ * Installs the handler for uncaught errors. When the process has no free file descriptors, a library may throw an error
+ * that nothing catches. The agent logs that error and continues, because it retries whatever it could not open. Every
+ * other uncaught error ends the process, and a running agent first announces the reason to the cluster.
+ */
+function handleUncaughtErrors(logger: Logger): UncaughtErrors {
+  const uncaught: UncaughtErrors = { end: null };
+  process.on('uncaughtException', (error) => {
+    const openFileError = findOpenFileError(error);
+    if (openFileError !== undefined) return logger.error(`${openFileError}: ${error.message}`);
+    if (uncaught.end === null) throw error;
+    const failure = new Error(`internal error: ${oneLine(error)}`);
+    logger.error(failure.message, { stack: error?.stack });
+    uncaught.end(failure);
+  });
+  return uncaught;
+}
+
+interface Run {
+  readonly host: AgentHost;
+  readonly folder: DataFolder;
+  readonly config: AgentConfig;
+  readonly reload: () => Promise<LoadedConfig>;
+  readonly logger: AgentLogger;
+  readonly tls: TlsReloader;
+  readonly certificate: OwnCertificate | undefined;
+  readonly manager: ServiceManager;
+  readonly signals: Signals;
+  readonly uncaught: UncaughtErrors;
+}
+
+/**
+ * Starts the agent and waits until it ends. Returns the error that stopped it, or the exit code after SIGTERM, SIGINT or
+ * `rollcall leave`. If the host's address has changed, returns the configuration with which to start again, because
+ * gossip, Raft and the catalog learn a new address only when the agent starts.
+ */
+async function runOnce({
+  host,
+  folder,
+  config,
+  reload,
+  logger,
+  tls,
+  certificate,
+  manager,
+  signals,
+  uncaught,
+}: Run): Promise<Error | AgentConfig | number> {
+  let normalExitCode = 0;
+  let current = config;
+  let newAddress: AddressChoice | null = null;
+  let end: (failure: Error | null) => void = () => {};
+  const ended = new Promise<Error | null>((resolve) => {
+    end = resolve;
+  });
+  try {
+    const options: AgentOptions = {
+      config,
+      host,
+      folder,
+      logger,
+      // Only servers import the server code, which saves memory on client agents.
+      startServer: config.server ? (await import('./start-server.ts')).startServer : null,
+      keys: config.encrypt === null ? [] : [config.encrypt],
+      certificate,
+      readConfig: async () => {
+        const loaded = configOrThrow(await reload(), logger);
+        await tls.use(loaded);
+        // Keep an automatically chosen address during a reload. The agent follows network changes by itself, so the
+        // reload must not report that a restart is needed.
+        const choice = loaded.addressChoice && config.addressChoice;
+        const next = choice === null ? loaded : withAddress(loaded, choice);
+        current = { ...applyReloadable(current, next), addressChoice: config.addressChoice };
+        return next;
+      },
+      configSignature: () => signatureOf(config.configPaths),
+      onEnd: (failure) => {
+        if (failure === null) normalExitCode = exitCodeAfterLeave();
+        end(failure);
+      },
+    };
+    const agent = await startWithPortLock(config, logger, () => {
+      signals.listen();
+      return startAgent(options);
+    });
+    logger.info(`agent ${config.nodeName} started`, { nodeId: folder.meta.nodeId, server: config.server });
+    const removeSignalHandlers = handleSignals({ signals, logger, manager }, agent, () => {
+      newAddress = null;
+      end(null);
+    });
+    const stopFollowing = startTask(async (signal) => {
+      newAddress = await followAddress(() => current, host, logger, signal);
+      if (newAddress === null) return;
+      logger.warn(
+        `the network has changed: the agent restarts to advertise ${newAddress.address} instead of ${config.advertise.host}`,
+      );
+      end(null);
+    });
+    manager.ready();
+    uncaught.end = end;
+    const failure = await ended;
+    uncaught.end = null;
+    // With a new node id or a new address the agent starts again in this process.
+    const startsAgain = newAddress !== null || isExpected(failure, 'NODE_ID_IN_USE');
+    if (!startsAgain) manager.stopping();
+    const exitCode = startsAgain ? exitFailed : failure === null ? normalExitCode : exitCodeOf(failure);
+    const timer = setTimeout(
+      () => exitProcess(exitCode),
+      newAddress === null ? stopTimeoutMs : restartTimeoutMs,
+    );
+    await Promise.all([stopFollowing(), agent.stop(failure)]);
+    clearTimeout(timer);
+    removeSignalHandlers();
+    return failure ?? (newAddress === null ? normalExitCode : withAddress(current, newAddress));
+  } catch (error) {
+    if (isExpected(error, 'NODE_ID_IN_USE')) return error;
+    throw error;
+  }
+}
+
+/**
+ * Gives this agent a new node id, because its data directory is a copy of another running agent's. Throws NAME_TAKEN if
+ * the other agent also has the same node name, and NODE_ID_IN_USE if the configuration sets `node_id`.
+ */
+async function takeNewNodeId(
+  folder: DataFolder,
+  config: AgentConfig,
+  { data }: ExpectedError,
+  logger: Logger,
+): Promise<void> {
+  const { nodeName, nodeId } = config;
+  const { node, address, hasOtherId } = data as NodeIdHolder;
+  const other = `the agent ${node} (${address})`;
+  if (hasOtherId)
+    throw new ExpectedError(
+      'NAME_TAKEN',
+      `the node name ${nodeName} is in use by ${other}: ${nameConflictAdvice(config)}`,
+    );
+  if (nodeId !== null) {
+    const text = `node_id ${nodeId} is in use by ${other}: remove node_id from the configuration, or set another one`;
+    throw new ExpectedError('NODE_ID_IN_USE', text);
+  }
+  await folder.takeNewId();
+  const { nodeId: id, copyOf } = folder.meta;
+  logger.warn(`the data directory is a copy of that of ${other}: this agent takes the new node id ${id}`, {
+    copyOf,
+  });
+  if (node !== nodeName) return;
+  const text = `the node name ${nodeName} is in use by ${other}, from which this data directory was copied: ${nameConflictAdvice(config)}`;
+  throw new ExpectedError('NAME_TAKEN', text);
+}
+
+/** Stops or reloads the agent when the process receives a Unix signal. Returns a function that removes the handlers. */
+function handleSignals(
+  { signals, logger, manager }: Pick<Run, 'signals' | 'logger' | 'manager'>,
+  agent: Agent,
+  end: () => void,
+): () => void {
+  return signals.handle({
+    onStop(signal) {
+      logger.info(`received ${signal}: the agent is stopping`);
+      end();
+    },
+    onReload() {
+      manager.reloading();
+      // Report readiness to systemd even if the reload fails. The agent then logs the errors and continues with its old
+      // configuration.
+      agent.reload().then(
+        () => manager.ready(),
+        () => manager.ready(),
+      );
+    },
+  });
+}
+
+/** Returns the loaded configuration and logs its warnings. Throws BAD_REQUEST with all errors, one per line. */
+export function configOrThrow({ config, problems }: LoadedConfig, logger: Logger): AgentConfig {
+  if (config !== null) {
+    for (const problem of problems) logger.warn(formatProblem(problem));
+    return config;
+  }
+  const errors = problems.filter(({ level }) => level === 'error').map(formatProblem);
+  throw new ExpectedError('BAD_REQUEST', errors.join('\n'), { status: 500 });
+}

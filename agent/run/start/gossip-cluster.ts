@@ -1,0 +1,159 @@
+/** The `Cluster` of a server or a client agent, which learns the servers, the size of the cluster and its own pauses from gossip. */
+
+import { isExpected } from '../../../proto/errors.ts';
+import type { Rpc } from '../../../proto/rpc/rpc.ts';
+import { compareIntervalMs, scaleFactor } from '../../../proto/rpc/sync-interval.ts';
+import { startTask } from '../../../proto/runtime/tasks/tasks.ts';
+import type { HttpGossip } from '../../api/http/context.ts';
+import { KeyRotation, type SavedRotation } from '../../gossip/runtime/key-rotation.ts';
+import { ClusterDirectory } from '../../link/servers/cluster-directory.ts';
+import { ObservationReporter } from '../../link/servers/observation-reporter.ts';
+import { SeenLeaves } from '../../link/servers/seen-leaves.ts';
+import type { ServerPool } from '../../link/servers/server-pool.ts';
+import { startPool } from '../../link/servers/start-pool.ts';
+import { withToken } from '../../link/servers/with-token.ts';
+import { diagnoseAgent } from '../doctor/diagnose-agent.ts';
+import type { Cluster } from './cluster.ts';
+import type { AgentContext } from './context.ts';
+import { askServers, startRejoin } from './enrolled-host.ts';
+import { type GossipParts, startGossipParts, startRetryJoin } from './gossip-parts.ts';
+import type { LocalParts } from './local.ts';
+
+/** If a port or the node id is in use, rejects before gossip has announced the agent. */
+export async function startGossipCluster(context: AgentContext, local: LocalParts): Promise<Cluster> {
+  const { config, current, identity } = context;
+  const parts = await startGossipParts(context, local);
+  const { gossip, server, nodeId, retryJoin, runHistory } = parts;
+  const pool = server === null ? connectToServers(context, local, parts) : null;
+  const rpc = server?.rpc ?? pool!;
+  const clusterSize = followCluster(context, parts, rpc);
+  const reporter = reportOtherNodes(context, parts, rpc);
+  runHistory.startReports(rpc);
+  return {
+    rpc,
+    link: pool,
+    server,
+    gossip: httpGossip(context, local, parts, rpc),
+    nodeId: nodeId.check,
+    compareIntervalMs: () => compareIntervalMs * scaleFactor(clusterSize()),
+    monitorNodeId: (onCopy) => nodeId.monitor(gossip, pool, onCopy),
+    startJoining: () => {
+      startRetryJoin(context, parts);
+      startRejoin(context, parts, pool);
+    },
+    configure: (next) => retryJoin.configure(next),
+    leave: async (forGood) => {
+      retryJoin.stop();
+      void runHistory.end('left');
+      reporter.reportLeave(gossip.self());
+      if (config.enrollment !== null)
+        pool
+          ?.call('liveness.confirmLeave', { node: identity.node, nodeId: identity.nodeId })
+          .catch((error: unknown) => {
+            if (!isExpected(error)) throw error;
+          });
+      await gossip.leave({ forGood });
+    },
+    diagnose: (agent) =>
+      diagnoseAgent(current.config, {
+        ...agent,
+        gossip,
+        askToRejoin: context.certificate === undefined ? null : () => askServers(context, parts),
+      }),
+  };
+}
+
+function connectToServers(
+  { config, host: { clock, random, network }, folder, logger, running, onBug }: AgentContext,
+  { agentTokens }: LocalParts,
+  { gossip, nodeId, savedServers, handlers, keys }: GossipParts,
+): ServerPool {
+  const pool = startPool({
+    node: config.nodeName,
+    datacenter: config.datacenter,
+    folder,
+    network,
+    clock,
+    random,
+    logger,
+    keys,
+    onBug,
+    savedServers,
+    isEnrolled: config.enrollment !== null,
+    nodeId: nodeId.check,
+    membership: gossip,
+    handlers,
+    token: () => agentTokens?.current().agent,
+  });
+  running.onStop(() => pool.stop());
+  gossip.onMessage(({ kind }) => {
+    if (kind === 'no-replies') pool.connectToAll();
+  });
+  return pool;
+}
+
+/** Returns a function that gives the size of the cluster. An enrolled agent starts to ask its server for the size and the servers. */
+function followCluster(
+  { config: { enrollment, datacenter }, host: { clock }, running }: AgentContext,
+  { gossip, savedServers }: GossipParts,
+  rpc: Rpc,
+): () => number {
+  if (enrollment === null) return () => gossip.members().length;
+  const directory = new ClusterDirectory({ clock, rpc, gossip, savedServers, datacenter });
+  const stop = startTask((signal) => directory.run(signal));
+  running.onStop(() => void stop());
+  return () => directory.clusterSize();
+}
+
+/** Reports to the servers the failures of other nodes that this agent learns from gossip. */
+function reportOtherNodes(
+  { host: { clock, disk }, folder, identity, running }: AgentContext,
+  { gossip, server }: GossipParts,
+  rpc: Rpc,
+): ObservationReporter {
+  const reporter = new ObservationReporter({
+    clock,
+    rpc,
+    node: identity.node,
+    isServer: server !== null,
+    leaves: server === null ? null : new SeenLeaves(disk, folder.part('local')),
+  });
+  gossip.onChange((change) => reporter.receive(change));
+  gossip.onMessage((message) => {
+    const member = message.kind === 'unreachable' ? gossip.member(message.name) : undefined;
+    if (member !== undefined) reporter.receiveUnreachable(member);
+  });
+  running.onStop(() => reporter.stop());
+  return reporter;
+}
+
+function httpGossip(
+  { config: { enrollment }, host: { clock, random }, running }: AgentContext,
+  { local }: LocalParts,
+  { gossip, gossipEvents, messages }: GossipParts,
+  rpc: Rpc,
+): HttpGossip {
+  const keys: HttpGossip['keys'] = (operation, key, token) =>
+    enrollment === null
+      ? gossip.keys(operation, key)
+      : withToken(rpc, token).call('keyring.run', { operation, key }, { timeoutMs: 30_000 });
+  const keyRotation = new KeyRotation({
+    clock,
+    random,
+    saved: local.store.value<SavedRotation | null>('key-rotation'),
+    keys,
+    members: () => gossip.members(),
+    isEnrolled: enrollment !== null,
+    allowsGossipMembers: enrollment?.allowGossipMembers === true,
+  });
+  running.onStop(() => keyRotation.halt());
+  return {
+    membership: gossip,
+    userEvents: gossipEvents.userEvents,
+    localEvents: gossipEvents.localEvents,
+    checkEventCounts: () => gossipEvents.checkEvents.counts(),
+    keys,
+    keyRotation,
+    observedAddresses: () => messages.observedAddresses(),
+  };
+}

@@ -1,0 +1,139 @@
+/** The services, checks and tokens of this agent. */
+
+import type { CheckHost } from '../../../checks/types/index.ts';
+import type { Rpc } from '../../../proto/rpc/rpc.ts';
+import { startTask } from '../../../proto/runtime/tasks/tasks.ts';
+import type { AccessControl } from '../../api/acl/access-control.ts';
+import { AgentTokens } from '../../api/acl/agent-tokens.ts';
+import { SavedRights } from '../../api/acl/saved-rights.ts';
+import { leaderClock } from '../../link/servers/clock-offset.ts';
+import { isOutage } from '../../link/servers/outage.ts';
+import { withToken } from '../../link/servers/with-token.ts';
+import { aliasChecksFromCatalog } from '../../local/alias-checks.ts';
+import { reportClockJumps } from '../../local/clock-jumps.ts';
+import { guardedCheckTypes } from '../../local/fleet/address-rules.ts';
+import { FleetWork } from '../../local/fleet/fleet-work.ts';
+import type { SlowLink } from '../../local/fleet/target-checks.ts';
+import { LocalRuntime } from '../../local/local-runtime.ts';
+import { redactCheckOutput } from '../../local/redact-output.ts';
+import type { AgentContext, AgentHost } from './context.ts';
+import { readTokenHashes } from './token-hashes.ts';
+
+export interface LocalParts {
+  readonly local: LocalRuntime;
+  /** The agent's own ACL tokens. Null if ACLs are off. */
+  readonly agentTokens: AgentTokens | null;
+  /** The rights of tokens that survive a restart. Undefined if ACLs are off, and on a server. */
+  readonly savedRights: SavedRights | undefined;
+  readonly fleet: FleetWork;
+  /** The ports of the HTTP API. The set is empty until the listeners have started. */
+  readonly apiPorts: Set<number>;
+}
+
+interface Servers {
+  readonly rpc: Rpc;
+  readonly acl: AccessControl | null;
+}
+
+/**
+ * Loads the agent's services, checks and tokens from disk. Checks start only later, when the HTTP API is listening. The
+ * `servers` callback, which returns the connection to the servers, is not called before then either.
+ */
+export async function openLocal(context: AgentContext, servers: () => Servers): Promise<LocalParts> {
+  const { config, current, host, folder, logger, running } = context;
+  const { clock, random, disk } = host;
+  const { sandbox } = host.checkHost;
+  running.onStop(() => sandbox.stop());
+  // Kills processes of scripts that an earlier run of the agent left behind.
+  await sandbox.killOrphans();
+  const rpc = () => servers().rpc;
+  const apiPorts = new Set<number>();
+  const checkHost = completeCheckHost(host, rpc, (id) => local.services.tokenOf(id));
+  const guarded = guardedCheckTypes(checkHost, config.appliedChecks, apiPorts);
+  const checkTypes = redactCheckOutput(guarded, context.secrets.current);
+  const local: LocalRuntime = await LocalRuntime.open({
+    config,
+    disk,
+    clock,
+    random,
+    suspendedMs: host.suspendedMs,
+    folder,
+    logger,
+    checkTypes,
+    accessOf: config.acl === null ? undefined : (token) => servers().acl!.accessOf(token),
+    isOutage: () => isOutage(rpc()),
+    askTimeLeft: () => rpc().call('maintenance.timeLeft', { node: config.nodeName }),
+  });
+  running.onStop(() => local.stop());
+  const record = local.record.bind(local);
+  running.onStop(startTask((signal) => reportClockJumps({ clock, logger, record }, signal)));
+  const agentTokens =
+    config.acl === null
+      ? null
+      : new AgentTokens(
+          () => current.config.aclTokens,
+          config.acl.keepsTokens ? local.store.value('acl-tokens') : null,
+        );
+  if (agentTokens !== null) context.secrets.add(() => agentTokens.setSecrets());
+  const savedRights =
+    config.acl === null || config.server
+      ? undefined
+      : new SavedRights({
+          clock,
+          stored: local.store.value('acl-rights'),
+          node: config.nodeName,
+          enrolled: config.enrollment === null ? undefined : await readTokenHashes(context),
+        });
+  const fleet = await FleetWork.open({
+    clock,
+    random,
+    logger,
+    checkTypes,
+    rpc,
+    identity: context.identity,
+    policy: config.appliedChecks,
+    outputLimits: () => ({
+      bytesMax: current.config.checkOutputBytesMax,
+      discard: current.config.discardCheckOutput,
+    }),
+    stored: local.store.value('applied'),
+    onRun: (report) => local.services.values.record(report),
+    setFleetChecks: (checks) => local.services.setFleetChecks(checks),
+  });
+  running.onStop(() => fleet.stop());
+  return { local, agentTokens, savedRights, fleet, apiPorts };
+}
+
+export function startChecks(
+  { current, host }: AgentContext,
+  { local, fleet }: LocalParts,
+  slowLink?: SlowLink,
+): void {
+  local.start(current.config, fleet.fleetChecks);
+  fleet.start(slowLink);
+  host.onDiskProblem?.((problem) => local.services.agentChecks.report('disk', problem));
+}
+
+/**
+ * Aborts the running checks and starts no more. The agent calls this as soon as it is told to stop, because leaving the
+ * cluster takes over a second. If the host is shutting down, its other services stop during that time, and their checks
+ * would report failures. The later stop of the agent's parts waits for the aborted runs.
+ */
+export function stopChecks({ local, fleet }: LocalParts): void {
+  void local.services.runner.stop();
+  void fleet.stop();
+}
+
+function completeCheckHost(
+  { checkHost, clock }: AgentHost,
+  rpc: () => Rpc,
+  tokenOf: (checkId: string) => string | undefined,
+): CheckHost {
+  return {
+    ...checkHost,
+    aliases: {
+      checksOf: (node, service, id) => aliasChecksFromCatalog(withToken(rpc(), tokenOf(id)), node, service),
+    },
+    leaderClock: { measure: (timeoutMs) => leaderClock(rpc(), clock).measure(timeoutMs) },
+  };
+}

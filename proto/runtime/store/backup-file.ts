@@ -1,0 +1,157 @@
+/**
+ * The file of `rollcall backup`: a gzipped tar, so that an operator can take single files out of it with `tar`.
+ *
+ *     backup.json      the format, the server that wrote the backup, the CA, the gossip keys and the addresses of the members
+ *     snapshot.snap    the same file that `rollcall snapshot save` writes
+ *     files/PATH       the server's configuration, the files that it refers to, and its subscribers, each under its absolute path
+ *
+ * The checksum of gzip covers all of it. It detects damage, but not a deliberate change.
+ */
+
+import { isAbsolute, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { gunzip, gzip } from 'node:zlib';
+import { packTar, unpackTar } from 'modern-tar';
+import { z } from 'zod';
+import { isRecord } from '../../encoding/type-guards.ts';
+import { ExpectedError, messageOf } from '../../errors.ts';
+import { tryParseJson } from '../../text/try-parse-json.ts';
+import { earlyFormatAdvice } from '../../version.ts';
+
+/** Version of the backup file. Increase it when an older rollcall would misread a newer file. */
+export const backupFormat = 4;
+/** Limit for a decompressed backup, which is held in memory: a snapshot of 1 GiB, and the files. */
+const backupBytesMax = 1.25 * 1024 ** 3;
+
+const manifestName = 'backup.json';
+const snapshotName = 'snapshot.snap';
+const filesFolder = 'files';
+
+/** Without `..` and without a final slash, so that comparing two paths as text tells whether one is inside the other. */
+const absolutePath = z.string().refine((path) => isAbsolute(path) && resolve(path) === path);
+
+/** Something that must exist on a server for a receiver, watch or subscriber to work. */
+const requirement = z.object({
+  kind: z.enum(['file', 'program', 'variable', 'user', 'server']),
+  /** A path, a name, or the HOST:PORT of a server on the same host. */
+  name: z.string(),
+  /** Words for the operator, such as "the receiver pager". */
+  usedBy: z.string(),
+});
+export type Requirement = z.infer<typeof requirement>;
+
+/** The content of `backup.json`. */
+export const backupManifest = z.object({
+  format: z.literal(backupFormat),
+  /** The version of rollcall that wrote the backup. For information only. */
+  version: z.string(),
+  createdWallMs: z.number(),
+  /** The name and the directories of the server that wrote the backup. */
+  node: z.string(),
+  configDir: absolutePath,
+  dataDir: absolutePath,
+  /** The certificate of the cluster's CA and its private key, as PEM. */
+  ca: z.string(),
+  caKey: z.string(),
+  /** The gossip keys in base64, the primary key first. */
+  gossipKeys: z.array(z.string()).min(1),
+  keyringVersion: z.number(),
+  /** The gossip address of each member. The snapshot has no gossip ports. */
+  members: z.array(z.object({ name: z.string(), host: z.string(), port: z.number() })),
+  /** The files outside of `configDir` that configure the systemd services, such as /etc/default/rollcall. */
+  serviceFiles: z.array(absolutePath),
+  /** The instances of `rollcall-subscriber@` whose files are in the backup. */
+  subscribers: z
+    .array(z.object({ name: z.string(), cursor: z.string(), isEnabled: z.boolean() }))
+    .default([]),
+  /** A restore names those of these requirements that its host lacks. */
+  requirements: z.array(requirement).default([]),
+});
+
+/** A file or folder of the server. */
+export interface SavedFile {
+  /** The absolute path on the server that wrote the backup. */
+  readonly path: string;
+  /** Null for a folder. */
+  readonly content: Uint8Array | null;
+  readonly mode: number;
+  /** The names of the owner and the group, or '' if they have none. Their numeric ids differ between hosts. */
+  readonly user: string;
+  readonly group: string;
+}
+
+export interface Backup extends Omit<z.infer<typeof backupManifest>, 'format'> {
+  /** An archive in the format of `snapshot-archive.ts`. */
+  readonly snapshot: Uint8Array;
+  /** Each folder comes before its content. */
+  readonly files: readonly SavedFile[];
+}
+
+/** Returns the bytes of a backup file. */
+export async function packBackup({ snapshot, files, ...manifest }: Backup): Promise<Buffer> {
+  const mtime = new Date(manifest.createdWallMs);
+  const secret = (name: string, body: Uint8Array) => ({
+    header: { name, size: body.length, mode: 0o600, mtime },
+    body,
+  });
+  const text = `${JSON.stringify({ format: backupFormat, ...manifest }, null, 2)}\n`;
+  const tar = await packTar([
+    secret(manifestName, Buffer.from(text)),
+    secret(snapshotName, snapshot),
+    ...files.map(({ path, content, mode, user: uname, group: gname }) => {
+      const header = { name: filesFolder + path, size: content?.length ?? 0, mode, uname, gname, mtime };
+      if (content !== null) return { header, body: content };
+      return { header: { ...header, name: `${header.name}/`, type: 'directory' as const } };
+    }),
+  ]);
+  return promisify(gzip)(tar);
+}
+
+/**
+ * Verifies and reads a backup file. Returns null for a file of `rollcall snapshot save`. The caller verifies the content of the
+ * snapshot. Rejects with BAD_REQUEST if the file is damaged, is something else, or has the format of another version.
+ */
+export async function unpackBackup(bytes: Uint8Array): Promise<Backup | null> {
+  const [first, second, ...rest] = await entriesOf(bytes);
+  if (first?.header.name === 'meta.json') return null;
+  if (first?.header.name !== manifestName || second?.header.name !== snapshotName) throw notBackup();
+  const json = tryParseJson(first.data ?? new Uint8Array(0));
+  if (isRecord(json) && typeof json.format === 'number' && json.format !== backupFormat) {
+    const advice =
+      json.format > backupFormat ? `install rollcall ${String(json.version)} or newer` : earlyFormatAdvice;
+    const text = `the backup has format ${json.format}, and this program knows format ${backupFormat}: ${advice}`;
+    throw new ExpectedError('BAD_REQUEST', text);
+  }
+  const { data: manifest, error } = backupManifest.safeParse(json);
+  if (error !== undefined) throw damaged(`${manifestName}: ${z.prettifyError(error)}`);
+  const files = rest.map(({ header, data = new Uint8Array(0) }): SavedFile => {
+    const path = header.name.slice(filesFolder.length).replace(/\/$/, '');
+    if (!header.name.startsWith(`${filesFolder}/`) || !absolutePath.safeParse(path).success)
+      throw damaged(`unexpected file ${JSON.stringify(header.name)}`);
+    if (header.type !== 'file' && header.type !== 'directory')
+      throw damaged(`${JSON.stringify(header.name)} is neither a regular file nor a folder`);
+    const { mode = 0o600, uname: user = '', gname: group = '' } = header;
+    return { path, content: header.type === 'directory' ? null : data, mode: mode & 0o777, user, group };
+  });
+  const { format: _, ...fields } = manifest;
+  return { ...fields, snapshot: second.data ?? new Uint8Array(0), files };
+}
+
+async function entriesOf(bytes: Uint8Array) {
+  if (bytes[0] !== 0x1f || bytes[1] !== 0x8b) throw notBackup();
+  try {
+    const tar = await promisify(gunzip)(bytes, { maxOutputLength: backupBytesMax });
+    return await unpackTar(tar, { strict: true });
+  } catch (error) {
+    throw damaged(messageOf(error));
+  }
+}
+
+function notBackup(): ExpectedError {
+  return new ExpectedError('BAD_REQUEST', 'this is not a file of `rollcall backup`');
+}
+
+function damaged(reason: string): ExpectedError {
+  const text = `the file is damaged or incomplete (${reason}): copy it again, or use an earlier backup`;
+  return new ExpectedError('BAD_REQUEST', text);
+}

@@ -1,0 +1,103 @@
+/** Counts problems and describes them in text. The servers and `rollcall problems` share this code. */
+import type { ProblemCounts } from '../schema/lists.ts';
+import type { ListedProblem } from '../schema/rpc/problems.ts';
+
+export interface CountedProblem {
+  readonly ID: string;
+  readonly Kind: string;
+  readonly Severity: string;
+  readonly ServiceName: string;
+  readonly Causes: readonly string[];
+  readonly Expected: boolean;
+}
+
+export interface CountedList {
+  /** The problems, sorted with critical problems before warnings. */
+  readonly Problems: readonly CountedProblem[];
+  readonly Nodes: ProblemCounts['Nodes'];
+  readonly Services: ReadonlyArray<{ readonly Healthy: number; readonly Expected: number }>;
+}
+
+export function countProblems({ Problems, Nodes, Services }: CountedList): ProblemCounts {
+  const open = Problems.filter(({ Expected }) => !Expected);
+  return {
+    Open: combineProblems(open).length,
+    Expected: combineProblems(Problems.filter(({ Expected }) => Expected)).length,
+    Severity: open[0]?.Severity ?? '',
+    UnhealthyInstances: Services.reduce((sum, { Healthy, Expected }) => sum + Expected - Healthy, 0),
+    Nodes,
+  };
+}
+
+/** One failure as people see and count it. It can consist of several of the problems that the servers track. */
+export interface CombinedProblem<Problem> {
+  readonly problem: Problem;
+  /** For a service: its critical checks. For a node or a check: the services that fail because of it. For a link also what is behind it. */
+  readonly related: readonly Problem[];
+}
+
+/**
+ * Groups the problems that belong to one failure into one entry, so that the web page and `rollcall problems` show and
+ * count each failure once. The entries keep the order of `problems`.
+ *
+ * - A service whose check is critical on three hosts is one entry: the service, with the three checks in `related`.
+ * - A failed host that takes three services down is one entry: the host, with the three services in `related`. The same
+ *   applies to a failing check of the host. A service that also has a critical check of its own keeps its own entry.
+ * - A failed site is one entry, with its hosts, its targets and their services in `related`. So is `_server_remote`.
+ */
+export function combineProblems<Problem extends CountedProblem>(
+  problems: readonly Problem[],
+): CombinedProblem<Problem>[] {
+  const services = new Map(
+    problems.filter(({ Kind }) => Kind === 'service').map((service) => [service.ServiceName, service]),
+  );
+  const entries = new Map(problems.map((problem) => [problem, { problem, related: [] as Problem[] }]));
+  for (const problem of problems) {
+    const service = services.get(problem.ServiceName);
+    if (service === undefined || problem.Kind !== 'check' || problem.Severity !== 'critical') continue;
+    entries.get(service)!.related.push(problem);
+    entries.delete(problem);
+  }
+  const entriesById = new Map([...entries.values()].map((entry) => [entry.problem.ID, entry]));
+  // The link of the servers comes first, so that the hosts of a site behind it are passed on to it.
+  for (const isFirstPass of [true, false]) {
+    for (const problem of [...entries.keys()]) {
+      const link = problem.Kind === 'service' ? undefined : entriesById.get(problem.Causes[0] ?? '');
+      if (link === undefined || (isFirstPass && link.problem.Kind !== 'server')) continue;
+      link.related.push(problem);
+      entries.delete(problem);
+      entriesById.set(problem.ID, link);
+    }
+  }
+  for (const service of services.values()) {
+    if (entries.get(service)!.related.length > 0) continue;
+    const causes = [...new Set(service.Causes.flatMap((id) => entriesById.get(id) ?? []))];
+    for (const cause of causes) cause.related.push(service);
+    if (causes.length > 0) entries.delete(service);
+  }
+  return [...entries.values()];
+}
+
+export interface Notifications {
+  readonly Notified: readonly string[];
+  readonly Withheld: { readonly Reason: string; readonly Text: string } | null;
+  readonly AcknowledgedBy: string;
+}
+
+export function notificationsJson({ notified, withheld, acknowledgedBy }: ListedProblem): Notifications {
+  return {
+    Notified: notified,
+    Withheld: withheld && { Reason: withheld.reason, Text: withheld.text },
+    AcknowledgedBy: acknowledgedBy,
+  };
+}
+
+/** Returns a sentence that says who was notified of a problem, or why nobody was. */
+export function notifiedText({ Notified, Withheld, AcknowledgedBy }: Notifications): string {
+  const reason = Withheld === null || Withheld.Reason === 'acknowledged' ? '' : Withheld.Text;
+  const parts =
+    Notified.length > 0
+      ? [`Notified ${Notified.join(', ')}`, reason]
+      : [`Not notified${reason && `: ${reason}`}`];
+  return [...parts, AcknowledgedBy && `acknowledged by ${AcknowledgedBy}`].filter(Boolean).join('; ');
+}

@@ -1,0 +1,228 @@
+/**
+ * Collects each node with the services and checks that a token may read, and derives the statuses of nodes and
+ * instances from them.
+ */
+import type { Access } from '../../../proto/acl/access.ts';
+import { canReadService } from '../../../proto/acl/event-access.ts';
+import type { ListQuery } from '../../../proto/rpc/rpc.ts';
+import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
+import type { CheckRow, NodeRow, ServiceRow } from '../../../proto/schema/catalog.ts';
+import { affectsDiscovery } from '../../../proto/schema/check-labels.ts';
+import {
+  consulServiceName,
+  nodeMaintenance,
+  serfHealth,
+  serviceMaintenancePrefix,
+} from '../../../proto/schema/constants.ts';
+import type { RemoteHost } from '../../../proto/schema/lists.ts';
+import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
+import { isoTime } from '../../../proto/text/iso-time.ts';
+import { maintenanceEndWallMs } from '../../state/fsm/catalog/maintenance-limits.ts';
+import type { AbsentNode } from '../../state/fsm/problems/state.ts';
+import type { State } from '../../state/fsm/state.ts';
+import { worstStatus } from './page.ts';
+
+export interface Host {
+  readonly node: Pick<NodeRow, 'name' | 'address' | 'meta' | 'state' | 'appliedAs'>;
+  readonly services: readonly ServiceRow[];
+  readonly checks: readonly CheckRow[];
+  /** Set for a host that is expected back, but whose services and checks are no longer in the catalog. */
+  readonly absence: Absence | null;
+  /** Set for a host that runs a remote agent. */
+  readonly remote?: RemoteHost | undefined;
+  readonly maintenanceLimits?: ReturnType<State['maintenanceLimits']['get']>;
+}
+
+interface Absence {
+  /** `shutdown` becomes `missing` when the host has not returned within its `missing_after`. */
+  readonly status: 'shutdown' | 'missing' | 'failed';
+  /** When the host was shut down or failed, in Unix milliseconds; null if that is unknown. */
+  readonly sinceWallMs: number | null;
+  /** When the host will be reported as missing, in Unix milliseconds; null unless the status is `shutdown`. */
+  readonly dueWallMs: number | null;
+  /** Whether no server could confirm the shutdown. */
+  readonly isUnconfirmed: boolean;
+  /** The reason if the whole host is in maintenance. */
+  readonly maintenance?: string;
+  /** The names of the services that the host had. */
+  readonly services: readonly string[];
+}
+
+type HostSelection = Pick<ListQuery, 'node' | 'service' | 'kind'> & {
+  /** Only the nodes with these names. Default: none, for no such restriction. */
+  readonly names?: readonly string[];
+  /** Only remote hosts. Default: false. */
+  readonly remote?: boolean;
+  /** Only the remote hosts of this site. Default: '', for no such restriction. */
+  readonly site?: string;
+};
+
+/**
+ * Returns the readable hosts, sites, targets and cron jobs, sorted by name, including the hosts that are expected back. They
+ * reflect the catalog at the time of this call, however slowly the caller iterates.
+ */
+export function hostsOf(
+  state: Readonly<State>,
+  { node, service, kind, names: wanted = [], remote: onlyRemote = false, site = '' }: HostSelection,
+  access: Access,
+): Iterable<Host> {
+  const { catalog } = state;
+  // Return nothing if the token may not read the service, because even the list of nodes would reveal where it runs.
+  if (service !== '' && !access.allows('service:read', service)) return [];
+  const names = node !== '' ? [node] : service !== '' ? namesWithService(state, service) : allNames(state);
+  const hosts: Host[] = [];
+  const isWanted = new Set(wanted);
+  for (const name of names) {
+    if (isWanted.size > 0 && !isWanted.has(name)) continue;
+    const row = catalog.node(name);
+    if (kind && nodeKindOf(row) !== kind) continue;
+    const remote = remoteOf(state, name, row);
+    if ((onlyRemote && remote === undefined) || (site !== '' && remote?.Site !== site)) continue;
+    const [services, checks] = [catalog.servicesOf(name), catalog.checksOf(name)];
+    const absent = row === undefined || row.state === 'left' ? state.absentNodes.get(name) : undefined;
+    const maintenanceLimits = state.maintenanceLimits.get(name);
+    if (absent !== undefined) {
+      const absence = { ...absenceOf(state, absent), maintenance: absent.maintenance[nodeMaintenance] };
+      const nodeState = absence.status === 'failed' ? 'failed' : 'left';
+      const known = {
+        name,
+        address: row?.address ?? '',
+        meta: absent.subject.meta,
+        state: nodeState,
+      } as const;
+      hosts.push({ node: known, services, checks, absence, remote, maintenanceLimits });
+    } else if (row !== undefined && (row.state !== 'left' || services.length + checks.length > 0)) {
+      // A node that has left for good is skipped. The catalog keeps its row only to remember which of its agent's
+      // changes were applied.
+      hosts.push({ node: row, services, checks, absence: null, remote, maintenanceLimits });
+    }
+  }
+  return access.readsAll ? hosts : readable(hosts, access);
+}
+
+/** Describes a remote host. Undefined for any other node. Once the row of an absent host is reaped, only its enrollment is left. */
+function remoteOf(state: Readonly<State>, name: string, row: NodeRow | undefined): RemoteHost | undefined {
+  const enrolled = row === undefined ? state.enrolledNodes.get(name) : undefined;
+  const Site = enrolled?.role === 'remote' ? (enrolled.site ?? '') : row?.remote?.site;
+  if (Site === undefined) return undefined;
+  const exit = state.nodeExits.get(name)?.current;
+  return {
+    ID: row?.id ?? '',
+    Datacenter: row?.datacenter ?? '',
+    Version: row?.settings?.remote?.version ?? '',
+    Site,
+    Server: '',
+    LastContact: isoTime(exit?.contactWallMs ?? null),
+  };
+}
+
+/** Returns the sorted names of the nodes in the catalog, and of the hosts that are expected back after their row was reaped. */
+function allNames({ catalog, absentNodes }: Readonly<State>): readonly string[] {
+  const reaped = [...absentNodes.keys()].filter((name) => catalog.node(name) === undefined);
+  return reaped.length === 0 ? catalog.names() : [...catalog.names(), ...reaped].sort();
+}
+
+/** Returns the sorted names of the nodes that have this service, or that had it and are expected back. */
+function namesWithService({ catalog, absentNodes }: Readonly<State>, service: string): readonly string[] {
+  const present = catalog.nodesWithService(service);
+  const absent = [...absentNodes].flatMap(([name, { services }]) =>
+    services.includes(service) && (catalog.node(name)?.state ?? 'left') === 'left' ? [name] : [],
+  );
+  return absent.length === 0 ? present : [...new Set([...present, ...absent])].sort();
+}
+
+function absenceOf(
+  state: Readonly<State>,
+  { subject, missingClusterMs, services, isUnconfirmed = false }: AbsentNode,
+): Absence {
+  const problem = state.problems.get(subject.node)?.get('');
+  const open = problem?.ended === null ? problem : undefined;
+  const sinceWallMs = state.nodeExits.get(subject.node)?.current?.goneWallMs ?? open?.sinceWallMs ?? null;
+  if (open?.status === 'failed')
+    return { status: 'failed', sinceWallMs, dueWallMs: null, services, isUnconfirmed };
+  if (missingClusterMs === null)
+    return { status: 'missing', sinceWallMs, dueWallMs: null, services, isUnconfirmed };
+  const dueWallMs = missingClusterMs + state.events.wallMs - state.clusterMs;
+  return { status: 'shutdown', sinceWallMs, dueWallMs, services, isUnconfirmed };
+}
+
+function* readable(hosts: readonly Host[], access: Access): Generator<Host> {
+  for (const host of hosts) {
+    if (!access.allows('node:read', host.node.name)) continue;
+    yield {
+      ...host,
+      absence: host.absence && {
+        ...host.absence,
+        services: host.absence.services.filter((name) => access.allows('service:read', name)),
+      },
+      services: host.services.filter(({ name }) => access.allows('service:read', name)),
+      checks: host.checks.filter((check) => canReadService(access, check.serviceId, check.serviceName)),
+    };
+  }
+}
+
+/** Whether this is a regular check, and not Consul's `serfHealth` or a maintenance check. */
+export function isOrdinary({ id }: CheckRow): boolean {
+  return id !== serfHealth && !isMaintenanceId(id);
+}
+
+/**
+ * Returns the reason for the maintenance of a service or of its node, or null if neither is in maintenance. Pass '' as
+ * `serviceId` to ask about the node alone.
+ */
+function maintenanceOf({ checks, absence }: Host, serviceId: string): string | null {
+  const check =
+    checks.find(({ id }) => id === nodeMaintenance) ??
+    checks.find((each) => each.serviceId === serviceId && each.id.startsWith(serviceMaintenancePrefix));
+  return check?.notes ?? absence?.maintenance ?? null;
+}
+
+/** Returns the fields of a list's row about maintenance. If a service and its node are both in maintenance, the later end counts. */
+export function maintenanceJson(host: Host, serviceId: string) {
+  const Maintenance = maintenanceOf(host, serviceId);
+  if (Maintenance === null) return { Maintenance };
+  const ids =
+    host.absence === null
+      ? [nodeMaintenance, serviceMaintenancePrefix + serviceId].filter((id) =>
+          host.checks.some((check) => check.id === id),
+        )
+      : [nodeMaintenance];
+  const endWallMs = Math.max(
+    ...ids.map((id) => maintenanceEndWallMs(host.maintenanceLimits, id) ?? Infinity),
+  );
+  return { Maintenance, ...(Number.isFinite(endWallMs) && { MaintenanceUntil: isoTime(endWallMs) }) };
+}
+
+export function nodeSinceOf({ checks, absence }: Host): string {
+  if (absence !== null) return isoTime(absence.sinceWallMs);
+  return checks.find(({ id }) => id === serfHealth)?.lastChange ?? '';
+}
+
+/** Status of a node with all its checks. */
+export function nodeStatus(host: Host): string {
+  if (host.absence !== null) return host.absence.status;
+  if (host.node.state !== 'alive') return host.node.state;
+  return maintenanceOf(host, '') === null ? worstOf(host.checks, () => true) : 'maintenance';
+}
+
+/** Returns the status of a service instance, derived from its own checks and its node's checks, as in Consul. */
+export function instanceStatus(host: Host, id: string): string {
+  if (host.node.state !== 'alive') return host.node.state;
+  // This service is shown as "Servers". A server keeps working when a check of its host fails, such as that of a disk.
+  if (id === consulServiceName) return worstOf(host.checks, (check) => check.serviceId === id);
+  if (maintenanceOf(host, id) !== null) return 'maintenance';
+  return worstOf(host.checks, (check) => ['', id].includes(check.serviceId) && affectsDiscovery(check));
+}
+
+function worstOf(checks: readonly CheckRow[], counts: (check: CheckRow) => boolean): string {
+  const others = checks.filter((check) => check.status !== 'passing' && counts(check));
+  return worstStatus(others.map((check) => (isMaintenanceId(check.id) ? 'maintenance' : check.status)));
+}
+
+/** Formats a map as `key=value` strings, leaving out empty values such as Consul's network segment. */
+export function pairs(values: Readonly<Record<string, unknown>> | null): string[] {
+  const entries = Object.entries(values ?? {}).filter(
+    ([, value]) => typeof value === 'string' && value !== '',
+  );
+  return entries.map(([key, value]) => `${key}=${value}`);
+}

@@ -1,0 +1,114 @@
+/**
+ * The RPC method with which an operator acknowledges a problem (a failing node or check), or an incident (a group of
+ * failures that are notified together).
+ */
+
+import { canReadService } from '../../../../proto/acl/event-access.ts';
+import { requireSilencing } from '../../../../proto/acl/on-call.ts';
+import { ExpectedError } from '../../../../proto/errors.ts';
+import { serfHealth } from '../../../../proto/schema/constants.ts';
+import { hasOnlyChecks } from '../../../../proto/schema/node-kind.ts';
+import { acknowledgementRpc } from '../../../../proto/schema/rpc/acknowledgements.ts';
+import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import { joinNames } from '../../../../proto/text/join-names.ts';
+import { storedCheckId } from '../../../../proto/text/plain-words.ts';
+import { isSigned } from '../../../notify/ack-links.ts';
+import type { AckTarget } from '../../../state/fsm/problems/acknowledgements.ts';
+import { findOpenProblems } from '../../../state/fsm/problems/list.ts';
+import { rowWithKey } from '../../../state/fsm/problems/state.ts';
+import type { State } from '../../../state/fsm/state.ts';
+import { type Incident, recordsOf } from '../../../state/fsm/tables/notify.ts';
+import { defineMethods } from '../method.ts';
+
+export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
+  'notify.acknowledge': {
+    access: ({ signature, node, check }, { caller }) => {
+      // The signed acknowledgement link in a notification works without an ACL token, but only for the incident that it
+      // names. The leader verifies the link's signature.
+      if (signature === null || node !== '' || check !== '') requireSilencing(caller.access());
+    },
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    readBarrier: 'default',
+    handle: async ({ signature, ...params }, { consensus, caller }) => {
+      const token = signature === null ? caller.access().accessorId : '';
+      const body = { ...params, ...(token !== '' && { token }) };
+      const { raftNode, fsm } = consensus;
+      if (storedCheckId(body.check) === serfHealth) body.check = '';
+      if (signature !== null && !isSigned(fsm.state.linkKey, body.incident, signature)) {
+        throw new ExpectedError('BAD_REQUEST', 'This link is not valid.', { status: 403 });
+      }
+      const open = findOpenProblems(fsm.state, raftNode, ({ id, subject }) =>
+        body.incident === '' ? subject.node === body.node : id === body.incident,
+      );
+      // A node that was defined with `rollcall apply` (a cron job, or a host or URL that other agents check) has no
+      // agent that could fail, only checks. Acknowledging such a node therefore acknowledges all its failing checks.
+      if (body.incident === '' && body.check === '' && hasOnlyChecks(fsm.state.catalog.node(body.node))) {
+        const checks = open
+          .filter(({ node, ended }) => node === body.node && ended === null)
+          .map(({ check }) => check);
+        if (checks.length === 0)
+          throw new ExpectedError(
+            'BAD_REQUEST',
+            `There is nothing to acknowledge: ${body.node} has no problem`,
+          );
+        for (const check of checks)
+          await raftNode.propose({ kind: 'notify.acknowledge', v: 1, ...body, check });
+        return { by: body.by };
+      }
+      const problem = open.find(
+        ({ id, node, check, ended }) =>
+          ended === null &&
+          (body.incident === ''
+            ? node !== '' && node === body.node && check === body.check
+            : id === body.incident),
+      );
+      if (problem === undefined && body.incident === '') {
+        const readable = open.filter(
+          ({ node, service, serviceName, ended }) =>
+            ended === null &&
+            caller.access().allows('node:read', node) &&
+            canReadService(caller.access(), service, serviceName),
+        );
+        throw noProblemError(fsm.state, body, readable);
+      }
+      const newestOffset = problem?.severityOffset ?? newestOffsetOf(fsm.state, body.incident);
+      // A link needs no token, so it writes only if there is something new to acknowledge.
+      const known = signature === null ? undefined : fsm.state.acknowledgements.get(body.incident);
+      if (known !== undefined && known.offset > Math.max(newestOffset, fsm.state.lostHistory.offset))
+        return { by: known.by };
+      await raftNode.propose({ kind: 'notify.acknowledge', v: 1, ...body });
+      return { by: body.by };
+    },
+  },
+});
+
+/**
+ * Returns the error for acknowledging a node or check that has no problem, so that a typo does not look like success.
+ */
+function noProblemError(
+  { catalog }: Readonly<State>,
+  { node, check }: AckTarget,
+  others: readonly Problem[],
+): ExpectedError {
+  const row = catalog.node(node);
+  const status = check === '' ? row?.state : catalog.check(node, check)?.status;
+  const name = check === '' ? `node ${node}` : `check ${check} on ${node}`;
+  if (row === undefined || status === undefined) return new ExpectedError('NOT_FOUND', `No ${name}`);
+  const names = others.map((each) => (each.check === '' ? node : `${node}/${each.check}`));
+  const advice = names.length === 0 ? '' : `. Name one of the open problems of ${node}: ${joinNames(names)}`;
+  return new ExpectedError('BAD_REQUEST', `There is nothing to acknowledge: ${name} is ${status}${advice}`);
+}
+
+/** Returns the offset of an incident's newest failure or notification. Throws NOT_FOUND unless the incident is open. */
+function newestOffsetOf(state: Readonly<State>, incident: string): number {
+  const open = recordsOf<Incident>(state.notify, 'incident').filter(
+    ({ id, hasEnded }) => id === incident && !hasEnded,
+  );
+  if (open.length === 0)
+    throw new ExpectedError('NOT_FOUND', `No open incident ${incident}: it has ended, or the id is wrong`);
+  let offset = 0;
+  for (const { key, notifiedOffset } of open.flatMap(({ members }) => members))
+    offset = Math.max(offset, notifiedOffset, rowWithKey(state, key)?.severityOffset ?? 0);
+  return offset;
+}

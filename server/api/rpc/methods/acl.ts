@@ -1,0 +1,180 @@
+/** Reads and changes tokens, policies, roles and auth methods, and logs in and out. */
+
+import { hashSecret } from '../../../../proto/acl/secret.ts';
+import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
+import type { AclPolicy } from '../../../../proto/schema/acl.ts';
+import { aclRpc, type LinkedToken } from '../../../../proto/schema/rpc/acl.ts';
+import { makeSecret } from '../../../../proto/text/own-secrets.ts';
+import { makeUuid } from '../../../../proto/text/uuid.ts';
+import { requireInitialized } from '../../../authority.ts';
+import type { AclState } from '../../../state/fsm/acl/state.ts';
+import { bind, checkBindingRule } from '../../acl/binding-rules.ts';
+import type { TokenAccess } from '../../acl/token-access.ts';
+import { secretOn } from '../caller.ts';
+import { defineMethods, leaderRead } from '../method.ts';
+import type { MethodContext } from './context.ts';
+import { proposeUnlessRefused } from './propose-unless-refused.ts';
+
+/** Settings for a write that first reads the leader's state. */
+const leaderWrite = { ...leaderRead, idempotency: 'notIdempotent' } as const;
+
+export const aclMethods = defineMethods(aclRpc, {
+  // `acl.resolve`, `acl.self` and `acl.logout` need no token, because the secret in their parameters is the proof of
+  // access.
+  'acl.resolve': {
+    access: 'anyone',
+    ...leaderRead,
+    // Ask the leader about a token that this server does not know, because it may not have been replicated yet.
+    runsOn: ({ secret }, { context }) => (hasToken(context, secret) ? 'any' : 'leader'),
+    handle: ({ secret }, { context, caller }) =>
+      tokensOf(context).resolve(secretOn(caller.remoteHost !== undefined, secret)),
+  },
+  'acl.self': {
+    access: 'anyone',
+    ...leaderRead,
+    handle: ({ secret }, { context, consensus }) => {
+      const { accessorId } = tokensOf(context).resolve(secret);
+      return linkedToken(consensus.fsm.state.acl, accessorId);
+    },
+  },
+  'acl.list': {
+    access: 'acl:read',
+    ...leaderRead,
+    handle: ({ accessorId }, { context, consensus }) => {
+      tokensOf(context);
+      const { tokens, policies, roles, index } = consensus.fsm.state.acl;
+      const nowWallMs = context.clock.wallMs();
+      const isValid = ({ expiresWallMs }: { expiresWallMs: number | null }) =>
+        expiresWallMs === null || expiresWallMs > nowWallMs;
+      const wanted = accessorId === undefined ? [...tokens.values()] : [tokens.get(accessorId) ?? []].flat();
+      return {
+        index,
+        policies: [...policies.values()].map(withoutParsed),
+        roles: [...roles.values()],
+        tokens: wanted.filter(isValid).map(({ secretHash: _, ...token }) => token),
+      };
+    },
+  },
+  'acl.authMethods': {
+    access: 'acl:read',
+    ...leaderRead,
+    handle: (_, { context, consensus }) => {
+      tokensOf(context);
+      const { authMethods, bindingRules, index } = consensus.fsm.state.acl;
+      return { index, methods: [...authMethods.values()], rules: [...bindingRules.values()] };
+    },
+  },
+  // A login needs no token, because the JWT is the proof of access.
+  'acl.login': {
+    access: 'anyone',
+    ...leaderWrite,
+    handle: async ({ authMethod, jwt, description }, { context, consensus }) => {
+      tokensOf(context);
+      const method = consensus.fsm.state.acl.authMethods.get(authMethod);
+      if (method === undefined) {
+        throw new ExpectedError(
+          'TOKEN_UNKNOWN',
+          `ACL not found: auth method ${JSON.stringify(authMethod)} not found`,
+        );
+      }
+      const claims = await context.jwts.verify(method, jwt);
+      const secret = makeSecret(context.random);
+      const token = {
+        ...bind(consensus.fsm.state.acl, method, claims, context.datacenter),
+        accessorId: makeUuid(context.random),
+        secretHash: hashSecret(secret),
+        description,
+        local: method.tokenLocality !== 'global',
+        expiresInMs: method.maxTokenTtlMs,
+      };
+      // Hash the JWT without its signature, because a client could turn the signature into other valid forms.
+      const jwtHash = hashSecret(jwt.slice(0, jwt.lastIndexOf('.')));
+      const methodIndex = method.modifyIndex;
+      await proposeUnlessRefused(consensus, {
+        kind: 'acl.login',
+        v: 1,
+        token,
+        authMethod,
+        methodIndex,
+        jwtHash,
+      });
+      return { ...linkedToken(consensus.fsm.state.acl, token.accessorId), secret };
+    },
+  },
+  'acl.logout': {
+    access: 'anyone',
+    ...leaderWrite,
+    handle: async ({ secret }, { context, consensus }) => {
+      const { accessorId } = tokensOf(context).resolve(secret);
+      if (consensus.fsm.state.acl.tokens.get(accessorId)?.login === undefined) {
+        throw new ExpectedError(
+          'PERMISSION_DENIED',
+          'Permission denied: this token was not created by a login',
+        );
+      }
+      await consensus.raftNode.propose({ kind: 'acl.token.delete', v: 1, accessorId });
+      return {};
+    },
+  },
+  'acl.write': {
+    access: 'acl:write',
+    runsOn: 'leader',
+    idempotency: 'notIdempotent',
+    handle: async ({ command }, { context, consensus }) => {
+      tokensOf(context);
+      if (command.kind === 'acl.authMethod.put') await context.jwts.checkConfig(command.method.config);
+      if (command.kind === 'acl.bindingRule.put') {
+        await consensus.raftNode.readBarrier('default');
+        checkBindingRule(consensus.fsm.state.acl, command.rule);
+      }
+      await consensus.raftNode.propose(command);
+      return {};
+    },
+  },
+  // Bootstrapping needs no token, because none exists yet. The state machine allows it only once.
+  'acl.bootstrap': {
+    access: 'anyone',
+    runsOn: 'leader',
+    idempotency: 'notIdempotent',
+    handle: async ({ token }, { context, consensus }) => {
+      tokensOf(context);
+      if (context.authority !== null) requireInitialized(consensus.fsm.state);
+      const resetIndex = await context.aclReset.read();
+      await proposeUnlessRefused(consensus, { kind: 'acl.bootstrap', v: 1, token, resetIndex });
+      if (resetIndex !== 0) await context.aclReset.remove();
+      return {};
+    },
+  },
+});
+
+function tokensOf({ tokens }: MethodContext): TokenAccess {
+  if (tokens !== null) return tokens;
+  throw new ExpectedError('BAD_REQUEST', 'ACL support disabled', { status: 401 });
+}
+
+function hasToken(context: MethodContext, secret: string): boolean {
+  try {
+    tokensOf(context).resolve(secret);
+    return true;
+  } catch (error) {
+    if (!isExpected(error, 'TOKEN_UNKNOWN')) throw error;
+    return false;
+  }
+}
+
+/** Returns a token with its policies and roles, without the hash of its secret. Throws TOKEN_UNKNOWN. */
+function linkedToken({ tokens, policies, roles, index }: AclState, accessorId: string): LinkedToken {
+  const row = tokens.get(accessorId);
+  if (row === undefined) throw new ExpectedError('TOKEN_UNKNOWN');
+  const { secretHash: _, ...token } = row;
+  return {
+    index,
+    token,
+    policies: token.policyIds.flatMap((id) => policies.get(id) ?? []).map(withoutParsed),
+    roles: (token.roleIds ?? []).flatMap((id) => roles.get(id) ?? []),
+  };
+}
+
+function withoutParsed({ parsedRules: _, ...policy }: AclPolicy): Omit<AclPolicy, 'parsedRules'> {
+  return policy;
+}

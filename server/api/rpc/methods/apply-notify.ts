@@ -1,0 +1,84 @@
+/** The part of the RPC method `fleet.put` that handles `notify`. */
+import { canReadService } from '../../../../proto/acl/event-access.ts';
+import { isExpected } from '../../../../proto/errors.ts';
+import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
+import { filterSliced } from '../../../../proto/runtime/slices/lists.ts';
+import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
+import { useFiles } from '../../../../proto/schema/notify/applied.ts';
+import { type NotifySettings, notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import type { Rerouted } from '../../../../proto/schema/rpc/fleet.ts';
+import {
+  findRerouted,
+  findUnknownRouteNames,
+  findUnrouted,
+  serverWarningsOf,
+} from '../../../leader/fleet/notify-effects.ts';
+import { type NotifyPlan, planNotify } from '../../../leader/fleet/notify-plan.ts';
+import type { Plan } from '../../../leader/fleet/plan.ts';
+import { listOpenProblemsInSteps } from '../../../state/fsm/problems/list.ts';
+import type { MethodRequest } from '../method.ts';
+
+const examineTimeoutMs = 3_000;
+
+/** Returns what an `apply` changes in `notify`, and with which effects. Rejects with BAD_REQUEST for invalid rules. */
+export async function prepareNotify(
+  { notify: source, prune }: ParamsOf<'fleet.put'>,
+  others: Plan,
+  request: MethodRequest,
+): Promise<NotifyPlan & { rerouted: Rerouted }> {
+  const { context, consensus, caller } = request;
+  const { clock, datacenter, notify } = context;
+  const { state } = consensus.fsm;
+  if (source === undefined) {
+    const kept = `the files have no notify, so --prune keeps the applied receivers and routes. To remove them, apply \`notify: ${useFiles}\``;
+    const warnings = prune && state.appliedNotify !== '' ? [kept] : [];
+    const routes = notify.config()?.routes ?? [];
+    warnings.push(
+      ...(await runSliced(clock, findUnrouted(state, others, { routes, nodes: [], datacenter }))),
+    );
+    return { block: null, changes: [], unchanged: 0, warnings, rerouted: { count: 0, problems: [] } };
+  }
+  const plan = planNotify(state, source, { prune, datacenter });
+  const current = notify.config();
+  const ofServers = serverWarningsOf(plan.block, current, await askServers(plan.block ?? {}, request));
+  const after = (plan.block === null ? notify.configInFiles() : notifyConfigOf(plan.block))?.routes ?? [];
+  const access = caller.access();
+  function* steps() {
+    const now = { clusterMs: consensus.raftNode.clusterMs, wallMs: clock.wallMs() };
+    const open = yield* filterSliced(
+      yield* listOpenProblemsInSteps(state, now),
+      ({ ended, node, service, serviceName }) =>
+        ended === null &&
+        (node === '' || access.allows('node:read', node)) &&
+        canReadService(access, service, serviceName),
+    );
+    const rerouted = yield* findRerouted(state, open, { before: current?.routes ?? [], after });
+    const ofNames = yield* findUnknownRouteNames(state, others, after);
+    const unrouted = yield* findUnrouted(state, others, {
+      routes: after,
+      nodes: state.catalog.names(),
+      datacenter,
+    });
+    return { ...plan, rerouted, warnings: [...plan.warnings, ...ofNames, ...unrouted, ...ofServers] };
+  }
+  return runSliced(clock, steps());
+}
+
+/** Asks each server what it cannot use, because only that server knows its files and variables. */
+function askServers(block: NotifySettings, { context, consensus }: MethodRequest) {
+  const ask = async (id: string) => {
+    if (id === context.id) return context.notify.examine(block);
+    try {
+      const params = { source: JSON.stringify(block) };
+      return await context.rpc(id).call('notify.examine', params, { timeoutMs: examineTimeoutMs });
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+      return null;
+    }
+  };
+  return Promise.all(
+    [context.id, ...context.otherServers()].map(
+      async (id) => [consensus.fsm.state.catalog.nodeById(id)?.name ?? id, await ask(id)] as const,
+    ),
+  );
+}

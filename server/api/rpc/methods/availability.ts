@@ -1,0 +1,44 @@
+/** RPC methods that read the recorded availability (uptime) of nodes and services. */
+
+import { runSliced, runStep } from '../../../../proto/runtime/slices/scheduler.ts';
+import { availabilityRpc } from '../../../../proto/schema/rpc/availability.ts';
+import { readAvailability, readReport } from '../../../state/fsm/availability/read.ts';
+import { defineMethods, type MethodRequest } from '../method.ts';
+
+/**
+ * Runs a method on the leader, whose clock the recorded times are based on. Without a leader, any server answers, and
+ * reports the time since the last leader as unknown.
+ */
+const onLeaderIfAny = {
+  runsOn: (_: unknown, { consensus }: MethodRequest) =>
+    consensus.raftNode.softState.leader === null ? 'any' : 'leader',
+  idempotency: 'read',
+} as const;
+
+export const availabilityMethods = defineMethods(availabilityRpc, {
+  'availability.read': {
+    ...onLeaderIfAny,
+    // `service:read` is enough for a service, because the answer names no nodes.
+    access: ({ kind, name }, { caller }) => {
+      const access = caller.access();
+      if (!access.readsWhole(kind, name)) throw access.denied(`${kind}:read`, JSON.stringify(name));
+    },
+    handle: (query, { consensus, context }) =>
+      runStep(context.clock, () => readAvailability(consensus.fsm.state, query, consensus.now()), 'reads'),
+  },
+  'availability.report': {
+    ...onLeaderIfAny,
+    access: 'filtered',
+    handle: (query, { consensus, context, caller }) => {
+      const access = caller.access();
+      // Reject a token that may read nothing, because its empty report would look like a month without failures.
+      if (!access.allowsAny('service:read') && !access.allowsAny('node:read'))
+        throw access.denied('service:read', 'any service');
+      return runSliced(
+        context.clock,
+        readReport(() => [consensus.fsm.state, consensus.now()], query, access),
+        'reads',
+      );
+    },
+  },
+});

@@ -1,0 +1,303 @@
+/** Subscriptions to the event log over RPC. */
+
+import { canReadEvent, requireEventRead, withReadableServices } from '../../../../proto/acl/event-access.ts';
+import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
+import { compileSubscription } from '../../../../proto/filter/problem-ends.ts';
+import type { EventSearch, FoundEvents, RpcCalls, RpcStreams } from '../../../../proto/rpc/rpc.ts';
+import { runPromptly } from '../../../../proto/runtime/slices/scheduler.ts';
+import { labelsOf } from '../../../../proto/schema/check-labels.ts';
+import type { HealthEvent } from '../../../../proto/schema/event.ts';
+import { eventRpc } from '../../../../proto/schema/rpc/events.ts';
+import { positionOf } from '../../../../proto/schema/stream-position.ts';
+import { fetchFromPeers } from '../../../events/backfill.ts';
+import { searchEvents } from '../../../events/search.ts';
+import { type SubscriptionItem, subscribe } from '../../../events/subscription.ts';
+import type { CursorProgress } from '../../../leader/cursor-progress.ts';
+import type { Consensus } from '../../../raft/consensus/consensus.ts';
+import { holdMs } from '../../../raft/consensus/forward-to-leader.ts';
+import { onLeaderLost } from '../../../raft/consensus/leader-loss.ts';
+import type { Caller } from '../caller.ts';
+import { defineMethods, type MethodRequest } from '../method.ts';
+import { requireChecksRead } from './check-access.ts';
+import { leaderTasksOf, type MethodContext, untilStopped } from './context.ts';
+
+type Read = RpcStreams['events.read'];
+type Last = RpcCalls['events.last'];
+type ReadParams = Read['params'];
+
+export const eventMethods = defineMethods(eventRpc, {
+  'events.read': {
+    access: ({ cursor }, { caller }) => {
+      requireEventRead(caller.access());
+      // Reading with a cursor (a named read position that the servers store) needs write permission, because it creates
+      // the cursor and locks other subscribers out of it.
+      if (cursor !== undefined) caller.access().require('cursor:write', cursor);
+    },
+    runsOn: ({ cursor }) => (cursor === undefined ? 'any' : 'leader'),
+    handle: (params, { context, consensus, caller }, signal) =>
+      untilStopped(context, signal, (ended) => readUntil(context, consensus, params, caller, ended)),
+  },
+  'events.last': {
+    access: 'servers',
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    handle: (claim, { context, consensus }) => lastOffset(context, consensus, claim),
+  },
+  'events.lost': {
+    access: 'servers',
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    handle: async ({ index }, { context }) => {
+      await leaderTasksOf(context).lostHistory.checkServer(index);
+      return {};
+    },
+  },
+  'events.search': {
+    access: 'filtered',
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: searchWholeLog,
+  },
+  'events.history': {
+    access: ({ node, check }, request) => requireChecksRead(node, check === '' ? [] : [check], request),
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: (query, { consensus, caller }) => consensus.history.read(query, caller.access()),
+  },
+});
+
+/**
+ * Searches the event log. If this server lacks older events, for example because it joined later, it forwards the
+ * search to a server that has them. If no server has them, they are reported as a gap.
+ */
+async function searchWholeLog(
+  search: EventSearch,
+  { consensus: { history, fsm, events }, context, caller }: MethodRequest,
+): Promise<FoundEvents> {
+  requireEventRead(caller.access());
+  const { missing } = events;
+  for (const id of missing === null || caller.kind === 'server' ? [] : context.otherServers()) {
+    try {
+      const server = context.rpc(id);
+      const { firstOffset } = await server.call('status', {});
+      if (firstOffset <= missing!.from) return await server.call('events.search', search, caller.credentials);
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+    }
+  }
+  const ports = { index: history.index, clock: context.clock, catalog: () => fsm.state.catalog };
+  const found = await searchEvents(ports, search, caller.access());
+  const reason = 'these events are missing on the server that answered';
+  const lacking = missing === null ? [] : [{ from: missing.from, to: events.first - 1, reason }];
+  return { ...found, gaps: [...lacking, ...fsm.state.events.gaps], logId: events.logId };
+}
+
+async function* readUntil(
+  context: MethodContext,
+  consensus: Consensus,
+  params: ReadParams,
+  caller: Caller,
+  ended: AbortController,
+): AsyncGenerator<Read['item'], void, undefined> {
+  const { cursor } = params;
+  const removeReader = consensus.raftNode.addReader();
+  try {
+    if (cursor === undefined && (caller.kind === 'agent' || caller.kind === 'unknown')) {
+      yield* readWhileLed(context, consensus, params, caller, ended);
+    } else if (cursor === undefined) {
+      for await (const item of await subscribeHere(context, consensus, params, caller, ended.signal))
+        yield recordOf(item, caller);
+    } else {
+      yield* readWithCursor(context, consensus, { ...params, cursor }, caller, ended.signal);
+    }
+  } finally {
+    removeReader();
+  }
+}
+
+async function subscribeHere(
+  context: MethodContext,
+  consensus: Consensus,
+  { after, logId, filter, positions = false }: ReadParams,
+  caller: Caller,
+  signal: AbortSignal,
+  progress?: CursorProgress,
+): Promise<AsyncIterable<SubscriptionItem>> {
+  const serviceOf = (node: string, id: string) => consensus.fsm.state.catalog.service(node, id);
+  const compile = () =>
+    compileSubscription(filter, serviceOf, (node, check) =>
+      labelsOf(consensus.fsm.state.catalog.check(node, check)),
+    );
+  const isWanted = await runPromptly(context.clock, compile);
+  const selects = (event: HealthEvent) => {
+    const access = caller.access();
+    if (canReadEvent(access, event)) return isWanted(withReadableServices(access, event));
+    // If the token has lost its permission to read events, end the stream instead of silently skipping the event.
+    requireEventRead(access);
+    return false;
+  };
+  const matches = (event: HealthEvent) => {
+    const isSelected = selects(event);
+    progress?.examine(event.Offset, isSelected);
+    return isSelected;
+  };
+  const ports = {
+    source: consensus.events,
+    clock: context.clock,
+    firstRetained: () => consensus.fsm.state.events.first,
+    leaderLast: (offset: number) => leaderLast(context, consensus, offsetClaim(caller, offset)),
+    fetchFromPeers: (from: number, until: AbortSignal) =>
+      fetchFromPeers(context, { after: from, logId: consensus.events.logId }, until),
+  };
+  return subscribe(ports, { after, logId, matches, positions }, signal);
+}
+
+function recordOf(item: SubscriptionItem, caller: Caller): Read['item'] {
+  return 'event' in item ? withReadableServices(caller.access(), item.event.event) : item.notice;
+}
+
+/**
+ * Streams events to a remote agent while this server has a leader. A server without a leader receives no new events, so
+ * after a while it ends the stream with NO_LEADER, and the agent connects to another server.
+ */
+async function* readWhileLed(
+  context: MethodContext,
+  consensus: Consensus,
+  params: ReadParams,
+  caller: Caller,
+  ended: AbortController,
+): AsyncGenerator<Read['item'], void, undefined> {
+  let isLeft = false;
+  const stopListening = onLeaderLost(consensus.raftNode, context.clock, holdMs, () => {
+    isLeft = true;
+    ended.abort();
+  });
+  let at = params.after;
+  try {
+    for await (const item of await subscribeHere(context, consensus, params, caller, ended.signal)) {
+      const record = recordOf(item, caller);
+      at = positionOf(record, at);
+      yield record;
+    }
+  } finally {
+    stopListening();
+  }
+  if (!isLeft) return;
+  // Send the current offset before the error. It shows the agent that the stream had started, so that the agent keeps
+  // retrying even if the whole cluster has no leader.
+  if (at !== null) yield { Position: at };
+  throw new ExpectedError('NO_LEADER');
+}
+
+/**
+ * Streams events to a subscriber that uses a cursor, a named read position that the servers store. It runs on the
+ * leader, which lets only one subscriber use a cursor at a time.
+ */
+async function* readWithCursor(
+  context: MethodContext,
+  consensus: Consensus,
+  params: ReadParams & { readonly cursor: string },
+  caller: Caller,
+  signal: AbortSignal,
+): AsyncGenerator<Read['item'], void, undefined> {
+  const { cursors } = leaderTasksOf(context);
+  const { cursor } = params;
+  const lease = await cursors.claim(cursor, signal, params.after);
+  if (lease === null) return;
+  const released = new AbortController();
+  try {
+    // Make sure that this server is still the leader and has applied all earlier acknowledgements of this cursor.
+    await consensus.raftNode.readBarrier('default');
+    const { last } = consensus.events;
+    // Create the cursor even if the subscriber sent its own start offset, so that a later subscriber without an offset
+    // continues from there.
+    const confirmed = await cursors.begin(cursor, Math.min(last, params.after ?? last));
+    if (params.warnAfterMs !== undefined) await cursors.configure(cursor, params.warnAfterMs);
+    // Acknowledged events are not delivered again, even when a subscriber reconnects with an older offset.
+    const after = Math.max(params.after ?? 0, confirmed);
+    if (params.confirms) lease.acknowledge(Math.min(after, last));
+    const { progress } = lease;
+    if (confirmed < Math.min(after, last)) {
+      const earlier = { ...params, after: confirmed, positions: true };
+      const items = await subscribeHere(context, consensus, earlier, caller, released.signal, progress);
+      void examineEarlierEvents(items, Math.min(after, last), progress);
+    } else progress.hasEarlierEvents = true;
+    // Send the start offset, so that the subscriber can resume from it after an election, even if no event follows.
+    yield { Position: after };
+    for await (const item of await subscribeHere(
+      context,
+      consensus,
+      { ...params, after },
+      caller,
+      signal,
+      progress,
+    )) {
+      lease.deliver('event' in item ? item.event.offset : undefined);
+      yield recordOf(item, caller);
+      lease.accepted();
+    }
+  } finally {
+    released.abort();
+    cursors.release(cursor, lease);
+  }
+}
+
+/**
+ * Reads the events from a cursor's offset up to the offset `until`, where the stream of its subscriber starts. After an election, an agent
+ * resumes behind the events that it has passed on, and only the filter can tell whether the subscriber has left one of them unacknowledged.
+ */
+async function examineEarlierEvents(
+  items: AsyncIterable<SubscriptionItem>,
+  until: number,
+  progress: CursorProgress,
+): Promise<void> {
+  try {
+    for await (const item of items) {
+      if (positionOf('event' in item ? item.event.event : item.notice, 0) < until) continue;
+      progress.hasEarlierEvents = true;
+      return;
+    }
+  } catch (error) {
+    // The subscriber's own stream reports errors such as a deleted token.
+    if (!isExpected(error)) throw error;
+  }
+}
+
+/** The offset that a subscriber says it has seen, and whether its word is enough to declare for all that events were lost. */
+export function offsetClaim(caller: Caller, after: number): Last['params'] {
+  return { after, isOperator: caller.access().allows('operator:write') };
+}
+
+/** Calls `events.last` on the leader. Returns null if no leader is reachable. */
+async function leaderLast(
+  context: MethodContext,
+  consensus: Consensus,
+  claim: Last['params'],
+): Promise<Last['answer'] | null> {
+  const { leader } = consensus.raftNode.softState;
+  if (leader === null) return null;
+  try {
+    if (leader === context.id) return await lastOffset(context, consensus, claim);
+    return await context.rpc(leader).call('events.last', claim);
+  } catch (error) {
+    if (isExpected(error)) return null;
+    throw error;
+  }
+}
+
+/**
+ * Returns the leader's last offset to a subscriber that has seen the offset `after`. See `LostHistory.checkSubscriber` for an offset
+ * after the last event. Rejects with NO_LEADER while a new leader cannot judge that offset yet.
+ */
+export async function lastOffset(
+  context: MethodContext,
+  { raftNode, fsm }: Consensus,
+  { after, isOperator }: Last['params'],
+): Promise<Last['answer']> {
+  // Confirm the leadership first, because a restarted leader may have fewer events than the subscriber has seen.
+  await raftNode.readBarrier('consistent');
+  // A leader that has restarted records that fact before its `leader.elected`, by skipping indexes.
+  if (fsm.state.electedTerm !== raftNode.softState.term) throw new ExpectedError('NO_LEADER');
+  const rewindTo = await leaderTasksOf(context).lostHistory.checkSubscriber(after, isOperator);
+  return { last: fsm.state.events.last, rewindTo };
+}

@@ -1,0 +1,241 @@
+/**
+ * RPC methods for `rollcall apply` and for what it defines: checks that run on many hosts (fleet checks), hosts or URLs
+ * without an agent that other agents check (targets), and cron jobs.
+ */
+
+import { ExpectedError } from '../../../../proto/errors.ts';
+import { mapSliced } from '../../../../proto/runtime/slices/lists.ts';
+import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
+import { isRemoteHost } from '../../../../proto/schema/catalog.ts';
+import { fleetKinds } from '../../../../proto/schema/constants.ts';
+import { fleetRpc } from '../../../../proto/schema/rpc/fleet.ts';
+import { announceDelayMs, workIndex, workOf } from '../../../leader/fleet/agent-work.ts';
+import { cronJobStatus, pingCommand } from '../../../leader/fleet/cron-jobs.ts';
+import { effectsOf } from '../../../leader/fleet/effects.ts';
+import { exportedNotify } from '../../../leader/fleet/notify-secrets.ts';
+import { commandOf, planApply, planRemoval } from '../../../leader/fleet/plan.ts';
+import { costOf } from '../../../leader/rate-limits.ts';
+import { metaOf } from '../../../state/fsm/catalog/host-fields.ts';
+import { cronCheckId, workTopics } from '../../../state/fsm/fleet/state.ts';
+import { sortedEntries } from '../../../state/fsm/table.ts';
+import { requireOwnNode } from '../caller.ts';
+import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
+import { prepareNotify } from './apply-notify.ts';
+import { leaderTasksOf, untilStopped } from './context.ts';
+import { proposeUnlessRefused } from './propose-unless-refused.ts';
+
+function ofOwnNode(agent: { node: string; nodeId: string }, { context, caller }: MethodRequest): void {
+  requireOwnNode(context, caller, agent);
+}
+
+export const fleetMethods = defineMethods(fleetRpc, {
+  'fleet.put': {
+    access: 'operator:write',
+    runsOn: 'leader',
+    // Repeating the call is harmless, because the second attempt finds no differences.
+    idempotency: 'idempotent',
+    readBarrier: 'default',
+    handle: async (params, request) => {
+      const { definitions, prune, dryRun, by } = params;
+      const { context, consensus, caller } = request;
+      const { fsm, raftNode } = consensus;
+      const plan = await runSliced(
+        context.clock,
+        planApply(fsm.state, definitions, prune && !params.isOnlyNotify),
+      );
+      const { changes, warnings } = await runSliced(context.clock, effectsOf(fsm.state, plan));
+      const notify = await prepareNotify(params, plan, request);
+      const answer = {
+        changes: [...changes, ...notify.changes],
+        warnings: [...warnings, ...notify.warnings],
+        unchanged: plan.given.length - plan.changed.length + notify.unchanged,
+        rerouted: notify.rerouted,
+      };
+      if (dryRun || answer.changes.length === 0) return { ...answer, offset: 0 };
+      const command = commandOf(plan, { by, token: caller.access().accessorId }, context.datacenter, notify);
+      const { event } = await raftNode.propose({ kind: 'fleet.put', v: 1, ...command });
+      return { ...answer, offset: event };
+    },
+  },
+  // Listing needs write permission, because the definitions may contain passwords.
+  'fleet.list': {
+    access: 'operator:write',
+    ...leaderRead,
+    handle: (_, { consensus }) => {
+      const rows = fleetKinds.flatMap((kind) => sortedEntries(consensus.fsm.state.fleet[kind]));
+      const { appliedNotify } = consensus.fsm.state;
+      return {
+        definitions: rows.map(([, { kind, source }]) => ({ kind, source })),
+        notify: appliedNotify && JSON.stringify(exportedNotify(JSON.parse(appliedNotify))),
+      };
+    },
+  },
+  'fleet.remove': {
+    access: 'operator:write',
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    readBarrier: 'default',
+    handle: async ({ kind, names, dryRun, by }, { context, consensus: { fsm, raftNode }, caller }) => {
+      const { plan, warnings } = await runSliced(context.clock, planRemoval(fsm.state, kind, names));
+      const { changes } = await runSliced(context.clock, effectsOf(fsm.state, plan));
+      if (dryRun || changes.length === 0) return { changes, warnings, offset: 0 };
+      const command = commandOf(plan, { by, token: caller.access().accessorId }, context.datacenter);
+      const { event } = await raftNode.propose({ kind: 'fleet.put', v: 1, ...command });
+      return { changes, warnings, offset: event };
+    },
+  },
+  'fleet.indexes': {
+    access: ofOwnNode,
+    runsOn: 'any',
+    handle: ({ node }, { context, consensus }, signal) =>
+      untilStopped(context, signal, (ended) =>
+        consensus.indexNotifier.indexes(
+          {
+            topics: () => workTopics(node),
+            delayMs: (index) => announceDelayMs(consensus.fsm.state, node, index),
+          },
+          null,
+          0,
+          ended.signal,
+        ),
+      ),
+  },
+  // This runs on the leader, because an outdated answer from a lagging follower could make the agent remove its checks.
+  'fleet.work': {
+    access: ofOwnNode,
+    ...leaderRead,
+    handle: ({ digest, ...host }, { context, consensus }) => {
+      const { node } = host;
+      const meta = metaOf(consensus.fsm.state, host);
+      context.leaderTasks()?.targets?.heardOf(node);
+      return runSliced(context.clock, workOf(consensus.fsm.state, { name: node, meta }, digest), 'sync');
+    },
+  },
+  'targets.report': {
+    access: ofOwnNode,
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    handle: (report, request) => {
+      const { state } = request.consensus.fsm;
+      // Only accept reports from nodes in the catalog. Without access control, a caller could otherwise fill the memory
+      // with reports under ever new names.
+      if (state.catalog.node(report.node)?.id !== report.nodeId) {
+        throw new ExpectedError('NOT_FOUND', `the catalog has no agent ${report.node} with this node id`);
+      }
+      // Keep only what can be used: results for checks that exist, and outputs only for the targets (hosts or URLs
+      // without an agent) that this agent is assigned to check.
+      const assigned = state.agentTargets.get(report.node);
+      const results = report.results
+        .filter(({ target, check }) => state.fleet.targets.has(target) && state.catalog.check(target, check))
+        .map((result) => (assigned?.has(result.target) ? result : { ...result, output: '' }));
+      const changes = results.filter(
+        (result) =>
+          assigned?.has(result.target) &&
+          state.catalog.check(result.target, result.check)?.status !== result.status &&
+          // Do not charge a repeated result to the agent's rate limit. An agent that disagrees with the other agents
+          // that run this check resends its result with each new output, but that causes no event.
+          !monitorOf(request).isRepetition(report.node, result),
+      );
+      leaderTasksOf(request.context).rateLimits.take(
+        { kind: 'targets', node: report.node },
+        { events: changes.length, bytes: 0 },
+      );
+      return {
+        wantsAll: !monitorOf(request).receive({ ...report, results }),
+        index: workIndex(state, report.node),
+      };
+    },
+  },
+  'GET /v1/targets': {
+    ...leaderRead,
+    handle: (_, request) =>
+      readTargets([...request.consensus.fsm.state.fleet.targets.keys()].sort(), request),
+  },
+  'GET /v1/targets/{target}': {
+    ...leaderRead,
+    handle: async ({ param: name }, request) => {
+      if (name === '') throw new ExpectedError('BAD_REQUEST', 'Missing target name');
+      const [target] = await readTargets([name], request);
+      if (target !== undefined) return target;
+      throw new ExpectedError('NOT_FOUND', `there is no target ${JSON.stringify(name)}`);
+    },
+  },
+  'GET /v1/cron-jobs': {
+    ...leaderRead,
+    handle: async ({ name: wanted }, { context, consensus, caller }) => {
+      const { state } = consensus.fsm;
+      const access = caller.access();
+      const names = (wanted ? [wanted] : [...state.cronRuns.keys()].sort()).filter((name) =>
+        access.allows('node:read', name),
+      );
+      // Build the list in small steps that let other work run, because computing a deadline means parsing the
+      // job's definition. A job may be removed between two steps.
+      const statusOf = (name: string) => {
+        const run = state.cronRuns.get(name);
+        return run === undefined ? [] : [cronJobStatus(state, run)];
+      };
+      return (await runSliced(context.clock, mapSliced(names, statusOf), 'reads')).flat();
+    },
+  },
+  'cron.secrets': {
+    access: 'operator:write',
+    ...leaderRead,
+    handle: (_, { consensus }) => ({
+      secrets: sortedEntries(consensus.fsm.state.cronRuns).map(
+        ([name, { secret }]) => [name, secret] as const,
+      ),
+    }),
+  },
+  // A cron job needs no token if its ping has the job's secret, which is a credential.
+  'cron.ping': {
+    access: 'anyone',
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    readBarrier: 'default',
+    paramsForLeader: (params, waitedMs) => ({ ...params, ageMs: params.ageMs + waitedMs }),
+    handle: async (params, { context, consensus, caller }) => {
+      if (params.secret === '' && !caller.access().allows('operator:write'))
+        caller.access().require('cron_job:write', params.job);
+      const ping = pingCommand(consensus.fsm.state, params, context.clock.wallMs());
+      if (ping === null) return {};
+      const { cronSecrets, catalog } = consensus.fsm.state;
+      const node = cronSecrets.get(ping.secret)!;
+      // The rate limit has separate allowances for events and for bytes. A ping that changes the job's status is
+      // charged as one event and no bytes, while other pings are charged only bytes. Many repeated pings therefore
+      // cannot use up the allowance that a failure report needs.
+      const isChange = ping.status !== 'started' && ping.status !== catalog.check(node, cronCheckId)?.status;
+      const cost = isChange ? { events: 1, bytes: 0 } : costOf(ping, 0);
+      // Remote hosts exist only from command level 2.
+      const host = catalog.node(params.remoteHost ?? '');
+      await leaderTasksOf(context).rateLimits.write({ kind: 'cron', node }, cost, () =>
+        proposeUnlessRefused(
+          consensus,
+          isRemoteHost(host)
+            ? { kind: 'cron.remotePing', v: 1, host: host.name, ping }
+            : { kind: 'cron.ping', v: 1, ...ping },
+        ),
+      );
+      return {};
+    },
+  },
+});
+
+/**
+ * Returns the leader's task that collects the results for targets (hosts or URLs without an agent, which other agents
+ * check). Throws NO_LEADER until the leader has started its tasks.
+ */
+function monitorOf({ context }: MethodRequest) {
+  const { targets } = leaderTasksOf(context);
+  if (targets === null) throw new ExpectedError('NO_LEADER');
+  return targets;
+}
+
+/** Returns the status of those of the named targets that exist and that the token may read. */
+function readTargets(names: readonly string[], request: MethodRequest) {
+  const { targets } = request.consensus.fsm.state.fleet;
+  const access = request.caller.access();
+  const rows = names.flatMap((name) => (access.allows('node:read', name) && targets.get(name)) || []);
+  const monitor = monitorOf(request);
+  const statuses = mapSliced(rows, (row) => monitor.statusOf(row));
+  return runSliced(request.context.clock, statuses, 'reads');
+}

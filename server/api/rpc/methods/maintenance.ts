@@ -1,0 +1,55 @@
+/** Reads the maintenance of one node. */
+import { canReadService } from '../../../../proto/acl/event-access.ts';
+import { ExpectedError } from '../../../../proto/errors.ts';
+import { isMaintenanceId } from '../../../../proto/schema/built-in-checks.ts';
+import { maintenanceRpc } from '../../../../proto/schema/rpc/maintenance.ts';
+import {
+  maintenanceEndWallMs,
+  maintenanceOfAbsent,
+  timeLeftMs,
+} from '../../../state/fsm/catalog/maintenance-limits.ts';
+import { defineMethods, leaderRead } from '../method.ts';
+
+export const maintenanceMethods = defineMethods(maintenanceRpc, {
+  'maintenance.list': {
+    access: 'filtered',
+    ...leaderRead,
+    handle: ({ node }, { caller, consensus }) => {
+      const { catalog, absentNodes, maintenanceLimits } = consensus.fsm.state;
+      const access = caller.access();
+      access.require('node:read', node);
+      const absent = absentNodes.get(node);
+      if (absent === undefined && catalog.node(node) === undefined)
+        throw new ExpectedError('NOT_FOUND', `No node ${node}`);
+      const checks =
+        absent === undefined
+          ? catalog.checksOf(node).filter(({ id }) => isMaintenanceId(id))
+          : Object.keys(absent.maintenance).map((id) => maintenanceOfAbsent(absent, id));
+      const rows = checks
+        .filter(({ serviceId, serviceName }) => canReadService(access, serviceId, serviceName))
+        .map(({ id, serviceId, notes }) => ({
+          service: serviceId,
+          reason: notes,
+          untilWallMs: maintenanceEndWallMs(maintenanceLimits.get(node), id),
+        }));
+      return { rows };
+    },
+  },
+  'maintenance.timeLeft': {
+    access: ({ node }, { caller }) => caller.access().require('node:write', node),
+    ...leaderRead,
+    handle: ({ node }, { context, consensus }) => {
+      const { state } = consensus.fsm;
+      // The time of the last command is used until a new leader has written one, because only that command records a stop of all servers.
+      const wallMs = consensus.raftNode.wallClock.isAfterBoot ? state.events.wallMs : context.clock.wallMs();
+      const limits = [...(state.maintenanceLimits.get(node)?.values() ?? [])];
+      return {
+        limits: limits.map((limit) => ({
+          check: limit.check,
+          id: limit.id,
+          leftMs: timeLeftMs(state, limit, wallMs),
+        })),
+      };
+    },
+  },
+});

@@ -1,0 +1,150 @@
+/** Notifications: what was delivered, what waits, and what failed. */
+import { canReadService } from '../../../../proto/acl/event-access.ts';
+import { ExpectedError } from '../../../../proto/errors.ts';
+import type { ApiNotification, ApiReceiver } from '../../../../proto/schema/api/notify.ts';
+import {
+  type NotificationResult,
+  notifyRpc,
+  type ReceiverStatus,
+} from '../../../../proto/schema/rpc/notify.ts';
+import { isoTime } from '../../../../proto/text/iso-time.ts';
+import { makeUuid } from '../../../../proto/text/uuid.ts';
+import { explain, knownSubject } from '../../../notify/explain.ts';
+import type { FailedNotice, RecentNotification } from '../../../notify/records.ts';
+import { parseApplied } from '../../../notify/rules.ts';
+import { receiverHint, sendSample } from '../../../notify/sample.ts';
+import { relay } from '../../../notify/senders/relay.ts';
+import { countEvents } from '../../../state/fsm/offset-gaps.ts';
+import { recordsOf } from '../../../state/fsm/tables/notify.ts';
+import { openWarnings } from '../../../state/fsm/tables/server-warnings.ts';
+import { defineMethods } from '../method.ts';
+import { leaderTasksOf } from './context.ts';
+
+const sampleMsMax = 20_000;
+
+export const notifyMethods = defineMethods(notifyRpc, {
+  'notify.relay': { access: 'servers', runsOn: 'any', idempotency: 'notIdempotent', handle: relay },
+  'notify.examine': {
+    access: 'servers',
+    runsOn: 'any',
+    idempotency: 'read',
+    handle: ({ source }, { context }) => context.notify.examine(parseApplied(source)),
+  },
+  'notify.test': {
+    access: 'operator:write',
+    runsOn: 'leader',
+    idempotency: 'notIdempotent',
+    handle: async (
+      { receiver: name, by, ...options },
+      { context: { notify, clock, random, name: node } },
+    ) => {
+      const { receivers = [], templates = {}, pageUrl = '' } = notify.config() ?? {};
+      const config = receivers.find((each) => each.name === name);
+      if (config === undefined)
+        throw new ExpectedError(
+          'NOT_FOUND',
+          `the servers have no receiver "${name}": ${receiverHint(name, receivers)}`,
+        );
+      const ended = new AbortController();
+      const timer = clock.after(sampleMsMax, () => ended.abort());
+      const sample = {
+        ...options,
+        by: by || 'An API client',
+        node,
+        id: makeUuid(random),
+        templates,
+        pageUrl,
+      };
+      try {
+        return {
+          results: await sendSample(
+            await notify.makeReceiver(config),
+            config.type,
+            sample,
+            clock,
+            ended.signal,
+          ),
+        };
+      } finally {
+        timer.cancel();
+      }
+    },
+  },
+  'GET /v1/notify/status': {
+    runsOn: 'leader',
+    idempotency: 'read',
+    handle: (_, { context, consensus }) => {
+      const { notify, events } = consensus.fsm.state;
+      const recent = recordsOf<RecentNotification>(notify, 'recent').sort((a, b) => b.atWallMs - a.atWallMs);
+      const { monitor } = leaderTasksOf(context);
+      const running = leaderTasksOf(context).notify.core;
+      return {
+        Configured: (context.notify.config()?.receivers.length ?? 0) > 0,
+        Applied: context.notify.isApplied,
+        Warnings: openWarnings(consensus.fsm.state)
+          .filter(({ kind }) => kind === 'config')
+          .map(({ output }) => output),
+        HeartbeatError: monitor?.heartbeatError() ?? '',
+        Lag: running === null ? 0 : countEvents(events.gaps, running.offset + 1, events.last),
+        Receivers:
+          running?.status().map((each) => receiverJson(each, monitor?.receiverError(each.name))) ?? [],
+        Recent: recent.map(resultJson),
+      };
+    },
+  },
+  'GET /v1/notify/explain': {
+    runsOn: 'leader',
+    idempotency: 'read',
+    handle: (which, { caller, context, consensus }) => {
+      if (which.node === '') throw new ExpectedError('BAD_REQUEST', 'Missing node: add ?node=NAME');
+      const { state } = consensus.fsm;
+      const access = caller.access();
+      access.require('node:read', which.node);
+      const { service, serviceName } = knownSubject(state, which.node, which.check);
+      if (!canReadService(access, service, serviceName))
+        throw access.denied('service:read', 'the service of this check');
+      return explain(state, context.notify.config(), which, context.clock.wallMs());
+    },
+  },
+  'GET /v1/notify/failed': {
+    runsOn: 'leader',
+    idempotency: 'read',
+    handle: (_, { consensus }) => {
+      const failed = recordsOf<FailedNotice>(consensus.fsm.state.notify, 'failed').map(
+        ({ result }) => result,
+      );
+      return failed.sort((a, b) => a.sequence - b.sequence).map(resultJson);
+    },
+  },
+  'PUT /v1/notify/retry': {
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    handle: (_, { context }) => ({ Count: leaderTasksOf(context).notify.retryFailed() }),
+  },
+});
+
+function receiverJson(receiver: ReceiverStatus, unusableReason = ''): ApiReceiver {
+  return {
+    Name: receiver.name,
+    Reachable: receiver.reachable && unusableReason === '',
+    Waiting: receiver.waiting,
+    OldestWaiting: receiver.oldestWallMs === null ? '' : isoTime(receiver.oldestWallMs),
+    OpenIncidents: receiver.openIncidents,
+    Delivered: receiver.delivered,
+    Failed: receiver.failed,
+    LastError: unusableReason || receiver.lastError,
+  };
+}
+
+function resultJson(result: NotificationResult): ApiNotification {
+  return {
+    Time: isoTime(result.atWallMs),
+    Receiver: result.receiver,
+    Incident: result.incident,
+    Number: result.number,
+    Kind: result.kind,
+    Title: result.title,
+    Result: result.result,
+    Detail: result.detail,
+  };
+}

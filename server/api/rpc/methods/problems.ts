@@ -1,0 +1,233 @@
+/**
+ * RPC methods that list the open problems with who was notified of each, and that retire a node or a service, that is, stop
+ * expecting it back.
+ */
+
+import type { Access } from '../../../../proto/acl/access.ts';
+import {
+  canReadEvent,
+  canReadService,
+  requireEventRead,
+  withReadableServices,
+} from '../../../../proto/acl/event-access.ts';
+import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
+import { compileEventFilter } from '../../../../proto/filter/event-filter.ts';
+import { filterSliced, mapSliced, sortSliced } from '../../../../proto/runtime/slices/lists.ts';
+import { runSliced, type Work } from '../../../../proto/runtime/slices/scheduler.ts';
+import { withKeys } from '../../../../proto/runtime/with-keys.ts';
+import { isSite } from '../../../../proto/schema/catalog.ts';
+import {
+  type ListedProblem,
+  type LogPosition,
+  type Problem,
+  type ProblemEvents,
+  type ProblemList,
+  problemsRpc,
+} from '../../../../proto/schema/rpc/problems.ts';
+import type { NodeState } from '../../../../proto/schema/status.ts';
+import { notificationsOf } from '../../../notify/explain.ts';
+import type { NodeSet } from '../../../state/catalog/value-index.ts';
+import { fleetNodeError } from '../../../state/fsm/catalog/nodes.ts';
+import { listOpenProblemsInSteps } from '../../../state/fsm/problems/list.ts';
+import { serviceCounts } from '../../../state/fsm/problems/service-counts.ts';
+import { linkCauses } from '../../../state/reads/link-causes.ts';
+import { requireNode } from '../caller.ts';
+import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
+import { leaderTasksOf } from './context.ts';
+import { proposeForNode } from './limited-write.ts';
+
+export const problemMethods = defineMethods(problemsRpc, {
+  'problems.list': {
+    ...leaderRead,
+    access: 'filtered',
+    handle: ({ ofServices }, request) => {
+      requireProblemRead(request.caller.access());
+      return readProblems(request, ({ kind }) => !ofServices || kind === 'service');
+    },
+  },
+  'problems.opened': {
+    ...leaderRead,
+    access: 'filtered',
+    handle: async ({ filter }, { caller, consensus, context }) => {
+      const access = caller.access();
+      requireEventRead(access);
+      const { announced, events, lostHistory } = consensus.fsm.state;
+      const position = { offset: events.last, logId: events.logId };
+      // What was opened before a loss of history is opened again when it is confirmed.
+      const opened = [...announced.values()]
+        .filter(({ Offset }) => Offset > lostHistory.offset)
+        .map((event) => withReadableServices(access, event));
+      const kinds = filter.kinds.length > 0 ? filter.kinds : ['problem.*'];
+      const matches = compileEventFilter({ ...filter, kinds }, () => undefined);
+      const wanted = filterSliced(opened, (event) => canReadEvent(access, event) && matches(event));
+      return { events: await runSliced(context.clock, wanted, 'reads'), ...position };
+    },
+  },
+  'node.retire': {
+    access: 'operator:write',
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    handle: async ({ node, evenIfAlive = false }, request) => {
+      const row = request.consensus.fsm.state.catalog.node(node);
+      if (row?.appliedAs !== undefined)
+        throw new ExpectedError('BAD_REQUEST', fleetNodeError(row).error.message);
+      const { isRetired, isRevoked } = await request.consensus.raftNode.propose({
+        kind: 'node.retire',
+        v: 1,
+        node,
+        isLeaving: false,
+        evenIfAlive,
+      });
+      if (isRevoked) await removeFromRaft(request, node);
+      return { isRetired, isRevoked };
+    },
+  },
+  'service.retire': {
+    access: 'operator:write',
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    handle: async ({ name }, { consensus }) => {
+      const { isRetired } = await consensus.raftNode.propose({ kind: 'service.retire', v: 1, name });
+      return { isRetired };
+    },
+  },
+  'node.leaving': {
+    access: (identity, { context, caller }) => requireNode(context, caller, identity),
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    handle: async ({ node, nodeId }, request) => {
+      if (request.consensus.fsm.state.catalog.node(node)?.id !== nodeId) return {};
+      await proposeForNode(request, node, { kind: 'node.retire', v: 1, node, isLeaving: true }, 0);
+      return {};
+    },
+  },
+});
+
+/**
+ * Removes a server whose certificate was revoked from the Raft configuration. A server that has merely left keeps its
+ * vote because it may return, but a revoked server cannot return.
+ */
+async function removeFromRaft({ context, consensus }: MethodRequest, node: string): Promise<void> {
+  const { catalog, servers } = consensus.fsm.state;
+  const id = catalog.node(node)?.id ?? '';
+  if (!servers.has(id)) return;
+  try {
+    await leaderTasksOf(context).autopilot.remove(id);
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    const text = `the certificate of ${node} is revoked, but it still has a vote (${error.message}): run \`rollcall operator raft remove-peer ${node}\``;
+    throw new ExpectedError('QUORUM', text);
+  }
+}
+
+/**
+ * Throws PERMISSION_DENIED if the token may not read any problems, because an empty list would look as if all were
+ * well.
+ */
+export function requireProblemRead(access: Access): void {
+  if (!access.allowsAny('service:read')) requireEventRead(access);
+}
+
+/**
+ * Returns the open problems that the caller may read, with counts of nodes and services. `isWanted` filters the
+ * problems, but not the counts.
+ */
+export async function readProblems(
+  { caller, consensus, context }: MethodRequest,
+  isWanted: (problem: Problem) => boolean,
+): Promise<ProblemList & LogPosition> {
+  const access = caller.access();
+  const { state } = consensus.fsm;
+  if (!access.hasCredentials)
+    return {
+      problems: [],
+      services: [],
+      nodes: { alive: 0, expected: 0 },
+      offset: 0,
+      logId: state.events.logId,
+    };
+  const now = { clusterMs: consensus.raftNode.clusterMs, wallMs: context.clock.wallMs() };
+  // Read these before the first pause, so that they belong to the offset in the result.
+  const listing = listOpenProblemsInSteps(state, now);
+  const announced = new Map(state.announced);
+  const eventsOf = ({ id }: Problem): ProblemEvents => {
+    const opened = announced.get(`problem ${id}`);
+    return { openedOffset: opened?.Offset ?? 0, suppressed: opened?.Suppressed ?? '' };
+  };
+  const countReadable = (names: NodeSet) =>
+    access.allowsAll('node:read')
+      ? names.size
+      : [...names.keys()].filter((name) => access.allows('node:read', name)).length;
+  const { lookups } = state.catalog;
+  const sites = lookups.nodeSite.counts().map(([name]) => state.catalog.node(name));
+  const count = (wanted: NodeState) =>
+    countReadable(lookups.nodeState.nodes(wanted)) -
+    sites.filter((row) => isSite(row) && row.state === wanted && access.allows('node:read', row.name)).length;
+  // Count only hosts. Targets and cron jobs are catalog nodes whose state stays `alive` even while they are down.
+  const alive = count('alive') - countReadable(state.fleet.targets) - countReadable(state.fleet.cron_jobs);
+  const counts = {
+    offset: state.events.last,
+    logId: state.events.logId,
+    nodes: { alive, expected: alive + count('failed') + countReadable(state.absentNodes) },
+    services: serviceCounts(state).filter(({ name }) => access.readsWhole('service', name)),
+  };
+  function* steps(): Work<ListedProblem[]> {
+    const all = yield* listing;
+    const open = yield* filterSliced(all, (problem) => problem.ended === null && isWanted(problem));
+    if (open.length === 0) return [];
+    const notifications = yield* notificationsOf(state, all, context.notify.config(), now, access.readsAll);
+    const causesOf = yield* linkCauses(state, open);
+    const linked = yield* mapSliced(open, (problem) => {
+      const causes = causesOf(problem);
+      return causes === problem.causes ? problem : withKeys(problem, { causes });
+    });
+    return yield* openProblems(linked, access, (problem) =>
+      withKeys(notifications(problem), eventsOf(problem)),
+    );
+  }
+  return { problems: await runSliced(context.clock, steps(), 'reads'), ...counts };
+}
+
+/**
+ * Filters and sorts the problems and adds their notification status, pausing now and then so that other work can run.
+ * The problems all come from one Raft index, while the notification status may be slightly newer because of these
+ * pauses.
+ */
+function* openProblems(
+  open: readonly Problem[],
+  access: Access,
+  detailsOf: (problem: Problem) => Omit<ListedProblem, keyof Problem>,
+): Work<ListedProblem[]> {
+  const readable = yield* filterSliced(open, (problem) => canRead(access, problem));
+  const listed = yield* mapSliced(readable, (problem) =>
+    withKeys(withReadableCauses(access, problem), detailsOf(problem)),
+  );
+  return yield* sortSliced(
+    listed,
+    (a, b) =>
+      Number(a.severity === 'warning') - Number(b.severity === 'warning') || b.sinceWallMs - a.sinceWallMs,
+  );
+}
+
+/**
+ * Removes the details about nodes from a service's problem unless the caller may read all nodes. This includes the
+ * output after its first line, which names nodes and their checks.
+ */
+function withReadableCauses(access: Access, problem: Problem): Problem {
+  if (problem.kind !== 'service' || access.allowsAll('node:read')) return problem;
+  return {
+    ...problem,
+    output: problem.output.split('\n')[0]!,
+    causes: [],
+    nodes: [],
+    tags: [],
+    labels: {},
+    meta: {},
+  };
+}
+
+function canRead(access: Access, { kind, node, service, serviceName }: Problem): boolean {
+  if (kind === 'service') return access.readsWhole('service', serviceName);
+  if (node === '') return access.allows('operator:read');
+  return access.allows('node:read', node) && canReadService(access, service, serviceName);
+}

@@ -1,0 +1,141 @@
+/** Silences of notifications. */
+
+import type { Access } from '../../../../proto/acl/access.ts';
+import { maySilence } from '../../../../proto/acl/on-call.ts';
+import { ExpectedError } from '../../../../proto/errors.ts';
+import { TimeSlices } from '../../../../proto/filter/time-slices.ts';
+import type { Clock } from '../../../../proto/runtime/host.ts';
+import { labelsOf } from '../../../../proto/schema/check-labels.ts';
+import { serfHealth } from '../../../../proto/schema/constants.ts';
+import type { Silence, SilenceDraft } from '../../../../proto/schema/rpc/silences.ts';
+import { hostSilenceLimits, silenceRpc } from '../../../../proto/schema/rpc/silences.ts';
+import { parseCron } from '../../../../proto/text/cron.ts';
+import { costOf } from '../../../leader/rate-limits.ts';
+import type { CommandBody } from '../../../state/fsm/command.ts';
+import { matchesSubject, statusOf } from '../../../state/fsm/silences/match.ts';
+import { subjectOf } from '../../../state/fsm/silences/planned-suppression.ts';
+import type { State } from '../../../state/fsm/state.ts';
+import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
+import { leaderTasksOf } from './context.ts';
+import { proposeUnlessRefused } from './propose-unless-refused.ts';
+
+export const silenceMethods = defineMethods(silenceRpc, {
+  'silence.put': {
+    access: ({ silence }, request) =>
+      requireRights(request.caller.access(), () => brokenHostRule(silence, request)),
+    runsOn: 'leader',
+    idempotency: 'idempotent',
+    handle: async ({ silence }, request) => {
+      const { clock } = request.context;
+      const { fsm } = request.consensus;
+      const { recurring } = silence;
+      const cron = recurring === null ? null : parseCron(recurring.cron, recurring.timezone);
+      if (cron?.ok === false) throw new ExpectedError('BAD_REQUEST', `Invalid Cron: ${cron.message}`);
+      await write(request, silence.match.node, { kind: 'silence.put', v: 1, silence });
+      const stored = fsm.state.silences.get(silence.id);
+      if (stored === undefined)
+        throw new ExpectedError(
+          'NOT_FOUND',
+          'the silence was created, but another request has already removed it',
+        );
+      const affected = await countAffected(fsm.state, stored, clock);
+      return { silence: statusOf(stored, clock.wallMs()), ...affected };
+    },
+  },
+  'silence.remove': {
+    // Only the leader is sure to know the silence, so the handler checks whose silence it is.
+    access: (_, { caller }) => requireRights(caller.access(), () => null),
+    runsOn: 'leader',
+    idempotency: 'notIdempotent',
+    readBarrier: 'default',
+    handle: async ({ id }, request) => {
+      const access = request.caller.access();
+      const stored = request.consensus.fsm.state.silences.get(id);
+      const host = stored?.host ?? '';
+      requireRights(access, () =>
+        host !== '' && access.allows('node:write', host)
+          ? null
+          : 'remove only the silences that it has added',
+      );
+      if (stored === undefined) throw new ExpectedError('NOT_FOUND', `No silence "${id}"`);
+      await write(request, host, { kind: 'silence.remove', v: 1, id });
+      return {};
+    },
+  },
+  'silence.list': {
+    access: ({ host }, { caller }) =>
+      caller.access().require(host === undefined ? 'operator:read' : 'node:write', host),
+    ...leaderRead,
+    handle: ({ host }, { context, consensus }) => {
+      const nowWallMs = context.clock.wallMs();
+      return {
+        silences: [...consensus.fsm.state.silences.values()]
+          .filter((silence) => host === undefined || silence.host === host)
+          .map((silence) => statusOf(silence, nowWallMs)),
+      };
+    },
+  },
+});
+
+/** Throws PERMISSION_DENIED unless the token may silence everything, or may write a node and `brokenRule` returns null. */
+function requireRights(access: Access, brokenRule: () => string | null): void {
+  if (maySilence(access)) return;
+  const denied = access.denied('oncall:write', '');
+  if (!access.allowsAny('node:write')) throw denied;
+  const rule = brokenRule();
+  if (rule !== null)
+    throw new ExpectedError(denied.code, `${denied.message}. Without that right, a host may ${rule}.`);
+}
+
+/** Returns the rule for the silences of a host that this silence breaks, or null. */
+function brokenHostRule(
+  { match, durationMs, startWallMs, recurring }: SilenceDraft,
+  request: MethodRequest,
+): string | null {
+  const limits = hostSilenceLimits;
+  const row = request.caller.access().allows('node:write', match.node)
+    ? request.consensus.fsm.state.catalog.node(match.node)
+    : undefined;
+  if (row?.name !== match.node || row.external) return 'silence only itself: give its exact name with --node';
+  if (durationMs > limits.durationMs) return `silence itself for at most ${limits.durationMs / 3_600_000}h`;
+  if (startWallMs !== null || recurring !== null) return 'not use --start or --cron';
+  return Object.keys(match.labels).length > limits.labels ? `name at most ${limits.labels} labels` : null;
+}
+
+/** Proposes the command. If the caller may not silence everything, the command is limited to `host`, and counts toward its rate limit. */
+function write(
+  request: MethodRequest,
+  host: string,
+  command: Extract<CommandBody, { kind: `silence.${string}` }>,
+): Promise<unknown> {
+  const { caller, consensus, context } = request;
+  request.authorize();
+  if (maySilence(caller.access())) return proposeUnlessRefused(consensus, command);
+  leaderTasksOf(context).rateLimits.take({ kind: 'silences', node: host }, costOf(command, 1));
+  return proposeUnlessRefused(consensus, { ...command, host });
+}
+
+/** Counts the nodes and checks that a silence matches, so that the operator can see whether its patterns are right. */
+async function countAffected(
+  state: Readonly<State>,
+  { match, host }: Silence,
+  clock: Clock,
+): Promise<{ nodes: number; checks: number }> {
+  const slices = new TimeSlices(clock);
+  let nodes = 0;
+  let checks = 0;
+  const countNode = (node: string) => {
+    const ofNode = { node, service: '', check: '', name: '', labels: {} };
+    if (matchesSubject(match, subjectOf(state, ofNode))) nodes += 1;
+    for (const check of state.catalog.checksOf(node)) {
+      if (check.id === serfHealth || check.type === 'maintenance') continue;
+      const alert = { ...ofNode, service: check.serviceId, check: check.id, name: check.name };
+      if (matchesSubject(match, subjectOf(state, { ...alert, labels: labelsOf(check) }))) checks += 1;
+    }
+  };
+  for (const name of host === undefined ? state.catalog.names() : [host]) {
+    slices.run(() => countNode(name));
+    await slices.next();
+  }
+  return { nodes, checks };
+}

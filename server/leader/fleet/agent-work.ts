@@ -1,0 +1,72 @@
+/**
+ * Determines the checks that the servers assign to one agent: the fleet checks that select its host, and the checks of
+ * the targets (hosts or URLs without an agent) that were assigned to it.
+ */
+
+import { createHash } from 'node:crypto';
+import { hashText } from '../../../proto/encoding/hash.ts';
+import { mapSliced } from '../../../proto/runtime/slices/lists.ts';
+import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
+import type { NodeRow } from '../../../proto/schema/catalog.ts';
+import type { AgentWork } from '../../../proto/schema/rpc/fleet.ts';
+import { parsed } from '../../state/fsm/fleet/definitions.ts';
+import { workTopics } from '../../state/fsm/fleet/state.ts';
+import { isSelected } from '../../state/fsm/fleet-selection.ts';
+import type { State } from '../../state/fsm/state.ts';
+
+/**
+ * Returns an index that rises whenever the checks that the servers assign to this agent may have changed. It is at
+ * least 1.
+ */
+export function workIndex({ catalog }: Readonly<State>, node: string): number {
+  return Math.max(1, ...workTopics(node).map((topic) => catalog.indexes.of(topic)));
+}
+
+/**
+ * Returns the checks that the servers assign to this agent (`work`), and their digest. `work` is null if the digest
+ * equals `known`, the digest that the agent already has. The digest is '' if there are no checks. Throws PROTOCOL if
+ * this server cannot parse a definition.
+ */
+export function* workOf(
+  state: Readonly<State>,
+  host: Pick<NodeRow, 'name' | 'meta'>,
+  known: string,
+): Work<{ index: number; digest: string; work: AgentWork | null }> {
+  // Read all rows before the first `yield`, because the state can change while this generator is paused.
+  const index = workIndex(state, host.name);
+  const fleetRows = [...state.fleet.fleet_checks.values()];
+  const targetRows = [...(state.agentTargets.get(host.name) ?? [])]
+    .sort()
+    .map((name) => state.fleet.targets.get(name)!);
+  const checkRows = fleetRows.filter((row) => isSelected(parsed('fleet_checks', row).select, host));
+  const hash = createHash('sha256');
+  yield* mapSliced([...checkRows, ...targetRows], ({ revision, source }) =>
+    hash.update(`${revision} ${source}\n`),
+  );
+  const digest = checkRows.length + targetRows.length === 0 ? '' : hash.digest('hex');
+  if (digest === known) return { index, digest, work: null };
+  const checks = checkRows.map((row) => {
+    const { name: _name, select: _select, ...check } = parsed('fleet_checks', row);
+    return check;
+  });
+  const targets = yield* mapSliced(targetRows, (row) => ({
+    name: row.name,
+    revision: row.revision,
+    checks: parsed('targets', row).checks,
+  }));
+  return { index, digest, work: { checks, targets } };
+}
+
+/** How many agents are told of a changed fleet check in each second. Each then calls the leader, and soon sends its first result. */
+const announcedPerSecond = 1_500;
+
+/**
+ * Returns how long a server waits before it tells an agent of the change with this index. A change of the fleet checks concerns all agents,
+ * whose calls would keep the servers from running Raft if they came at the same moment. A change of a host's targets is delayed only
+ * if it comes during that wait.
+ */
+export function announceDelayMs({ catalog }: Readonly<State>, node: string, index: number): number {
+  const [ofAll] = workTopics(node);
+  if (index !== catalog.indexes.of(ofAll) || catalog.nodeCount < announcedPerSecond / 10) return 0;
+  return Math.floor(((hashText(node) % catalog.nodeCount) * 1_000) / announcedPerSecond);
+}

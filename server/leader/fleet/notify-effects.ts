@@ -1,0 +1,195 @@
+/** Tells the person who applies `notify` which open problems get other receivers, and what will not work as written. */
+
+import { ExpectedError } from '../../../proto/errors.ts';
+import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
+import { isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
+import { destinationName } from '../../../proto/schema/notify/applied.ts';
+import { namesInRoutes } from '../../../proto/schema/notify/route-mistakes.ts';
+import type { NotifyConfig, NotifySettings, RouteConfig } from '../../../proto/schema/notify/settings.ts';
+import type { Rerouted } from '../../../proto/schema/rpc/fleet.ts';
+import type { NotifyFindings } from '../../../proto/schema/rpc/notify.ts';
+import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { joinNames } from '../../../proto/text/join-names.ts';
+import { shownCheckName } from '../../../proto/text/plain-words.ts';
+import { spellingAdvice } from '../../../proto/text/suggest.ts';
+import { instanceSubjects } from '../../notify/instance-subjects.ts';
+import type { Subject } from '../../notify/route-match.ts';
+import { recipientsOf, serviceRecipientsOf } from '../../notify/routing.ts';
+import { allRules, findingTexts } from '../../notify/rules.ts';
+import { cronCheckId } from '../../state/fsm/fleet/state.ts';
+import { subjectOf } from '../../state/fsm/problems/subject.ts';
+import type { State } from '../../state/fsm/state.ts';
+import { cronCheckName, type Plan } from './plan.ts';
+
+const listedMax = 100;
+
+/** Compares the receivers of the open problems under two sets of routes, including escalations and all hours. */
+export function* findRerouted(
+  state: Readonly<State>,
+  open: readonly Problem[],
+  routes: Record<'before' | 'after', readonly RouteConfig[]>,
+): Work<Rerouted> {
+  const problems: Array<Rerouted['problems'][number]> = [];
+  for (const problem of open) {
+    const { kind, node, serviceName: service, check, severity } = problem;
+    // Routes do not apply to the warnings about the servers.
+    if (kind === 'server') continue;
+    const receiversBy = (list: readonly RouteConfig[]) => {
+      const recipients =
+        kind === 'service'
+          ? serviceRecipientsOf(list, problem, instanceSubjects(state, problem))
+          : recipientsOf(list, problem, severity);
+      return [...new Set(recipients.map(({ receiver }) => receiver))].sort();
+    };
+    const [before, after] = [receiversBy(routes.before), receiversBy(routes.after)];
+    if (before.join() !== after.join()) problems.push({ node, service, check, before, after });
+    yield;
+  }
+  // List first the problems that lose all receivers, because the list is cut off.
+  problems.sort((a, b) => Number(a.after.length > 0) - Number(b.after.length > 0));
+  return { count: problems.length, problems: problems.slice(0, listedMax) };
+}
+
+/** Warns about the names in routes that neither the catalog nor the definitions of this `apply` have. */
+export function* findUnknownRouteNames(
+  { catalog, absentNodes }: Readonly<State>,
+  { given }: Plan,
+  routes: readonly RouteConfig[],
+): Work<string[]> {
+  const used = namesInRoutes(routes);
+  if (used.length === 0) return [];
+  const known = { node: new Set(absentNodes.keys()), service: new Set<string>(), check: new Set<string>() };
+  for (const { kind, definition } of given) {
+    const checks = kind === 'fleet_checks' ? [definition] : kind === 'targets' ? definition.checks : [];
+    for (const { definition: check } of checks) known.check.add(check.id).add(check.name);
+    if (kind !== 'fleet_checks') known.node.add(definition.name);
+  }
+  for (const node of [...catalog.names()]) {
+    known.node.add(node);
+    for (const { id, name } of catalog.servicesOf(node)) known.service.add(id).add(name);
+    for (const { id, name } of catalog.checksOf(node))
+      known.check.add(id).add(name).add(shownCheckName(name));
+    yield;
+  }
+  const warnings = new Set<string>();
+  for (const [kind, name] of used.filter(([kind, name]) => !known[kind].has(name)).slice(0, listedMax)) {
+    warnings.add(`notify.routes: there is no ${kind} "${name}": ${spellingAdvice(name, known[kind])}`);
+    yield;
+  }
+  return [...warnings];
+}
+
+/**
+ * Warns about the nodes whose failure no route matches, among `nodes` and the targets and cron jobs of this `apply`. A node without an
+ * agent fails only through its checks, so these are compared instead.
+ */
+export function* findUnrouted(
+  { catalog }: Readonly<State>,
+  { given, removed }: Plan,
+  {
+    routes,
+    nodes,
+    datacenter,
+  }: { routes: readonly RouteConfig[]; nodes: Iterable<string>; datacenter: string },
+): Work<string[]> {
+  // `serverWarningsOf` reports rules without any route or receiver.
+  if (routes.every(({ receivers }) => receivers.length === 0)) return [];
+  const unrouted: string[] = [];
+  const compare = (node: string, subjects: readonly Subject[]) => {
+    const missed = subjects.filter((each) => recipientsOf(routes, each, 'critical').length === 0);
+    if (missed.length < subjects.length) unrouted.push(...missed.map(({ check }) => `${node}/${check}`));
+    else if (missed.length > 0) unrouted.push(node);
+  };
+  const others = new Set(nodes);
+  for (const { kind, name } of removed) if (kind !== 'fleet_checks') others.delete(name);
+  for (const { kind, definition } of given) {
+    if (kind === 'fleet_checks') continue;
+    const { name: node, meta } = definition;
+    const checks =
+      kind === 'targets'
+        ? definition.checks.map((each) => each.definition)
+        : [{ ...definition, id: cronCheckId, name: cronCheckName }];
+    const ofNode = { ...subjectOf(catalog, node), meta, datacenter };
+    compare(
+      node,
+      checks.map(({ id, name, labels = {} }) => ({ ...ofNode, check: id, checkName: name, labels })),
+    );
+    others.delete(node);
+    yield;
+  }
+  for (const node of others) {
+    const row = catalog.node(node);
+    if (row === undefined || row.state === 'left') continue;
+    const checks = row.external
+      ? catalog.checksOf(node).flatMap(({ id }) => (isReservedCheckId(id) ? [] : [id]))
+      : [''];
+    compare(
+      node,
+      checks.map((check) => subjectOf(catalog, node, check)),
+    );
+    yield;
+  }
+  if (unrouted.length === 0) return [];
+  return [
+    `no receiver is notified of a failure of ${joinNames(unrouted.sort())}, because no route matches: unless that is intended, add a route to notify.routes`,
+  ];
+}
+
+/**
+ * Returns the warnings that follow from the servers' answers, which are null for a server that has not answered. `current` has the
+ * rules in use. Throws BAD_REQUEST if `block` would end all notifications without saying so.
+ */
+export function serverWarningsOf(
+  block: NotifySettings | null,
+  current: NotifyConfig | null,
+  servers: ReadonlyArray<readonly [name: string, findings: NotifyFindings | null]>,
+): string[] {
+  const serversByText = new Map<string, string[]>();
+  for (const [name, findings] of servers) {
+    if (findings?.refused[0]?.[0] === allRules)
+      throw new ExpectedError('BAD_REQUEST', `notify: on ${name}, ${findingTexts(findings)[0]}`);
+    for (const text of textsOf(block, findings))
+      serversByText.set(text, [...(serversByText.get(text) ?? []), name]);
+  }
+  const warnings = [...serversByText].map(([text, names]) => `on ${joinNames(names.sort())}, ${text}`);
+  const answers = servers.flatMap(([, findings]) => findings ?? []);
+  if (block === null) {
+    if (current?.receivers.length && !answers.some(({ hasOwnReceivers }) => hasOwnReceivers))
+      throw nobodyNotified(
+        'no server has receivers in its files',
+        'add them there and run `rollcall reload` first',
+      );
+    return warnings;
+  }
+  const { receivers = [] } = block;
+  const isUsable = (name: string) => answers.some(({ refused }) => !refused.some(([each]) => each === name));
+  if (!receivers.map(destinationName).some(isUsable)) {
+    const reason =
+      receivers.length === 0
+        ? 'the applied rules have no receivers, and the servers then ignore the receivers in their files'
+        : 'no server can use any of the receivers';
+    if (current?.receivers.length && block.receivers?.length !== 0)
+      throw nobodyNotified(reason, answers[0]?.refused[0]?.[1] ?? 'apply the receivers too');
+    warnings.push(`nobody is notified, because ${reason}`);
+  }
+  if (block.routes?.length === 0)
+    warnings.push('notify.routes: is empty, so no failure of a host or check is notified');
+  if (current?.heartbeat && block.heartbeat === undefined)
+    warnings.push('the heartbeat stops, because the applied rules have no notify.heartbeat');
+  return warnings;
+}
+
+function nobodyNotified(reason: string, advice: string): ExpectedError {
+  return new ExpectedError(
+    'BAD_REQUEST',
+    `notify: nobody would be notified any more, because ${reason}: ${advice}`,
+  );
+}
+
+function textsOf(block: NotifySettings | null, findings: NotifyFindings | null): string[] {
+  if (findings === null) return ['the rules could not be checked, because the server does not answer'];
+  if (block !== null) return findingTexts(findings);
+  return findings.hasOwnReceivers
+    ? []
+    : ['the files have no receivers, so nobody is notified while that server leads'];
+}

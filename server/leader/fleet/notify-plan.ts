@@ -1,0 +1,137 @@
+/**
+ * Compares the `notify` block of a `rollcall apply` with the stored block. Each receiver is one definition, and so is each other
+ * key, such as `routes`. As with all definitions, only `--prune` removes those that the files lack.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { isRecord } from '../../../proto/encoding/type-guards.ts';
+import { ExpectedError } from '../../../proto/errors.ts';
+import { fleetKindNames } from '../../../proto/schema/constants.ts';
+import { levelOfKeys } from '../../../proto/schema/definitions/key-levels.ts';
+import {
+  appliedNotifyMax,
+  findAppliedError,
+  plainValueAt,
+  useFiles,
+} from '../../../proto/schema/notify/applied.ts';
+import { reportNotifyMistakes } from '../../../proto/schema/notify/mistakes.ts';
+import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
+import type { FleetChange } from '../../../proto/schema/rpc/fleet.ts';
+import { joinNames } from '../../../proto/text/join-names.ts';
+import { formatPath, type Path } from '../../../proto/text/key-path.ts';
+import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
+import { notFinalizedText } from '../../../proto/version.ts';
+import type { State } from '../../state/fsm/state.ts';
+import { hideSecrets, withStoredSecrets } from './notify-secrets.ts';
+
+export interface NotifyPlan {
+  /** The block to store, or null if the servers are to use their files. */
+  readonly block: NotifySettings | null;
+  /** The differences, without secrets. */
+  readonly changes: readonly FleetChange[];
+  readonly unchanged: number;
+  readonly warnings: readonly string[];
+}
+
+/** `source` is the JSON of the submitted block. Throws BAD_REQUEST, with a message that begins with the invalid key. */
+export function planNotify(
+  state: Pick<State, 'appliedNotify' | 'level'>,
+  source: string,
+  { prune, datacenter }: { prune: boolean; datacenter: string },
+): NotifyPlan {
+  requireFitting(source);
+  const stored: NotifySettings = JSON.parse(state.appliedNotify || '{}');
+  const submitted = tryParseJson(source);
+  if (submitted === useFiles)
+    return { block: null, changes: changesOf(stored, {}), unchanged: 0, warnings: [] };
+  const given = validated(isRecord(submitted) ? withSecrets(submitted, stored) : submitted);
+  const givenParts = partsOf(given);
+  if (givenParts.size === 0)
+    throw invalid([], `is empty. To remove the applied rules, write \`notify: ${useFiles}\``);
+  const block = prune ? given : validated(merged(stored, given));
+  requireFitting(JSON.stringify(block));
+  if (levelOfKeys('notify', block) > state.level) throw invalid([], notFinalizedText('one of its keys'));
+  const warnings: string[] = [];
+  reportNotifyMistakes(block, { complete: true, datacenter }, (level, path, message, suggestion) => {
+    const text = suggestion ? `${message}; did you mean "${suggestion}"?` : message;
+    if (level === 'error') throw invalid(path, text);
+    warnings.push(`${formatPath(['notify', ...path])}: ${text}`);
+  });
+  const kept = [...partsOf(block).keys()].filter((name) => !givenParts.has(name));
+  if (kept.length > 0 && given.receivers !== undefined)
+    warnings.push(
+      `the servers keep what was applied earlier and is not in these files: ${joinNames(kept)}. To remove that, apply all your files with --prune`,
+    );
+  const changes = changesOf(stored, block);
+  const unchanged = givenParts.size - changes.filter(({ after }) => after !== null).length;
+  return { block, changes, unchanged, warnings };
+}
+
+function invalid(path: Path, text: string): ExpectedError {
+  return new ExpectedError('BAD_REQUEST', `${formatPath(['notify', ...path])}: ${text}`);
+}
+
+function requireFitting(json: string): void {
+  if (json.length > appliedNotifyMax.length)
+    throw invalid([], `must not be larger than ${appliedNotifyMax.length / 1024} KiB`);
+}
+
+function validated(block: unknown): NotifySettings {
+  const error = findAppliedError(block);
+  if (error !== null) throw invalid(error.path, error.message);
+  return block as NotifySettings;
+}
+
+function withSecrets(given: Record<string, unknown>, stored: NotifySettings): object {
+  const { receivers, heartbeat } = given;
+  const fill = (receiver: unknown, index: number) => {
+    const name = plainValueAt(receiver, ['name']);
+    return withStoredSecrets(
+      receiver,
+      stored.receivers?.find((each) => each.name === name),
+      ['receivers', index],
+    );
+  };
+  return {
+    ...given,
+    ...(Array.isArray(receivers) && { receivers: receivers.map(fill) }),
+    ...(isRecord(heartbeat) && { heartbeat: withStoredSecrets(heartbeat, stored.heartbeat, ['heartbeat']) }),
+  };
+}
+
+/** The given receivers come first, so that an index in an error message is also the index in the request. */
+function merged(stored: NotifySettings, given: NotifySettings): NotifySettings {
+  const { receivers } = given;
+  const others = (stored.receivers ?? []).filter(
+    ({ name }) => !receivers?.some((each) => each.name === name),
+  );
+  return { ...stored, ...given, ...(receivers && { receivers: [...receivers, ...others] }) };
+}
+
+/**
+ * Returns the definitions in a block by their names, such as `receiver ops` and `notify routes`. An empty list of receivers is a
+ * definition too, because it overrides the receivers in the servers' files.
+ */
+export function partsOf(block: NotifySettings) {
+  const { receivers = [], ...others } = block;
+  const parts = [
+    ...receivers.map((value) => ({ kind: 'receivers' as const, name: value.name, value })),
+    ...Object.entries(receivers.length === 0 ? block : others).map(([name, value]) => ({
+      kind: 'notify' as const,
+      name,
+      value,
+    })),
+  ];
+  return new Map(parts.map((part) => [`${fleetKindNames[part.kind]} ${part.name}`, part]));
+}
+
+function changesOf(stored: NotifySettings, block: NotifySettings): FleetChange[] {
+  const [old, next] = [partsOf(stored), partsOf(block)];
+  return [...new Map([...next, ...old])].flatMap(([key, { kind, name }]) => {
+    const [before, after] = [old.get(key)?.value, next.get(key)?.value];
+    if (isDeepStrictEqual(before, after)) return [];
+    const hasSecrets = kind === 'receivers' || name === 'heartbeat';
+    const shown = (value: unknown) =>
+      value === undefined ? null : JSON.stringify(hasSecrets ? hideSecrets(value, before) : value);
+    return [{ kind, name, before: shown(before), after: shown(after), hosts: null }];
+  });
+}

@@ -1,0 +1,81 @@
+/** Hides the secrets of applied receivers and of the heartbeat, and puts them back when an exported file is applied. */
+import { isDeepStrictEqual } from 'node:util';
+import { isRecord } from '../../../proto/encoding/type-guards.ts';
+import { ExpectedError } from '../../../proto/errors.ts';
+import { hiddenValue, plainValueAt } from '../../../proto/schema/notify/applied.ts';
+import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
+import { formatPath, type Path } from '../../../proto/text/key-path.ts';
+
+/** The keys whose values are shown. All others are hidden, so that the secret of a future receiver type is safe too. */
+const publicKey =
+  /^(?:name|type|timeout|interval|tls(?:_\w+)?|labels|channel|username|server|from|to|hello|chat_id|message_thread_id|args\.0|headers\.content-type)$/i;
+/** The keys that have no influence on which host or program gets the secrets of a receiver. */
+const harmlessKey =
+  /^(?:timeout|interval|labels|channel|username|from|to|hello|chat_id|message_thread_id|body|secret|password|token|routing_key)$/;
+const onlyReference = /^\$\{(?:env|file):[^}]*\}$/;
+
+/** Returns a copy of a receiver or of the heartbeat in which `replace` has replaced each secret. */
+function mapSecrets(
+  value: unknown,
+  replace: (secret: unknown, path: Path) => unknown,
+  path: Path = [],
+): unknown {
+  if (publicKey.test(path.join('.'))) return value;
+  if (path.length < 2 && path[0] !== 'body') {
+    if (Array.isArray(value)) return value.map((item, index) => mapSecrets(item, replace, [...path, index]));
+    if (isRecord(value))
+      return Object.fromEntries(
+        Object.entries(value).map(([key, item]) => [key, mapSecrets(item, replace, [...path, key])]),
+      );
+  }
+  return typeof value === 'string' && onlyReference.test(value) ? value : replace(value, path);
+}
+
+/** Hides the secrets of a receiver or of the heartbeat. A secret that has another value in `before` is marked as changed. */
+export function hideSecrets(destination: unknown, before?: unknown): unknown {
+  return mapSecrets(destination, (secret, path) =>
+    isDeepStrictEqual(plainValueAt(before, path) ?? secret, secret) ? hiddenValue : '(hidden, changed)',
+  );
+}
+
+/** Returns the applied block as `rollcall export` prints it. */
+export function exportedNotify(block: NotifySettings): object {
+  const { receivers, heartbeat } = block;
+  return {
+    ...block,
+    ...(receivers && { receivers: receivers.map((receiver) => hideSecrets(receiver)) }),
+    ...(heartbeat && { heartbeat: hideSecrets(heartbeat) }),
+  };
+}
+
+/**
+ * Replaces each `(hidden)` in the receiver or heartbeat at the path `at` with its stored value. Throws BAD_REQUEST if no value is
+ * stored, or if the secret would go to another host or program, where the author could read it.
+ */
+export function withStoredSecrets(given: unknown, stored: unknown, at: Path): unknown {
+  const invalid = (path: Path, text: string) =>
+    new ExpectedError('BAD_REQUEST', `${formatPath(['notify', ...at, ...path])}: ${text}`);
+  const kept: string[] = [];
+  const filled = mapSecrets(given, (value, path) => {
+    if (typeof value !== 'string' || !/\(hidden(?:, changed)?\)/.test(value)) return value;
+    if (value !== hiddenValue) throw invalid(path, 'a part of this value is hidden: write the real value');
+    const secret = plainValueAt(stored, path);
+    if (secret === undefined)
+      throw invalid(
+        path,
+        `${hiddenValue} keeps a stored secret, but this cluster has none under this name: write the real value`,
+      );
+    kept.push(formatPath(path));
+    return secret;
+  });
+  if (kept.length === 0) return filled;
+  const changed = Object.keys({ ...Object(stored), ...Object(filled) }).find(
+    (key) =>
+      !harmlessKey.test(key) && !isDeepStrictEqual(plainValueAt(stored, [key]), plainValueAt(filled, [key])),
+  );
+  if (changed === undefined) return filled;
+  throw invalid(
+    [changed],
+    `this change could send a stored secret to somebody else, so write the real value of ${kept.join(' and ')} too`,
+  );
+}

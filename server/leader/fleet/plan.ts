@@ -1,0 +1,261 @@
+/**
+ * Compares the definitions that `rollcall apply` submits with the stored ones, and builds the Raft command that stores
+ * them.
+ */
+
+import { isDeepStrictEqual } from 'node:util';
+import { ExpectedError } from '../../../proto/errors.ts';
+import { hostRandom } from '../../../proto/runtime/host-random.ts';
+import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
+import { withLabels } from '../../../proto/schema/check-labels.ts';
+import { fleetKindNames, fleetKinds } from '../../../proto/schema/constants.ts';
+import {
+  type CronJob,
+  type FleetDefinitions,
+  type FleetKind,
+  levelOfDefinition,
+  parseFleetDefinition,
+  uniqueName,
+} from '../../../proto/schema/definitions/fleet.ts';
+import { type FleetSource, fleetDefinitionsMax } from '../../../proto/schema/rpc/fleet.ts';
+import { joinNames } from '../../../proto/text/join-names.ts';
+import { makeSecret } from '../../../proto/text/own-secrets.ts';
+import { suggest } from '../../../proto/text/suggest.ts';
+import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
+import { commandLevels, notFinalizedText } from '../../../proto/version.ts';
+import { type Definitions, type PutDefinition, takenName } from '../../state/fsm/fleet/commands.ts';
+import { parsedOrNull } from '../../state/fsm/fleet/definitions.ts';
+import { cronCheckId, type FleetRow } from '../../state/fsm/fleet/state.ts';
+import { sharedLimits } from '../../state/fsm/shared-limits.ts';
+import type { State } from '../../state/fsm/state.ts';
+import { detectionTimeOf } from '../targets/detection-time.ts';
+import type { NotifyPlan } from './notify-plan.ts';
+
+/** Maximum number of names that the event lists for each action (added, changed, removed). */
+const namesMax = 100;
+export const cronCheckName = 'Cron job';
+
+/** A definition from the request, together with the stored row that it replaces. */
+export type Given = {
+  [Kind in FleetKind]: {
+    readonly kind: Kind;
+    readonly source: string;
+    readonly definition: FleetDefinitions[Kind];
+    readonly before: FleetRow | undefined;
+  };
+}[FleetKind];
+
+export interface Plan {
+  /**
+   * Version of the stored definitions (`fleetRevision`) at the start of the comparison. The command is rejected if
+   * another `rollcall apply` has changed them since.
+   */
+  readonly after: number;
+  readonly given: readonly Given[];
+  /** The definitions in `given` that are new or differ from the stored ones. */
+  readonly changed: readonly Given[];
+  readonly removed: readonly FleetRow[];
+}
+
+/**
+ * Compares the submitted definitions with the stored ones. Throws BAD_REQUEST if a definition is invalid, a name is
+ * used twice or by another node, or there are too many definitions.
+ */
+export function* planApply(
+  state: Readonly<State>,
+  sources: readonly FleetSource[],
+  prune: boolean,
+): Work<Plan> {
+  const after = state.fleetRevision;
+  const given = new Map<string, Given>();
+  const counts = { fleet_checks: 0, targets: 0, cron_jobs: 0 };
+  for (const { kind, source } of sources) {
+    const at = `${kind}[${counts[kind]++}]`;
+    const definition = parseGiven(kind, source, at);
+    // A server that goes back to the previous version must be able to read all stored definitions.
+    if (state.level < commandLevels.supported && levelOfDefinition(kind, JSON.parse(source)) > state.level)
+      throw invalid(notFinalizedText(`${at}: a key of "${definition.name}"`));
+    const key = uniqueName(kind, definition.name);
+    if (given.has(key)) throw invalid(`${at}: the name "${definition.name}" is used twice`);
+    given.set(key, { kind, source, definition, before: state.fleet[kind].get(definition.name) } as Given);
+    yield;
+  }
+  const all = [...given.values()];
+  const replaced = new Set(all.map(({ before }) => before));
+  const others = fleetKinds
+    .flatMap((kind) => [...state.fleet[kind].values()])
+    .filter((row) => !replaced.has(row));
+  const changed = all.filter(
+    ({ before, source }) => before === undefined || !isSameJson(before.source, source),
+  );
+  const removed = prune ? others : [];
+  yield* refuseTooMany(all, prune ? [] : others);
+  const put = changed.map(({ kind, source, definition }) => ({ kind, source, name: definition.name }));
+  const taken = takenName(state, { put, remove: removed });
+  if (taken !== null) throw invalid(taken);
+  return { after, given: all, changed, removed };
+}
+
+/** Plans the removal of the named definitions. Each name that is not stored gets a warning. */
+export function* planRemoval(
+  state: Readonly<State>,
+  kind: FleetKind,
+  names: readonly string[],
+): Work<{ plan: Plan; warnings: string[] }> {
+  const after = state.fleetRevision;
+  const removed: FleetRow[] = [];
+  const warnings: string[] = [];
+  for (const name of new Set(names)) {
+    const row = state.fleet[kind].get(name);
+    if (row === undefined)
+      warnings.push(`there is no ${fleetKindNames[kind]} "${name}": ${removalAdvice(state, kind, name)}`);
+    else removed.push(row);
+    yield;
+  }
+  return { plan: { after, given: [], changed: [], removed }, warnings };
+}
+
+function removalAdvice({ fleet }: Readonly<State>, kind: FleetKind, name: string): string {
+  const other = fleetKinds.find((each) => fleet[each].has(name));
+  if (other !== undefined) return `it is a ${fleetKindNames[other]}`;
+  const near = suggest(name, fleet[kind].keys());
+  if (near !== undefined) return `did you mean "${near}"?`;
+  const local =
+    kind === 'fleet_checks'
+      ? ". For a host's own check, edit the files of that host and run `rollcall reload` there"
+      : '';
+  return `\`rollcall export\` shows what was applied${local}`;
+}
+
+function parseGiven(kind: FleetKind, source: string, at: string): FleetDefinitions[FleetKind] {
+  const result = parseFleetDefinition(kind, tryParseJson(source) ?? null);
+  if (result.ok) return result.definition;
+  const { path, message } = result.errors[0]!;
+  throw invalid(`${[at, ...path].join('.')}: ${message}`);
+}
+
+function isSameJson(one: string, other: string): boolean {
+  return one === other || isDeepStrictEqual(JSON.parse(one), JSON.parse(other));
+}
+
+function* refuseTooMany(given: readonly Given[], kept: readonly FleetRow[]): Work<void> {
+  const counts = { fleet_checks: 0, targets: 0, cron_jobs: 0 };
+  let length = 0;
+  for (const each of [...given, ...kept]) {
+    const { kind, source } = each;
+    const definition = 'definition' in each ? each.definition : parsedOrNull(kind, each);
+    counts[kind] += definition !== null && 'checks' in definition ? definition.checks.length : 1;
+    length += source.length;
+    yield;
+  }
+  const full = fleetKinds.find((kind) => counts[kind] > fleetDefinitionsMax[kind]);
+  if (full !== undefined) {
+    const what = full === 'targets' ? 'checks of targets' : full;
+    throw invalid(
+      `the servers would have ${counts[full]} ${what}, and the limit is ${fleetDefinitionsMax[full]}`,
+    );
+  }
+  if (length > sharedLimits.definitions.max) {
+    throw invalid(
+      `the servers would have more than ${sharedLimits.definitions.max / 1024 / 1024} MiB of definitions`,
+    );
+  }
+}
+
+function invalid(message: string): ExpectedError {
+  return new ExpectedError('BAD_REQUEST', message);
+}
+
+/**
+ * Who ran the `apply`. `by` is the unverified name that the API client sent. `token` is the accessor id that the server
+ * has verified, or ''.
+ */
+export interface Author {
+  readonly by: string;
+  readonly token: string;
+}
+
+export function commandOf(
+  { after, changed, removed }: Plan,
+  author: Author,
+  datacenter: string,
+  { block, changes }: Pick<NotifyPlan, 'block' | 'changes'> = { block: null, changes: [] },
+): Definitions {
+  const remove = removed.map(({ kind, name }) => ({ kind, name }));
+  return {
+    after,
+    datacenter,
+    put: changed.map(putOf),
+    remove,
+    ...(changes.length > 0 && { notify: block === null ? '' : JSON.stringify(block) }),
+    event: eventOf({ changed, removed }, changes, author),
+  };
+}
+
+function putOf({ kind, source, definition, before }: Given): PutDefinition {
+  const common = { kind, name: definition.name, source };
+  if (kind === 'fleet_checks') return { ...common, select: definition.select };
+  const { meta } = definition;
+  if (kind === 'targets') {
+    const checks = definition.checks.map(({ definition: check }) => {
+      const { id, name, notes, spec } = check;
+      return { id, name, notes, type: spec.type, definition: withLabels(check) };
+    });
+    const detection = definition.checks.map((check) => detectionTimeOf(check.definition));
+    return { ...common, detection, node: { address: definition.address, meta, checks } };
+  }
+  // The check of a cron job has no start period (the grace time of a new check). It also does not count as failing
+  // while it waits for the job's first run.
+  const labels = withLabels({ ...definition, startPeriodMs: 0, cron: definition.schedule });
+  const check = {
+    id: cronCheckId,
+    name: cronCheckName,
+    notes: definition.notes,
+    type: 'cron_job',
+    definition: labels,
+  };
+  const isSame = before !== undefined && hasSameTimes(parsedOrNull(kind, before), definition);
+  return {
+    ...common,
+    node: { address: '', meta, checks: [check] },
+    ...(!isSame && { schedule: { secret: makeSecret(hostRandom()) } }),
+  };
+}
+
+function hasSameTimes(before: CronJob | null, job: CronJob): boolean {
+  return before?.graceMs === job.graceMs && isDeepStrictEqual(before.schedule, job.schedule);
+}
+
+/** Builds the `definitions.applied` event. It lists only names, because definitions may contain passwords. */
+function eventOf(
+  { changed, removed }: Pick<Plan, 'changed' | 'removed'>,
+  ofNotify: NotifyPlan['changes'],
+  { by, token }: Author,
+): Definitions['event'] {
+  const namesOf = (list: readonly Given[]) => list.map(({ kind, definition: { name } }) => ({ kind, name }));
+  const actions = Object.entries({
+    Added: [
+      ...namesOf(changed.filter(({ before }) => before === undefined)),
+      ...ofNotify.filter(({ before }) => before === null),
+    ],
+    Changed: [
+      ...namesOf(changed.filter(({ before }) => before !== undefined)),
+      ...ofNotify.filter(({ before, after }) => before !== null && after !== null),
+    ],
+    Removed: [...removed, ...ofNotify.filter(({ after }) => after === null)],
+  });
+  const what = actions
+    .filter(([, names]) => names.length > 0)
+    .map(
+      ([action, names]) =>
+        `${action.toLowerCase()} ${joinNames(names.map(({ kind, name }) => `${fleetKindNames[kind]} ${name}`))}`,
+    );
+  const lists = actions.map(([action, names]) => [
+    action,
+    { Count: names.length, Names: names.slice(0, namesMax).map(({ kind, name }) => `${kind}/${name}`) },
+  ]);
+  return {
+    Output: `${by || 'An API client'}${token === '' ? '' : ` (token ${token})`} ${what.join('; ')}`,
+    Evidence: { By: by, AccessorID: token, ...Object.fromEntries(lists) },
+  };
+}

@@ -1,0 +1,171 @@
+/** Decides which warnings about the servers apply. A new leader keeps an open warning until it has seen that its cause is gone. */
+import type { ServerId } from '../../../proto/raft/raft.ts';
+import { freeBytesMin } from '../../../proto/runtime/store/free-space.ts';
+import { shortenedText } from '../../../proto/schema/bounded.ts';
+import { memberWithId } from '../../gossip-view.ts';
+import type { NotifyTask } from '../../notify/notify-task.ts';
+import { findingTexts } from '../../notify/rules.ts';
+import type { Delivery } from '../../notify/senders/delivery.ts';
+import { findOpenWarning, type WarningDraft } from '../../state/fsm/tables/server-warnings.ts';
+import type { LeaderContext } from '../context.ts';
+import { failureTolerance } from '../server-health.ts';
+import { findDifferences } from './config-differences.ts';
+import type { ProbeResult, ProgressProbes } from './progress-probes.ts';
+
+export interface MonitorContext {
+  readonly leader: LeaderContext;
+  readonly probes: ProgressProbes;
+  readonly delivery: Delivery;
+  readonly notifyTask: NotifyTask;
+}
+
+/** How long a voter must be down before a warning is raised. An ordinary restart takes less time. */
+const voterDownMs = 90_000;
+/**
+ * How long deliveries to a receiver must fail before a warning is raised: `min` if every server has already tried and
+ * failed, and otherwise `max`.
+ */
+const undeliveredMs = { min: 60_000, max: 90_000 };
+const notifyStuckMs = 45_000;
+/**
+ * A disk warning ends only when the free space reaches this multiple of the minimum, so that a disk near its limit does
+ * not cause one warning after another.
+ */
+const diskRecoveryFactor = 1.25;
+
+export function findWarnings(context: MonitorContext): WarningDraft[] {
+  const { leader, probes } = context;
+  const names = leader.notify.config()?.receivers.map(({ name }) => name) ?? [];
+  return [
+    ...[...probes.results].flatMap(([id, result]) => [
+      voterWarning(context, id, result),
+      diskWarning(leader, id, result),
+    ]),
+    ...names.map((name) => deliveryWarning(context, name, names)),
+    notifyWarning(context),
+    remoteWarning(context),
+    ...(leader.state().appliedNotify === '' ? configWarnings(context) : appliedWarnings(context)),
+  ].filter((warning) => warning !== null);
+}
+
+function voterWarning(
+  { leader, probes }: MonitorContext,
+  id: ServerId,
+  result: ProbeResult,
+): WarningDraft | null {
+  const { isOpen, ...draft } = draftOf(leader, 'voter', id, id);
+  const applies = isOpen ? result.successes < 2 : result.problem !== '' && result.failingMs >= voterDownMs;
+  if (!applies) return null;
+  const member = memberWithId(leader.gossip, id, draft.node);
+  const reason =
+    member?.exitReason ?? (member?.state === 'left' ? 'gossip says that it was shut down' : result.problem);
+  const working = [...probes.results.values()].filter(({ problem }) => problem === '').length;
+  const tolerance = failureTolerance(probes.results.size, working);
+  const output = [
+    `Server ${draft.node} is a voter but does not work: ${reason}.`,
+    `${working} of ${probes.results.size} voters work, so ${tolerance} more ${tolerance === 1 ? 'server' : 'servers'} may fail without a loss of the quorum.`,
+    `Bring it back, or replace it and run \`rollcall operator raft remove-peer ${draft.node}\`.`,
+  ].join(' ');
+  return { ...draft, output };
+}
+
+function diskWarning(leader: LeaderContext, id: ServerId, { space }: ProbeResult): WarningDraft | null {
+  const { isOpen, ...draft } = draftOf(leader, 'disk', id, id);
+  if (space === null) return isOpen ? { ...draft, output: '' } : null;
+  if (space.freeBytes >= freeBytesMin(space) * (isOpen ? diskRecoveryFactor : 1)) return null;
+  const [free, total] = [space.freeBytes, space.totalBytes].map((bytes) => Math.floor(bytes / 2 ** 20));
+  const output = `Only ${free} of ${total} MiB are free for data_dir of server ${draft.node}. A server stops when its disk is full.`;
+  return { ...draft, output };
+}
+
+function deliveryWarning(
+  { leader, delivery, notifyTask }: MonitorContext,
+  name: string,
+  all: readonly string[],
+): WarningDraft | null {
+  const { isOpen, ...draft } = draftOf(leader, 'delivery', name, leader.id);
+  const health = delivery.health.get(name);
+  if (health === undefined) {
+    // This leader has not tried to send to the receiver yet, so it cannot tell whether the receiver works again. Keep
+    // an open warning as long as an attempt is still to come. That attempt may be a queued notification or, since
+    // rejected notifications are not queued again, the delivery of this warning itself.
+    const isUnsent = findOpenWarning(leader.state(), draft)?.receivers.some(
+      (each) => each.name === name && each.sent === 0,
+    );
+    return isUnsent || (isOpen && notifyTask.mayHaveWaiting(name)) ? { ...draft, output: '' } : null;
+  }
+  const { sinceMs, failedSenders, lastFailure } = health;
+  if (sinceMs === null) return null;
+  const haveAllTried = delivery.senders().every((id) => failedSenders.has(id));
+  if (!isOpen && leader.clock.nowMs() - sinceMs < undeliveredMs[haveAllTried ? 'min' : 'max']) return null;
+  // Leave out the reason, because it quotes the receiver's response, which only tokens with `operator:read` may see.
+  const output = `Notifications cannot be delivered to the receiver ${name}. \`rollcall notify status\` shows the reason.`;
+  // Send the warning to all other receivers. If the failing receiver is reachable and only rejected a message, send the
+  // warning to it too, because it may accept this message.
+  return {
+    ...draft,
+    output,
+    receivers: all.filter((each) => each !== name || lastFailure?.kind === 'rejected'),
+  };
+}
+
+function notifyWarning({ leader, notifyTask }: MonitorContext): WarningDraft | null {
+  const { isOpen: _, ...draft } = draftOf(leader, 'notify', '', leader.id);
+  if (notifyTask.stalledMs < notifyStuckMs) return null;
+  const output = `The leader ${draft.node} records failures but does not notify them. See its log, and run \`rollcall operator raft transfer-leader\`.`;
+  return { ...draft, output };
+}
+
+function remoteWarning({ leader }: MonitorContext): WarningDraft | null {
+  if (!leader.state().remoteOutage?.isOpen) return null;
+  const { isOpen: _, ...draft } = draftOf(leader, 'remote', '', leader.id);
+  const output =
+    'The servers have lost all remote agents at once, so the fault is probably at their own end. Check the reverse proxy, the DNS name in `remote.advertise_url`, and the link to the internet. Until a remote agent answers, no remote host or site is monitored.';
+  return { ...draft, output };
+}
+
+function configWarnings({ leader, probes }: MonitorContext): WarningDraft[] {
+  const results = [...probes.results];
+  const differences = findDifferences(
+    new Map(results.flatMap(([id, { notify }]) => (notify === null ? [] : [[id, notify]]))),
+  );
+  return results.flatMap(([id, { notify }]) => {
+    const { isOpen, ...draft } = draftOf(leader, 'config', id, id);
+    const difference = differences.get(id);
+    if (difference === undefined) return isOpen && notify === null ? [{ ...draft, output: '' }] : [];
+    const output = `Server ${draft.node} ${difference}. Store the rules with \`rollcall apply\`, or give all servers the same \`notify\` and run \`rollcall reload\` on each.`;
+    return [{ ...draft, output }];
+  });
+}
+
+function appliedWarnings({ leader, probes }: MonitorContext): WarningDraft[] {
+  return [...probes.results].flatMap(([id, { appliedNotify: findings }]) => {
+    const { isOpen, ...draft } = draftOf(leader, 'config', id, id);
+    if (findings === null) return isOpen ? [{ ...draft, output: '' }] : [];
+    const texts = findingTexts(findings).map((text) => `On server ${draft.node}, ${text}.`);
+    if (texts.length === 0) return [];
+    // The Raft command would shorten a longer text, which would then count as a new warning in every round.
+    const output = shortenedText.parse(texts.join(' '));
+    // Ignored files lose no notification, so they are no reason to wake anybody.
+    return [{ ...draft, output, receivers: findings.refused.length === 0 ? [] : draft.receivers }];
+  });
+}
+
+/**
+ * Returns a warning without its text, and whether that warning is already open. The warning is shown on the node of
+ * `server`.
+ */
+export function draftOf(
+  { state, notify }: Pick<LeaderContext, 'state' | 'notify'>,
+  kind: WarningDraft['kind'],
+  subject: string,
+  server: ServerId,
+) {
+  return {
+    kind,
+    subject,
+    node: state().catalog.nodeById(server)?.name ?? server,
+    receivers: notify.config()?.onQuorumLoss ?? [],
+    isOpen: findOpenWarning(state(), { kind, subject }) !== undefined,
+  };
+}

@@ -1,0 +1,133 @@
+/**
+ * The part of self-monitoring that runs on the leader. When rollcall cannot record events or deliver notifications, a
+ * person must find out within two minutes: from a notification if a server can send one, and otherwise because the
+ * heartbeat stops.
+ */
+
+import { runSliced } from '../../../proto/runtime/slices/scheduler.ts';
+import { every } from '../../../proto/runtime/tasks/tasks.ts';
+import { destinationName } from '../../../proto/schema/notify/applied.ts';
+import type { NotifyTask } from '../../notify/notify-task.ts';
+import { Delivery } from '../../notify/senders/delivery.ts';
+import {
+  findOpenWarning,
+  openWarnings,
+  type ServerWarning,
+  type WarningDraft,
+} from '../../state/fsm/tables/server-warnings.ts';
+import type { LeaderContext } from '../context.ts';
+import type { CursorLeases } from '../cursor-leases.ts';
+import { findWarnings, type MonitorContext } from './find-warnings.ts';
+import { sendHeartbeats } from './heartbeat.ts';
+import { findLimitWarnings } from './limit-warnings.ts';
+import { ProgressProbes } from './progress-probes.ts';
+import { findSubscriberWarnings, recordCursorWaits } from './subscriber-warnings.ts';
+import { findMemberWarning } from './unknown-members.ts';
+import { plannedForWarning, warningAnnouncements } from './warning-events.ts';
+import { WarningSender } from './warning-sender.ts';
+
+const intervalMs = 2_500;
+/**
+ * A receiver's last failed delivery is forgotten after this long without a new attempt, provided that no notification
+ * is queued for the receiver.
+ */
+const forgetMs = 120_000;
+
+export interface LeaderMonitor {
+  readonly delivery: Delivery;
+  /** Returns a sentence that says why the heartbeat does not arrive, or ''. */
+  heartbeatError(): string;
+  /** Returns why none of the servers that answer can use this applied receiver, or ''. */
+  receiverError(name: string): string;
+}
+
+/**
+ * Starts the leader's self-monitoring, which runs until `signal` aborts at the end of the term. All notifications must
+ * be sent through the returned `delivery`.
+ */
+export function startLeaderMonitor(
+  leader: LeaderContext,
+  notifyTask: NotifyTask,
+  cursors: CursorLeases,
+  signal: AbortSignal,
+): LeaderMonitor {
+  const startMs = leader.clock.nowMs();
+  const probes = new ProgressProbes(leader);
+  const delivery = new Delivery(leader, probes);
+  const sender = new WarningSender(leader, delivery, signal);
+  const context = { leader, probes, delivery, notifyTask };
+  // Log the open configuration warnings again, so that if this leader has no receivers, its own log says why nobody is
+  // notified.
+  for (const { kind, output } of openWarnings(leader.state())) {
+    if (kind === 'config') leader.logger.warn(output);
+  }
+  void probes.run(signal);
+  let heartbeatError = '';
+  const report = (error: string) => {
+    heartbeatError = error;
+  };
+  void sendHeartbeats(leader, () => probes.hasProgress && canNotify(context), report, signal);
+  void every({ clock: leader.clock, signal, intervalMs }, async () => {
+    // Raise no warnings while the cluster cannot write to Raft. The alarm about a lost quorum covers that case, and
+    // everything else would look broken too.
+    if (!probes.hasProgress) return;
+    forgetOldFailures(context);
+    const ofLimits = await runSliced(leader.clock, findLimitWarnings(leader, probes.results));
+    if (signal.aborted) return;
+    await recordCursorWaits(leader, cursors);
+    const ofSubscribers = findSubscriberWarnings(leader, cursors, leader.clock.nowMs() - startMs);
+    const ofMembers = findMemberWarning(leader, leader.clock.nowMs() - startMs);
+    await recordWarnings(leader, [...findWarnings(context), ...ofLimits, ...ofSubscribers, ...ofMembers]);
+    sender.run();
+    const announcements = warningAnnouncements(leader.state(), leader.clock.wallMs());
+    if (announcements.length > 0)
+      await leader.propose({ kind: 'notify.save', v: 1, put: [], remove: [], announcements });
+  });
+  const receiverError = (name: string) => {
+    const reasons = [...probes.results.values()]
+      .flatMap(({ appliedNotify }) => appliedNotify ?? [])
+      .map(({ refused }) => new Map(refused).get(destinationName({ name })) ?? '');
+    return reasons.includes('') ? '' : (reasons[0] ?? '');
+  };
+  return { delivery, heartbeatError: () => heartbeatError, receiverError };
+}
+
+async function recordWarnings(leader: LeaderContext, found: readonly WarningDraft[]): Promise<void> {
+  const { state, propose, logger } = leader;
+  for (const { kind, subject, offset, output } of openWarnings(state())) {
+    const current = found.find((each) => each.kind === kind && each.subject === subject);
+    const isOtherDifference = kind === 'config' && current?.output !== '' && current?.output !== output;
+    if (current !== undefined && !isOtherDifference) continue;
+    await propose({ kind: 'warning.end', v: 1, offset });
+  }
+  for (const warning of found) {
+    if (
+      findOpenWarning(state(), warning) !== undefined ||
+      plannedForWarning(state(), warning, leader.clock.wallMs()) !== null
+    )
+      continue;
+    await propose({ kind: 'warning.begin', v: 1, warning });
+    logger.warn(warning.output);
+  }
+}
+
+function forgetOldFailures({ leader, delivery, notifyTask }: MonitorContext): void {
+  for (const [name, { lastMs, lastFailure }] of delivery.health) {
+    const isOld = lastFailure !== null && leader.clock.nowMs() - lastMs > forgetMs;
+    if (isOld && !notifyTask.mayHaveWaiting(name)) delivery.forget(name);
+  }
+}
+
+/**
+ * Whether the leader can still reach a person. False while the notification task is stuck, or while a receiver or subscriber is
+ * failing and no receiver has been told about that.
+ */
+function canNotify(context: MonitorContext): boolean {
+  const isUntold = ({ kind, receivers }: ServerWarning) =>
+    kind === 'subscriber' && receivers.every(({ sent }) => sent === 0);
+  if (openWarnings(context.leader.state()).some(isUntold)) return false;
+  return findWarnings(context).every((warning) => {
+    if (warning.kind !== 'delivery') return warning.kind !== 'notify';
+    return findOpenWarning(context.leader.state(), warning)?.receivers.some(({ sent }) => sent > 0) ?? false;
+  });
+}

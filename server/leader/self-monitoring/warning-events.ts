@@ -1,0 +1,49 @@
+/** Tells subscribers of the warnings about the servers. Like `warning-sender.ts`, this must work while the notification task is stuck. */
+
+import type { ProblemEvidence } from '../../../proto/schema/event.ts';
+import { announcementOf, endWithoutProblem, suppressedText } from '../../notify/subscribers/event-content.ts';
+import { namesOf, serverProblem } from '../../state/fsm/problems/servers.ts';
+import { plannedOf } from '../../state/fsm/silences/planned-suppression.ts';
+import type { State } from '../../state/fsm/state.ts';
+import type { Announcement } from '../../state/fsm/tables/announcements.ts';
+import { openWarnings, type ServerWarning } from '../../state/fsm/tables/server-warnings.ts';
+import { isTooShort } from './warning-sender.ts';
+
+/** Returns what subscribers do not know yet about the warnings at `wallMs` (Unix milliseconds). */
+export function warningAnnouncements(state: Readonly<State>, wallMs: number): Announcement[] {
+  const current = openWarnings(state).flatMap((warning) => {
+    const problem = serverProblem(state, warning, wallMs);
+    const planned = plannedForWarning(state, warning, wallMs);
+    const suppressed = planned === null ? '' : suppressedText(problem, planned);
+    return [
+      announcementOf(`problem ${problem.id}`, problem, problem.severity, suppressed),
+      ...(isTooShort(warning, wallMs)
+        ? []
+        : [announcementOf(`alert ${problem.id}`, problem, problem.severity)]),
+    ];
+  });
+  const ends: Announcement[] = [];
+  for (const [name, { Evidence, Output }] of state.announced) {
+    if ((Evidence as ProblemEvidence).Kind === 'server' && !current.some((each) => each.name === name))
+      ends.push(endWithoutProblem(name, `No longer applies: ${Output}`));
+  }
+  const isKnown = ({ name, Suppressed }: Announcement) => {
+    const known = state.announced.get(name);
+    return known?.Suppressed === Suppressed && known.Offset > state.lostHistory.offset;
+  };
+  return [...ends, ...current.filter((each) => !isKnown(each))];
+}
+
+/**
+ * Returns the silence or maintenance that suppresses the warning, or null. Only warnings about a server's host (a voter is down, a disk
+ * is nearly full) can be suppressed. Otherwise maintenance on the leader's host would also hide the warning that
+ * notifications are failing.
+ */
+export function plannedForWarning(
+  state: Readonly<State>,
+  warning: Pick<ServerWarning, 'kind' | 'node' | 'subject'>,
+  wallMs: number,
+) {
+  const isAboutHost = warning.kind === 'voter' || warning.kind === 'disk';
+  return isAboutHost ? plannedOf(state, { ...namesOf(warning), labels: {} }, wallMs) : null;
+}

@@ -1,0 +1,102 @@
+/**
+ * Combines the results of several agents into the status of one check of a target (a host or URL that has no agent of
+ * its own).
+ */
+import type { AgentView, TargetResult } from '../../../proto/schema/rpc/fleet.ts';
+
+/** The statuses that agents can vote for, from best to worst. */
+const severities: readonly string[] = ['passing', 'warning', 'critical'];
+
+/** What an assigned agent has reported for the current definition; undefined if it has reported nothing yet. */
+export type AgentResult = Pick<TargetResult, 'status' | 'isConfirmed'> | undefined;
+
+export interface Majority {
+  readonly status: string;
+  /** Whether all results have arrived but no status has a majority. */
+  readonly isTie: boolean;
+  /** Whether at least one agent is running the check. */
+  readonly isChecked: boolean;
+  /** Whether an agent has no usable result yet, but is expected to deliver one. */
+  readonly isWaiting: boolean;
+  /**
+   * Whether at least half of the assigned agents report something worse than `status`. Agents that have no result yet
+   * count toward the total.
+   */
+  readonly isHalfWorse: boolean;
+}
+
+/** Whether the agent has no vote and is not waited for, because it cannot run the check or its result is too old. */
+export function isAbstention(result: AgentResult): boolean {
+  return result?.status === 'refused' || result?.status === 'stale';
+}
+
+/** Whether an agent's result counts as a vote for a check whose status is `current`. */
+export function isUsable(result: AgentResult, current: string): boolean {
+  if (result === undefined || !severities.includes(result.status)) return false;
+  // A result that differs from the current status counts only once it is confirmed, that is, once the agent has seen it
+  // as often as `failures_before_critical` or a similar threshold requires. Otherwise an agent that has just taken over
+  // the check would bypass the threshold with its first result.
+  return result.isConfirmed || result.status === current || !severities.includes(current);
+}
+
+/**
+ * Computes a check's status as the median of the agents' results: critical if more than half are critical, passing if
+ * more than half are passing. With an even number of results, the current status is kept if it lies between the two
+ * middle results.
+ *
+ * A result that is still outstanding could be anything, so the status changes only if it would change whatever those
+ * results are. Otherwise the first agent to report to a new leader, or after a reassignment, would be a majority by
+ * itself.
+ */
+export function majorityOf(current: string, reported: readonly AgentResult[]): Majority {
+  const now = severities.indexOf(current);
+  const results: number[] = [];
+  let awaited = 0;
+  for (const result of reported) {
+    if (isAbstention(result)) continue;
+    if (isUsable(result, current)) results.push(severities.indexOf(result!.status));
+    else awaited += 1;
+  }
+  const isChecked = reported.some((result) => result !== undefined && !isAbstention(result));
+  const isWaiting = awaited > 0;
+  if (results.length === 0)
+    return { status: current, isTie: false, isChecked, isWaiting, isHalfWorse: false };
+  results.sort();
+  const total = results.length + awaited;
+  const lowest = results[Math.floor((total - 1) / 2) - awaited] ?? 0;
+  const highest = results[Math.floor(total / 2)] ?? severities.length - 1;
+  const isTie = !isWaiting && lowest !== highest;
+  const next = now === -1 && lowest !== highest ? now : Math.min(highest, Math.max(lowest, now));
+  const isHalfWorse = 2 * results.filter((severity) => severity > Math.max(0, next)).length >= total;
+  return { status: severities[next] ?? current, isTie, isChecked, isWaiting, isHalfWorse };
+}
+
+/**
+ * Builds the check's output: the output of an agent in the majority and, for a failure, the status that each agent saw.
+ */
+export function outputOf(status: string, views: readonly AgentView[]): string {
+  const agreeing = views.filter((view) => view.status === status);
+  const { output = '' } = agreeing[0] ?? {};
+  if (status === 'passing') return output;
+  const agents = views.length === 1 ? 'agent' : 'agents';
+  return `${output.trimEnd()}\n${agreeing.length} of ${views.length} ${agents}: ${summaryOf(views)}`.trim();
+}
+
+/**
+ * Returns the reason from the output of a target's failing check. The reason is the text that `outputOf` has
+ * copied from an agent's result, that is, everything before the last line.
+ */
+export function reasonIn(output: string): string {
+  return output.slice(0, Math.max(0, output.lastIndexOf('\n')));
+}
+
+const statusTexts: Partial<Record<AgentView['status'], string>> = {
+  pending: 'no result yet',
+  failed: 'has failed',
+  left: 'has left',
+};
+
+/** Lists each agent's status, such as `web-1 critical, web-2 has failed, web-3 no result yet`. */
+export function summaryOf(views: readonly AgentView[]): string {
+  return views.map(({ node, status }) => `${node} ${statusTexts[status] ?? status}`).join(', ');
+}

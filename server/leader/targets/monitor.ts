@@ -1,0 +1,206 @@
+/**
+ * The leader's task for targets, which are hosts or URLs that have no agent and are checked by several other agents.
+ * The task runs in rounds. In each round it finds the available agents, assigns agents to each target, and only then
+ * compares their results with the catalog. This order ensures that when agents fail, the remaining agents never decide
+ * a status without the replacements. Nothing is written to Raft while nothing changes.
+ */
+
+import { isExpected } from '../../../proto/errors.ts';
+import type { ParamsOf } from '../../../proto/rpc/rpc.ts';
+import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
+import { runSliced, type Work } from '../../../proto/runtime/slices/scheduler.ts';
+import { Notifier, sleep } from '../../../proto/runtime/tasks/notifier.ts';
+import { RunningClock } from '../../../proto/runtime/tasks/running-time.ts';
+import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
+import type { CheckRow } from '../../../proto/schema/catalog.ts';
+import type { TargetResult } from '../../../proto/schema/rpc/fleet.ts';
+import type { TargetUpdate } from '../../state/fsm/fleet/commands.ts';
+import { agentNodes, parsedOrNull } from '../../state/fsm/fleet/definitions.ts';
+import type { FleetRow } from '../../state/fsm/fleet/state.ts';
+import { linkParentOf } from '../../state/fsm/problems/link-parents.ts';
+import type { LeaderContext } from '../context.ts';
+import { type Assignment, type AvailableAgent, planMoves } from './assign.ts';
+import { Reports } from './reports.ts';
+import { TargetStatuses } from './statuses.ts';
+
+const roundMs = 500;
+/**
+ * Minimum pause between two evaluations of the agents' results, which applies when new reports trigger an evaluation
+ * early. The pause is longer after a slow evaluation, so that evaluations take at most a quarter of the leader's time.
+ */
+const gatherMs = 50;
+/**
+ * How long an agent must have been available before the leader moves checks from other agents to it in order to even
+ * out the load.
+ */
+const settleMs = 60_000;
+/**
+ * Interval at which the leader plans again which agents check which hosts and URLs, as long as further reassignments
+ * may still even out the load.
+ */
+const replanMs = 5_000;
+/** Maximum number of reassignments, and of status updates, in one Raft command. */
+const movesMax = 2_000;
+const updatesMax = 200;
+
+type Leader = Pick<LeaderContext, 'enrollment' | 'clock' | 'state' | 'propose' | 'gossip'>;
+
+/**
+ * Assigns the targets (hosts or URLs without an agent) to agents, and derives each target's status from the agents'
+ * results. One instance serves one term of the leader.
+ */
+export class TargetMonitor {
+  readonly #leader: Leader;
+  readonly #reports = new Reports();
+  readonly #statuses: TargetStatuses;
+  readonly #changes: Notifier;
+  /** Measures all waits for agents. A pause of this server does not count, because agents cannot report to it then. */
+  readonly #running: RunningClock;
+  /** The time at which each available agent became available, by node name. */
+  #availableSince = new Map<string, number>();
+  /** A fingerprint of the inputs of the last assignment plan, and when to plan again even if they have not changed. */
+  #planned = { inputs: '', againMs: 0 };
+  #hasNews = false;
+
+  constructor(leader: Leader, signal: AbortSignal) {
+    this.#leader = leader;
+    this.#running = new RunningClock(leader.clock, 2 * roundMs);
+    this.#statuses = new TargetStatuses(leader, this.#reports);
+    this.#changes = new Notifier(leader.clock);
+    void this.#run(signal);
+  }
+
+  /**
+   * Stores an agent's report. Returns false if the report cannot be used, in which case the agent must send all its
+   * results again.
+   */
+  receive(report: ParamsOf<'targets.report'>): boolean {
+    const isAccepted = this.#reports.receive(report);
+    if (isAccepted) this.#noteRefusals(report);
+    if (report.results.length > 0) {
+      this.#hasNews = true;
+      this.#changes.notify();
+    }
+    return isAccepted;
+  }
+
+  #noteRefusals({ node, results }: ParamsOf<'targets.report'>): void {
+    const { fleet, agentTargets, targetAgents, catalog } = this.#leader.state();
+    for (const result of results) {
+      const { target, check, revision, status } = result;
+      const isCurrent =
+        agentTargets.get(node)?.has(target) && fleet.targets.get(target)?.revision === revision;
+      if (!isCurrent || status === 'pending') continue;
+      if (catalog.check(target, check) !== undefined)
+        this.#reports.noteResult(node, result, targetAgents.get(target) ?? []);
+      const isRefused = ({ id }: CheckRow) =>
+        this.#reports.resultOf(node, target, id, revision)?.status === 'refused';
+      this.#reports.noteRefusal(target, revision, node, catalog.checksOf(target).some(isRefused));
+    }
+  }
+
+  /** Whether the result has the same status as the agent's previous result for this check. */
+  isRepetition(node: string, { target, check, revision, status }: TargetResult): boolean {
+    return this.#reports.resultOf(node, target, check, revision)?.status === status;
+  }
+
+  heardOf(node: string): void {
+    this.#reports.heardOf(node);
+  }
+
+  statusOf(row: FleetRow): ApiTarget {
+    return this.#statuses.describe(row);
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    const { clock, state } = this.#leader;
+    while (!signal.aborted) {
+      const startMs = clock.nowMs();
+      this.#hasNews = false;
+      const { agentTargets, catalog, fleet } = state();
+      this.#reports.count(this.#running.lapMs(), agentTargets, (node) => catalog.node(node));
+      try {
+        if (fleet.targets.size + fleet.cron_jobs.size > 0) await this.#round(signal);
+      } catch (error) {
+        if (!isExpected(error)) throw error;
+      }
+      const restMs = Math.min(roundMs, Math.max(gatherMs, 3 * (clock.nowMs() - startMs)));
+      await sleep(clock, restMs, signal);
+      if (!this.#hasNews) await this.#changes.wait(roundMs - restMs, signal);
+    }
+  }
+
+  async #round(signal: AbortSignal): Promise<void> {
+    const { clock, state, propose } = this.#leader;
+    await this.#assign(signal);
+    const updates: TargetUpdate[] = [];
+    const { fleet } = state();
+    const rows = [...fleet.targets.values(), ...fleet.cron_jobs.values()];
+    await runSliced(clock, this.#statuses.compare(rows, this.#running.nowMs(), updates));
+    for (let at = 0; at < updates.length && !signal.aborted; at += updatesMax) {
+      await propose({ kind: 'targets.status', v: 1, updates: updates.slice(at, at + updatesMax) });
+    }
+  }
+
+  async #assign(signal: AbortSignal): Promise<void> {
+    const { clock, state, propose } = this.#leader;
+    const { available, agents } = await runSliced(clock, this.#availableAgents());
+    const { refusalChanges } = this.#reports;
+    const inputs = `${state().fleetRevision} ${refusalChanges} ${agents}`;
+    if (inputs === this.#planned.inputs && this.#running.nowMs() < this.#planned.againMs) return;
+    this.#reports.forgetRefusals(state().fleet.targets, this.#availableSince);
+    const assignments = await runSliced(clock, this.#assignments());
+    const planned = await runSliced(clock, planMoves(assignments, available));
+    // A target keeps its last agents while their link is down, so that it is known to be stale because of that link.
+    const isBehindLink = (node: string) => linkParentOf(state(), { node, check: '' }) !== null;
+    const moves = planned.filter(
+      ([name, nodes]) => nodes.length > 0 || !state().targetAgents.get(name)?.every(isBehindLink),
+    );
+    const wanted = new Map(assignments.map(({ target }) => [target.name, target.agents]));
+    for (let at = 0; at < moves.length && !signal.aborted; at += movesMax) {
+      const some = moves.slice(at, at + movesMax);
+      const starting = some.flatMap(([, nodes]) => nodes).filter((node) => !state().agentTargets.has(node));
+      for (const [name, nodes] of some) {
+        const count = Math.min(state().targetAgents.get(name)?.length ?? 0, wanted.get(name)!);
+        if (nodes.length < count) this.#statuses.noteLoss(name, this.#running.nowMs());
+      }
+      await propose({ kind: 'targets.assign', v: 1, moves: some });
+      for (const node of starting) this.#reports.assigned(node);
+    }
+    this.#reports.plannedRefusalChanges = refusalChanges;
+    const isDone = moves.length === 0 && assignments.every(({ mayMove }) => mayMove);
+    this.#planned = { inputs, againMs: isDone ? Number.POSITIVE_INFINITY : this.#running.nowMs() + replanMs };
+  }
+
+  /** Finds the agents that can check targets. The text `agents` changes whenever their change calls for a new plan. */
+  *#availableAgents(): Work<{ available: AvailableAgent[]; agents: string }> {
+    const nowMs = this.#running.nowMs();
+    const availableSince = new Map<string, number>();
+    const available: AvailableAgent[] = [];
+    const texts: string[] = [];
+    yield* forEachSliced(agentNodes(this.#leader.state()), (row) => {
+      if (row.state !== 'alive' || this.#reports.isSilent(row.name)) return;
+      const sinceMs = this.#availableSince.get(row.name) ?? nowMs;
+      const isSettled = nowMs - sinceMs >= settleMs;
+      availableSince.set(row.name, sinceMs);
+      available.push({ row, isSettled });
+      // Include `modifyIndex`, which rises when a node's metadata or settings change.
+      texts.push(`${row.name} ${row.modifyIndex} ${isSettled}`);
+    });
+    this.#availableSince = availableSince;
+    return { available, agents: texts.join() };
+  }
+
+  *#assignments(): Work<Assignment[]> {
+    const { fleet, targetAgents } = this.#leader.state();
+    const assignments: Assignment[] = [];
+    yield* forEachSliced([...fleet.targets.values()], (row) => {
+      const target = parsedOrNull('targets', row);
+      if (target === null) return;
+      const agents = targetAgents.get(row.name) ?? [];
+      const refusing = this.#reports.refusing(row.name, row.revision);
+      assignments.push({ target, agents, refusing, mayMove: !this.#statuses.isWaiting(row, target) });
+    });
+    return assignments;
+  }
+}

@@ -1,0 +1,364 @@
+/**
+ * Determines the status of each check of a target (a host or URL that several agents check) from the majority of the
+ * agents' results, and compares it with the status in the catalog. Also detects when a tie between the agents, or a
+ * lack of any result, has lasted too long.
+ */
+
+import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
+import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
+import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
+import { builtInChecks, isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
+import type { CheckRow } from '../../../proto/schema/catalog.ts';
+import { targetCheckId } from '../../../proto/schema/constants.ts';
+import type { Target } from '../../../proto/schema/definitions/fleet.ts';
+import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
+import { isReachable } from '../../../proto/schema/member-report.ts';
+import type { AgentView } from '../../../proto/schema/rpc/fleet.ts';
+import type { TargetUpdate } from '../../state/fsm/fleet/commands.ts';
+import { parsedOrNull, unreadableText } from '../../state/fsm/fleet/definitions.ts';
+import type { FleetRow } from '../../state/fsm/fleet/state.ts';
+import type { LeaderContext } from '../context.ts';
+import { AwaitedAgents, restartMs } from './awaited.ts';
+import { isUsable, type Majority, majorityOf, outputOf, reasonIn, summaryOf } from './majority.ts';
+import { type Reports, reportTimeoutMs } from './reports.ts';
+
+/**
+ * A tie between the agents that run a check, or a lack of any result, is reported after this many check intervals. For
+ * a check with `cron`, `cronIntervalMs` is used as the interval.
+ */
+const intervalsMax = 3;
+const cronIntervalMs = 60_000;
+/**
+ * Lower and upper bound of the time without any result after which a check becomes stale. The lower bound leaves time
+ * for another agent to take over, or for the only agent to restart.
+ */
+const uncheckedMsMin = 15_000;
+const uncheckedMsMax = 60_000;
+/**
+ * Minimum time between two updates of the failure reason in the output of a target's check. Updates need a
+ * limit because the reason can differ in every run, for example by a request id. With many such checks, the
+ * time grows to `reasonMsEach` times their number, so that the leader writes at most 20 updates a second:
+ * with 2,000 checks, each is updated every 100 s.
+ */
+const reasonMsMin = 10_000;
+const reasonMsEach = 50;
+
+type Leader = Pick<LeaderContext, 'enrollment' | 'clock' | 'state' | 'gossip'>;
+type Check = Pick<TargetUpdate, 'check' | 'status' | 'output'>;
+
+export class TargetStatuses {
+  readonly #leader: Leader;
+  readonly #reports: Reports;
+  /**
+   * The time since which the agents have been tied about a check, or since which no agent has been running it. The keys
+   * are `tie TARGET/CHECK`, `unchecked TARGET/CHECK`, and `unreported TARGET/CHECK`, which includes the wait for remote
+   * agents. Each call of `compare` rebuilds the map.
+   */
+  #since = new Map<string, number>();
+  /**
+   * Tracks how long the leader has waited for missing results, by the definition of the target (the host or URL to
+   * check) and then by check id. A changed definition is a new key, so it restarts all waits.
+   */
+  readonly #awaited = new WeakMap<FleetRow, Map<string, AwaitedAgents>>();
+  /**
+   * The targets (hosts or URLs to check) that have lost agents for which there is no replacement. Each entry holds the
+   * former number of agents, and the time until which the lost agents still count toward the majority. Without this
+   * wait, restarting two of three agents would let the third decide the status alone. `hasFailedLink` says whether
+   * an agent was lost with its link.
+   */
+  readonly #lost = new Map<
+    string,
+    { readonly agents: number; readonly untilMs: number; readonly hasFailedLink: boolean }
+  >();
+  /**
+   * When the failure reason in the output of each check was last updated, by `targetCheckId`. An entry is
+   * deleted as soon as the check may be updated again.
+   */
+  readonly #reasonWrittenMs = new Map<string, number>();
+
+  constructor(leader: Leader, reports: Reports) {
+    this.#leader = leader;
+    this.#reports = reports;
+  }
+
+  /**
+   * Compares the agents' results with the catalog, and appends the necessary catalog changes to `updates`. `rows` must
+   * contain the definitions of all targets (hosts or URLs without an agent) and cron jobs.
+   */
+  *compare(rows: readonly FleetRow[], nowMs: number, updates: TargetUpdate[]): Work<void> {
+    for (const [name, { untilMs }] of this.#lost) if (untilMs <= nowMs) this.#lost.delete(name);
+    const pauseMs = Math.max(reasonMsMin, reasonMsEach * this.#reasonWrittenMs.size);
+    for (const [key, writtenMs] of this.#reasonWrittenMs)
+      if (nowMs - writtenMs >= pauseMs) this.#reasonWrittenMs.delete(key);
+    const before = this.#since;
+    const since = new Map<string, number>();
+    const lastedMs = (key: string) => nowMs - since.set(key, before.get(key) ?? nowMs).get(key)!;
+    yield* forEachSliced(rows, (row) => {
+      if (row.kind === 'targets') this.#compareTarget(row, nowMs, lastedMs, updates);
+      this.#compareName(row, updates);
+    });
+    this.#since = since;
+  }
+
+  /**
+   * Call this just before a target (a host or URL to check) loses agents that cannot be replaced. For the next
+   * `restartMs`, its majority is still computed from the old number of agents, in case the lost agents are only
+   * restarting.
+   */
+  noteLoss(name: string, nowMs: number): void {
+    const { catalog } = this.#leader.state();
+    const [assigned, known] = [this.#agents({ name }), this.#lost.get(name)];
+    this.#lost.set(name, {
+      agents: Math.max(assigned.length, known?.agents ?? 0),
+      untilMs: nowMs + restartMs,
+      hasFailedLink:
+        known?.hasFailedLink || assigned.some((node) => catalog.node(node)?.failedWith !== undefined),
+    });
+  }
+
+  isWaiting(row: FleetRow, { checks }: Target): boolean {
+    return checks.some(({ definition }) => this.#majority(row, definition.id, 'pending').isWaiting);
+  }
+
+  describe(row: FleetRow): ApiTarget {
+    const checks = this.#ownChecks(row).map(({ id, status }) => ({
+      CheckID: id,
+      Status: status,
+      Agents: this.#views(row, id).map((view) => ({
+        Node: view.node,
+        Status: view.status,
+        Output: view.output,
+      })),
+    }));
+    return { Name: row.name, Checks: checks };
+  }
+
+  #compareTarget(
+    row: FleetRow,
+    nowMs: number,
+    lastedMs: (key: string) => number,
+    updates: TargetUpdate[],
+  ): void {
+    const { name, revision } = row;
+    const { catalog, fleet } = this.#leader.state();
+    // Skip this definition if a `rollcall apply` has replaced it since the comparison began.
+    if (fleet.targets.get(name) !== row) return;
+    const update = (check: Check, views: readonly AgentView[] | null) => {
+      const evidence = views && {
+        Agents: views.map((view) => ({ Node: view.node, Status: view.status, Output: view.output })),
+      };
+      updates.push({ target: name, revision, ...check, evidence });
+    };
+    const target = parsedOrNull('targets', row);
+    const { disagreement } = builtInChecks;
+    const warning = catalog.check(name, disagreement.id);
+    // Whether the target already has a warning that its agents disagree about this check. The answer is read
+    // from the output of that warning, so that it survives a change of leader.
+    const isWarnedOf = (id: string) => warning?.output.includes(tieHeadline(id)) === true;
+    const ties: string[] = [];
+    let hasTieEnded = false;
+    for (const check of this.#ownChecks(row)) {
+      const { id, status: current } = check;
+      const definition = target?.checks.find((each) => each.definition.id === id)?.definition;
+      this.#noteAwaited(row, check, definition, nowMs);
+      const { status, isChecked, isWaiting, ...majority } = this.#majority(row, id, current);
+      // If half of the agents see a failure, treat that as a tie, whether the other agents disagree or have no result.
+      const isTie = majority.isTie || majority.isHalfWorse;
+      const limitMs = intervalsMax * (definition?.intervalMs || cronIntervalMs);
+      const isLongTie = isTie && lastedMs(`tie ${name}/${id}`) >= limitMs;
+      if (isLongTie || (isWarnedOf(id) && (isTie || isWaiting))) ties.push(id);
+      else hasTieEnded ||= isWarnedOf(id);
+      if (status !== current) {
+        const views = this.#views(row, id);
+        update({ check: id, status, output: outputOf(status, views) }, views);
+      } else {
+        let output = isChecked && !isWaiting ? this.#newerOutput(row, check) : check.output;
+        if (output === check.output) output = this.#withCurrentReason(row, check, nowMs);
+        if (output !== check.output) update({ check: id, status, output }, null);
+      }
+      if (isChecked || isTie || current === 'stale') continue;
+      const uncheckedMs = Math.min(uncheckedMsMax, Math.max(uncheckedMsMin, limitMs));
+      const unreportedMs = lastedMs(`unreported ${name}/${id}`);
+      const waitMs = this.#remoteWaitMs(row);
+      const isTimeUp =
+        (waitMs > 0 ? unreportedMs - waitMs : lastedMs(`unchecked ${name}/${id}`)) >= uncheckedMs;
+      if (!isTimeUp && !this.#isCutOff(row)) continue;
+      const views = this.#views(row, id);
+      const output = target === null ? unreadableText(row) : uncheckedText(views);
+      update({ check: id, status: 'stale', output }, views);
+    }
+    if (ties.length > 0 && (hasTieEnded || !ties.every(isWarnedOf))) {
+      const output = ties.map((id) => tieText(id, this.#views(row, id))).join('\n');
+      update({ check: disagreement.id, status: 'warning', output }, this.#views(row, ties[0]!));
+    } else if (warning !== undefined && ties.length === 0)
+      update({ check: disagreement.id, status: '', output: '' }, null);
+  }
+
+  /** Updates how long the leader has waited for a usable result from each agent that is assigned to this check. */
+  #noteAwaited(
+    row: FleetRow,
+    { id, status }: CheckRow,
+    definition: CheckDefinition | undefined,
+    nowMs: number,
+  ): void {
+    const agents = this.#agents(row);
+    const results = this.#results(row, id);
+    const usable = results.filter((result) => isUsable(result, status)).length;
+    const expected = Math.max(1, agents.length, this.#lost.get(row.name)?.agents ?? 0);
+    // Stop timing the wait for missing results when all results are usable, or when the check is stale and has no
+    // usable result at all. In the second case waiting cannot hide a failure, and agents that start reporting again
+    // should get the full waiting time.
+    if (usable === expected || (usable === 0 && status === 'stale')) {
+      this.#awaited.get(row)?.delete(id);
+      return;
+    }
+    const ofTarget = this.#awaited.get(row) ?? new Map<string, AwaitedAgents>();
+    const awaited = ofTarget.get(id) ?? new AwaitedAgents(this.#leader.clock, definition);
+    this.#awaited.set(row, ofTarget.set(id, awaited));
+    for (const [at, node] of agents.entries()) awaited.note(node, results[at], status, nowMs);
+  }
+
+  /**
+   * Returns the output to store for a check whose status has not changed. Normally that is the output of the last
+   * status change, because otherwise every new response time would cause a Raft write. The output is replaced only if
+   * it has become wrong: the check's definition has changed, or the output of a failing check lists statuses that the
+   * agents no longer report.
+   */
+  #newerOutput(row: FleetRow, { id, status, output, modifyIndex }: CheckRow): string {
+    const isOfOldDefinition = modifyIndex <= row.revision;
+    if (status === 'passing' && !isOfOldDefinition) return output;
+    const views = this.#views(row, id);
+    if (status === 'pending' || status === 'stale')
+      return output.includes(summaryOf(views)) ? output : tieText(id, views);
+    return output.endsWith(summaryOf(views)) && !isOfOldDefinition ? output : outputOf(status, views);
+  }
+
+  /**
+   * Returns the output for a failing check of a target, updated to the reason that its agents report now. For
+   * example, a refused connection may have turned into a timeout. Returns the stored output if an agent still
+   * reports the stored reason, or if the reason was updated too recently.
+   */
+  #withCurrentReason(row: FleetRow, { id, status, output }: CheckRow, nowMs: number): string {
+    if (status === 'passing' || status === 'pending') return output;
+    const key = targetCheckId(row.name, id);
+    if (this.#reasonWrittenMs.has(key)) return output;
+    const views = this.#views(row, id);
+    let current = output;
+    if (status === 'stale') {
+      if (views.length > 0 && views.every((view) => ['refused', 'failed', 'left'].includes(view.status)))
+        current = uncheckedText(views);
+    } else {
+      const reasons = views.filter((view) => view.status === status).map((view) => view.output.trim());
+      if (reasons.length > 0 && !reasons.includes(reasonIn(output))) current = outputOf(status, views);
+    }
+    if (current !== output) this.#reasonWrittenMs.set(key, nowMs);
+    return current;
+  }
+
+  /**
+   * Adds or removes a warning that an agent has the same node name as this cron job or target (a host or URL that other
+   * agents check). The servers refuse such an agent, and without the warning only that agent's log would show it.
+   */
+  #compareName({ name, revision }: FleetRow, updates: TargetUpdate[]): void {
+    const { enrollment, gossip, state } = this.#leader;
+    const { id } = builtInChecks.nameConflict;
+    const member = gossip.member(name);
+    const mayBeAgent =
+      !enrollment || enrollment.allowGossipMembers === true || state().enrolledNodes.has(name);
+    const isConflict = mayBeAgent && member !== undefined && isReachable(member);
+    if (isConflict === (state().catalog.check(name, id) !== undefined)) return;
+    const output = `An agent also has the name ${name}, so its host is not monitored. Give one of them another name.`;
+    updates.push({
+      target: name,
+      revision,
+      check: id,
+      status: isConflict ? 'warning' : '',
+      output,
+      evidence: null,
+    });
+  }
+
+  #ownChecks({ name }: FleetRow) {
+    return this.#leader
+      .state()
+      .catalog.checksOf(name)
+      .filter(({ id }) => !isReservedCheckId(id));
+  }
+
+  #agents({ name }: Pick<FleetRow, 'name'>): readonly string[] {
+    return this.#leader.state().targetAgents.get(name) ?? [];
+  }
+
+  /**
+   * Returns how long to wait if the target has only remote agents, and none has reported to this leader yet; otherwise 0. Their link may be
+   * down, and the target must not become stale before their site fails. The wait needs a limit, because an agent that asks for its work but
+   * never reports is expected again and again.
+   */
+  #remoteWaitMs(row: FleetRow): number {
+    const { catalog } = this.#leader.state();
+    const agents = this.#agents(row);
+    if (!agents.every((node) => catalog.node(node)?.remote && this.#reports.isExpected(node))) return 0;
+    return Math.max(0, ...agents.map((node) => reportTimeoutMs(catalog.node(node))));
+  }
+
+  /** Whether all agents of the target have failed with their link. They have been silent for long, and no agent can take over. */
+  #isCutOff(row: FleetRow): boolean {
+    const { catalog } = this.#leader.state();
+    const agents = this.#agents(row);
+    return agents.length > 0 && agents.every((node) => catalog.node(node)?.failedWith !== undefined);
+  }
+
+  #results(row: FleetRow, check: string) {
+    return this.#reports.countedResults(this.#agents(row), row.name, check, row.revision);
+  }
+
+  #majority(row: FleetRow, check: string, current: string): Majority {
+    const awaited = this.#awaited.get(row)?.get(check);
+    const results = this.#results(row, check);
+    const reported =
+      awaited === undefined
+        ? results
+        : this.#agents(row).map((node, at) => awaited.counted(node, results[at]));
+    const majority = majorityOf(current, reported);
+    const loss = this.#lost.get(row.name);
+    const lost = (loss?.agents ?? 0) - reported.length;
+    if (lost <= 0 || majority.status === current) return majority;
+    // When a link returns, a healthy target must not stay stale for hosts that may never return, because it would be notified.
+    if (loss?.hasFailedLink && current === 'stale' && majority.status === 'passing') return majority;
+    // Compute the status again as if the agents that were just lost had not voted yet, so that the remaining agents
+    // cannot decide alone. Keep the original `isTie`, so that a tie among the remaining agents is timed from when it
+    // began.
+    const { status, isHalfWorse } = majorityOf(current, [...reported, ...Array<undefined>(lost)]);
+    return { ...majority, status, isHalfWorse, isWaiting: majority.isWaiting || status === current };
+  }
+
+  #views(row: FleetRow, check: string): AgentView[] {
+    const results = this.#results(row, check);
+    return this.#agents(row).map((node, at) => {
+      const state = this.#leader.state().catalog.node(node)?.state ?? 'left';
+      const { status = state === 'alive' ? 'pending' : state, output = '' } = results[at] ?? {};
+      return { node, status, output };
+    });
+  }
+}
+
+function uncheckedText(views: readonly AgentView[]): string {
+  const reason =
+    views.length === 0
+      ? 'no agent that may check this target is running and in contact with the servers'
+      : `none of its agents has a result (${summaryOf(views)})`;
+  const { output = '' } = views.find(({ status }) => status === 'refused') ?? {};
+  return `The status is unknown: ${reason}.\n${output}`.trim();
+}
+
+function tieText(check: string, views: readonly AgentView[]): string {
+  const { output = '' } =
+    views.find(({ status }) => status === 'critical') ??
+    views.find(({ status }) => status === 'warning') ??
+    {};
+  return `${tieHeadline(check)}: ${summaryOf(views)}.\n${output}`.trim();
+}
+
+function tieHeadline(check: string): string {
+  return `The agents disagree about the check ${check}, so it keeps its status`;
+}

@@ -1,0 +1,109 @@
+/**
+ * Keeps the failure of a parent (`depends_on`) out of the uptime of a target. While the agents cannot reach a website
+ * because their own uplink has failed, nobody knows whether the website works, so that time counts as unknown.
+ *
+ * The checks of the target and of its parent run at different times. The target may therefore become critical shortly before
+ * the parent, and stay critical for a short time after it. Both times are first recorded as down, and corrected afterwards.
+ */
+
+import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
+import { affectsDiscovery } from '../../../../proto/schema/check-labels.ts';
+import type { CatalogChanges } from '../../catalog/catalog.ts';
+import type { CoreState } from '../core-state.ts';
+import { noChanges } from '../problems/change-feed.ts';
+import { causeOf, type Failure, hasParent } from '../problems/dependencies.ts';
+import type { LinkState } from '../problems/link-parents.ts';
+import type { ProblemsState } from '../problems/state.ts';
+import type { Health } from './health.ts';
+import type { AvailabilityState, FailingDependent } from './state.ts';
+
+interface DetectionTime {
+  readonly check: string;
+  readonly failureMs: number;
+  readonly recoveryMs: number;
+}
+
+/** What these rules read of the definitions that `rollcall apply` has stored. */
+export interface AppliedTargets extends Omit<LinkState, 'catalog'> {
+  readonly fleet: {
+    readonly targets: ReadonlyMap<string, { readonly detection?: readonly DetectionTime[] }>;
+  };
+}
+
+type State = CoreState & AvailabilityState & AppliedTargets & Pick<ProblemsState, 'absentNodes'>;
+
+/** For a parent that is not a target, because the servers do not know the intervals of a host's own checks. */
+const defaultDetection = { failureMs: 60_000, recoveryMs: 60_000 };
+
+export interface TargetHealth {
+  readonly health: Health;
+  /** Whether the down time that ends now was caused by the parent too, and must become unknown time. */
+  readonly correctsDownTime: boolean;
+  /** The target's new entry in `failingDependents`; null if the target needs none. */
+  readonly dependent: FailingDependent | null;
+}
+
+/** Returns the health to record for the target `node`, whose own checks say `health`. */
+export function healthGivenParents(
+  state: State,
+  node: string,
+  health: Health,
+  nowRecordedMs: number,
+): TargetHealth {
+  const { catalog } = state;
+  const before = state.failingDependents.get(node);
+  const [sinceRecordedMs = 0, recorded] = state.countedNodes.get(node)?.parts[0]?.changes.at(-1) ?? [];
+  const downMs = recorded === 'down' ? nowRecordedMs - sinceRecordedMs : 0;
+  const isRecovering = before?.recoveryMs != null && downMs <= before.recoveryMs;
+  const failures = (health === 'down' ? catalog.checksOf(node) : [])
+    .filter((row) => row.status === 'critical' && !isReservedCheckId(row.id) && affectsDiscovery(row))
+    .map(({ id }) => ({ node, check: id }));
+  if (failures.length === 0)
+    return { health, correctsDownTime: recorded === 'down' && isRecovering, dependent: null };
+  if (!failures.every((failure) => hasParent(catalog, failure)))
+    return { health, correctsDownTime: false, dependent: null };
+
+  const inputs = noChanges();
+  // A host writes its own `depends_on`, and must not decide how much each server searches and stores for each target.
+  const isTarget = (name: string) => catalog.node(name)?.appliedAs === 'targets';
+  const causes = failures
+    .flatMap((failure) => causeOf(state, failure, inputs, { isFollowed: isTarget }) ?? [])
+    .filter((cause) => cause.node !== node);
+  const isParentDown = causes.length === failures.length;
+  const shortestMs = (checks: readonly Failure[], key: keyof typeof defaultDetection) =>
+    Math.min(...checks.map((check) => detectionOf(state, check)[key]));
+  // Without `before`, a check that has no parent was critical until now, so the down time was real.
+  const hasFailedFirst = before !== undefined && downMs <= shortestMs(causes, 'failureMs');
+  return {
+    health: isParentDown ? 'unknown' : 'down',
+    correctsDownTime: recorded === 'down' && isParentDown && (isRecovering || hasFailedFirst),
+    dependent: {
+      nodes: [...inputs.nodes],
+      services: [...inputs.services],
+      recoveryMs: isParentDown || isRecovering ? shortestMs(failures, 'recoveryMs') : null,
+    },
+  };
+}
+
+/** Returns the failing targets whose parents may have failed or recovered with these changes. */
+export function affectedDependents(
+  { catalog, absentNodes, failingDependents }: State,
+  changes: Pick<CatalogChanges, 'nodes' | 'services'>,
+): string[] {
+  if (failingDependents.size === 0 || changes.nodes.length === 0) return [];
+  const [changedNodes, changedServices] = [new Set(changes.nodes), new Set(changes.services)];
+  for (const node of changedNodes) {
+    for (const { name } of catalog.servicesOf(node)) changedServices.add(name);
+    for (const name of absentNodes.get(node)?.services ?? []) changedServices.add(name);
+  }
+  const affected: string[] = [];
+  for (const [target, { nodes, services }] of failingDependents) {
+    if (nodes.some((name) => changedNodes.has(name)) || services.some((name) => changedServices.has(name)))
+      affected.push(target);
+  }
+  return affected;
+}
+
+function detectionOf({ fleet }: State, { node, check }: Failure): typeof defaultDetection {
+  return fleet.targets.get(node)?.detection?.find((each) => each.check === check) ?? defaultDetection;
+}

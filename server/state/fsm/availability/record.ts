@@ -1,0 +1,333 @@
+/**
+ * Records the availability of nodes and services as a side effect of the commands that change the catalog. Availability
+ * has no Raft command of its own.
+ */
+import type { AbsenceEvidence } from '../../../../proto/schema/absence.ts';
+import type { HealthEvent } from '../../../../proto/schema/event.ts';
+import type { CatalogChanges } from '../../catalog/catalog.ts';
+import type { Change } from '../change.ts';
+import { forgetCauses } from '../problems/dependencies.ts';
+import { isDownAfterRemoval } from '../problems/removed-instances.ts';
+import type { AbsentNode, ProblemsState } from '../problems/state.ts';
+import { isAbsentInMaintenance } from '../silences/maintenance.ts';
+import { type AppliedTargets, affectedDependents, healthGivenParents } from './failed-parents.ts';
+import { type Health, healthOfParts, type PartHealth } from './health.ts';
+import { type AvailabilityState, type CountedNode, type Part, putTrack, trackOf } from './state.ts';
+import { advance, type RecordTime, withUnrecordedSpan } from './time.ts';
+import { emptyTrack, type Move, withMinimum, withMove } from './track.ts';
+
+export type RecordChange = Change<
+  AvailabilityState & AppliedTargets & Pick<ProblemsState, 'absentNodes' | 'removedInstances'>
+>;
+
+/**
+ * Number of recent health changes kept for each service instance. The servers need these changes to correct
+ * the uptime history when they learn only afterwards that a node was down. Anything before the oldest kept
+ * change cannot be corrected.
+ */
+const changesMax = 6;
+/**
+ * The longest agent restart that the uptime history counts as unknown time instead of down time. Applies only
+ * if the host itself kept running.
+ */
+const restartMsMax = 60_000;
+
+/**
+ * Records the availability changes that a command has caused. Call it after each command, once the problems have been
+ * updated.
+ */
+export function recordChanges(change: RecordChange, { nodes, services }: CatalogChanges): void {
+  // The first Raft entry of a cluster can be a membership change, which carries no timestamp.
+  if (change.wallMs === 0) return;
+  timeOf(change);
+  if (nodes.length > 0 || change.events.length > 0) recordNodes(change, { nodes, services });
+  forgetCauses(change.state);
+  recordRemovals(change, services);
+  // A service can stop counting as down without a change in the catalog, for example through `rollcall
+  // retire`. Such a service is not in `services`, so look at all services whose failed instances were
+  // deregistered.
+  const { countedRemovals, removedInstances } = change.state;
+  if (countedRemovals.size !== removedInstances.size) recordRemovals(change, [...countedRemovals.keys()]);
+  for (const name of services) recordMinimum(change, name);
+}
+
+/** Records the health of the nodes that a command has changed, and of the targets that depend on them. */
+function recordNodes(
+  change: RecordChange,
+  { nodes, services }: Pick<CatalogChanges, 'nodes' | 'services'>,
+): void {
+  forgetCauses(change.state);
+  const absent: string[] = [];
+  const newest = new Map<string, HealthEvent>();
+  for (const event of change.events) {
+    const { Kind, Node, Cause } = event;
+    const exit = newest.get(Node);
+    if (Cause === 'late' && (Kind === 'node.recovered' || Kind === 'node.joined') && exit !== undefined)
+      recordAbsence(change, event, Date.parse(exit.ObservedAt));
+    // When a node that has already left is retired (no longer expected back), or its maintenance ends, the catalog does
+    // not change. The loop over the changed `nodes` below would miss that node, so record it here.
+    if (Kind === 'node.retired' || (Kind === 'maintenance.ended' && change.state.absentNodes.has(Node))) {
+      recordNode(change, Node, change.wallMs);
+      absent.push(Node);
+    }
+    if (event.ObservedAt !== '') newest.set(Node, event);
+  }
+  const dependents = affectedDependents(change.state, { nodes: [...nodes, ...absent], services });
+  for (const node of new Set([...nodes, ...dependents])) {
+    const event = newest.get(node);
+    recordNode(change, node, event === undefined ? change.wallMs : Date.parse(event.ObservedAt));
+  }
+}
+
+/**
+ * Keeps a service down in the uptime history after its failed instances were deregistered, and ends that down
+ * time when the service recovers or is retired (see `server/state/fsm/problems/removed-instances.ts`). `names` are
+ * the services to look at; a service whose history is already correct is skipped.
+ */
+export function recordRemovals(change: RecordChange, names: Iterable<string>): void {
+  const { countedRemovals, removedInstances } = change.state;
+  for (const name of names) {
+    const wasDown = countedRemovals.get(name) ?? false;
+    const isDown = isDownAfterRemoval(change.state, name);
+    if (removedInstances.has(name)) countedRemovals.set(name, isDown);
+    else countedRemovals.delete(name);
+    if (isDown === wasDown) continue;
+    const event =
+      change.events.findLast(({ Kind, ServiceName }) => ServiceName === name && Kind !== 'service.changed') ??
+      change.events.findLast(({ Kind }) => Kind.startsWith('maintenance.'));
+    move(change, '', name, {
+      fromRecordedMs: recordedOf(change, event?.ObservedAt ? Date.parse(event.ObservedAt) : change.wallMs),
+      untilRecordedMs: Number.POSITIVE_INFINITY,
+      before: isDown ? 'absent' : 'down',
+      after: isDown ? 'down' : 'absent',
+    });
+  }
+}
+
+/**
+ * Records in the uptime history that the cluster had no leader from `sinceWallMs` (Unix milliseconds) until
+ * now.
+ */
+export function recordLeaderless(change: RecordChange, sinceWallMs: number): void {
+  change.state.recordTime = withUnrecordedSpan(timeOf(change), recordedOf(change, sinceWallMs));
+}
+
+/**
+ * Records the current health of a node and its instances, as the catalog shows it. `observedWallMs` is when that health
+ * began, in Unix milliseconds.
+ */
+export function recordNode(change: RecordChange, node: string, observedWallMs: number): void {
+  const { countedNodes, absentNodes } = change.state;
+  const row = change.catalog.node(node);
+  const state = row?.state ?? '';
+  let known = countedNodes.get(node);
+  if (known !== undefined && known.state !== 'alive' && state === 'alive')
+    known = afterReturn(change, node, known);
+  let found: readonly PartHealth[] = [];
+  if (row !== undefined && state !== 'left') found = healthOfParts(change.catalog, row);
+  else if (absentNodes.has(node))
+    found = known?.parts.map((part) => whileAbsent(absentNodes.get(node)!, part)) ?? [
+      { ...wholeNode, health: 'failed' },
+    ];
+  if (row?.appliedAs === 'targets' && found.length > 0) {
+    found = found.with(0, { ...wholeNode, health: recordParents(change, node, found[0]!.health) });
+    known = countedNodes.get(node);
+  } else change.state.failingDependents.delete(node);
+  if (known === undefined ? found.length === 0 : known.state === state && isSame(known, found)) return;
+  const atRecordedMs = Math.max(
+    recordedOf(change, observedWallMs),
+    known?.changedRecordedMs ?? Number.NEGATIVE_INFINITY,
+  );
+  const turn = (part: Pick<Part, 'service'>, before: Health, after: Health) =>
+    move(change, node, part.service, {
+      fromRecordedMs: atRecordedMs,
+      untilRecordedMs: Number.POSITIVE_INFINITY,
+      before,
+      after,
+    });
+  const former = new Map(known?.parts.map((part) => [part.id, part]));
+  const parts = found.map(({ id, service, health }): Part => {
+    const part = former.get(id)?.service === service ? former.get(id) : undefined;
+    if (part !== undefined) former.delete(id);
+    if (part !== undefined && healthOf(part) === health) return part;
+    turn({ service }, part === undefined ? 'absent' : healthOf(part), health);
+    // Unlike a spread, `concat` leaves no spare room in the list.
+    return {
+      id,
+      service,
+      changes: (part?.changes.slice(1 - changesMax) ?? []).concat([[atRecordedMs, health]]),
+    };
+  });
+  for (const part of former.values()) turn(part, healthOf(part), 'absent');
+  if (parts.length === 0) countedNodes.delete(node);
+  else countedNodes.set(node, { state, changedRecordedMs: atRecordedMs, parts });
+}
+
+/** Applies the rules of `failed-parents.ts` to the history of a target, and returns the health to record from now on. */
+function recordParents(change: RecordChange, node: string, ofChecks: Health): Health {
+  const { state } = change;
+  const { health, correctsDownTime, dependent } = healthGivenParents(
+    state,
+    node,
+    ofChecks,
+    timeOf(change).nowRecordedMs,
+  );
+  if (dependent === null) state.failingDependents.delete(node);
+  else state.failingDependents.set(node, dependent);
+  if (correctsDownTime) {
+    const known = state.countedNodes.get(node)!;
+    state.countedNodes.set(node, {
+      ...known,
+      parts: known.parts.with(0, correctToUnknown(change, node, known.parts[0]!)),
+    });
+  }
+  return health;
+}
+
+/** Changes the time since the last change of a node or instance to unknown time, and returns the corrected part. */
+function correctToUnknown(change: RecordChange, node: string, part: Part): Part {
+  const [fromRecordedMs, before] = part.changes.at(-1)!;
+  const untilRecordedMs = Number.POSITIVE_INFINITY;
+  move(change, node, part.service, { fromRecordedMs, untilRecordedMs, before, after: 'unknown' });
+  return { ...part, changes: part.changes.with(-1, [fromRecordedMs, 'unknown']) };
+}
+
+/**
+ * Stores the service's `min_passing` in its uptime history, if the setting is a number of instances. A percentage such
+ * as `50%` need not be stored. A service can fall below a percentage only when instances are down, and it then counts
+ * as degraded anyway.
+ */
+export function recordMinimum(change: RecordChange, name: string): void {
+  const { present } = change.state.tracks.service;
+  const known = present.get(name);
+  if (known === undefined) return;
+  let minimum = 0;
+  for (const value of change.catalog.discovery.of(name)?.minimums.keys() ?? [])
+    if (typeof value === 'number') minimum = Math.max(minimum, value);
+  present.set(name, withMinimum(known, minimum, timeOf(change)));
+}
+
+const wholeNode = { id: '', service: '' };
+
+/**
+ * Returns the health of a node or instance while its host is shut down but expected back. The catalog no longer lists
+ * the instances, but they count as failed unless they are in maintenance.
+ */
+function whileAbsent(absent: AbsentNode, { id, service }: Part): PartHealth {
+  return { id, service, health: isAbsentInMaintenance(absent, id) ? 'maintenance' : 'failed' };
+}
+
+/**
+ * Whether the event `returned` (`node.joined` or `node.recovered`) ends a short restart of the agent, during which the
+ * host and its services kept running. If the agent does not say why it was gone, an orderly stop counts as a restart.
+ */
+function isShortRestart(returned: HealthEvent, absentMs: number): boolean {
+  const { Absence, AbsentMs = 0 } = (returned.Evidence ?? {}) as AbsenceEvidence;
+  const isRestart =
+    Absence === undefined
+      ? returned.From === 'left'
+      : Absence === 'agent_restarted' || Absence === 'agent_killed';
+  return isRestart && Math.max(absentMs, AbsentMs) <= restartMsMax;
+}
+
+/**
+ * Corrects the history of a node that has returned in this command, if only its agent was restarted. The absence was
+ * recorded as down time, because a restart looks like an outage until it is over. It becomes unknown time, except for
+ * instances that were down before. Returns `known` with these corrections.
+ */
+function afterReturn(change: RecordChange, node: string, known: CountedNode): CountedNode {
+  const returned = change.events.findLast(
+    ({ Kind, Node }) => Node === node && (Kind === 'node.joined' || Kind === 'node.recovered'),
+  );
+  if (returned === undefined) return known;
+  const parts = known.parts.map((part): Part => {
+    const [fromRecordedMs, before] = part.changes.at(-1)!;
+    const absentMs = timeOf(change).nowRecordedMs - fromRecordedMs;
+    if (before !== 'failed' || part.changes.at(-2)?.[1] === 'down' || !isShortRestart(returned, absentMs))
+      return part;
+    return correctToUnknown(change, node, part);
+  });
+  return { ...known, parts };
+}
+
+/**
+ * Corrects the uptime history when the servers learn of a node's absence only after the node is back. The
+ * absence lasted from `goneWallMs` (Unix milliseconds) until the agent observed the event `returned`.
+ */
+function recordAbsence(change: RecordChange, returned: HealthEvent, goneWallMs: number): void {
+  const { Node: node, ObservedAt } = returned;
+  const known = change.state.countedNodes.get(node);
+  const [sinceMs, endRecordedMs] = [
+    recordedOf(change, goneWallMs),
+    recordedOf(change, Date.parse(ObservedAt)),
+  ];
+  if (known === undefined || endRecordedMs <= sinceMs) return;
+  const isRestart = isShortRestart(returned, endRecordedMs - sinceMs);
+  const parts = known.parts.map((part) => {
+    const changes = part.changes.flatMap(([startRecordedMs, before], at): Part['changes'] => {
+      const nextRecordedMs = part.changes[at + 1]?.[0] ?? Number.POSITIVE_INFINITY;
+      const [fromRecordedMs, untilRecordedMs] = [
+        Math.max(startRecordedMs, sinceMs),
+        Math.min(nextRecordedMs, endRecordedMs),
+      ];
+      if (fromRecordedMs >= untilRecordedMs || before === 'maintenance' || before === 'failed')
+        return [[startRecordedMs, before]];
+      const after = isRestart && before !== 'down' ? 'unknown' : 'failed';
+      move(change, node, part.service, { fromRecordedMs, untilRecordedMs, before, after });
+      return [
+        [startRecordedMs, before],
+        [fromRecordedMs, after],
+        [untilRecordedMs, before],
+      ];
+    });
+    return { ...part, changes: changes.slice(-changesMax) };
+  });
+  change.state.countedNodes.set(node, {
+    ...known,
+    changedRecordedMs: Math.max(known.changedRecordedMs, endRecordedMs),
+    parts,
+  });
+}
+
+function move(change: RecordChange, node: string, service: string, moved: Move): void {
+  const [kind, name] = service === '' ? (['node', node] as const) : (['service', service] as const);
+  const tracks = change.state.tracks[kind];
+  const time = timeOf(change);
+  const known = trackOf(tracks, name) ?? emptyTrack(moved.fromRecordedMs);
+  const { appliedAs } = (kind === 'node' && change.catalog.node(node)) || known;
+  const { past, recent, missed } = withMove(known, moved, time);
+  const row =
+    kind === 'service'
+      ? { past, recent, missed, node: known.node ?? node }
+      : { past, recent, missed, ...(appliedAs && { appliedAs }) };
+  putTrack(tracks, name, row, time);
+}
+
+function isSame({ parts }: CountedNode, found: readonly PartHealth[]): boolean {
+  return (
+    parts.length === found.length &&
+    found.every(({ id, service, health }, at) => {
+      const part = parts[at]!;
+      return part.id === id && part.service === service && healthOf(part) === health;
+    })
+  );
+}
+
+function healthOf({ changes }: Part): Health {
+  return changes.at(-1)![1];
+}
+
+/** Advances the clock of the uptime history (see `time.ts`) to the time of this command, and returns that clock. */
+function timeOf({ state, wallMs }: RecordChange): RecordTime {
+  state.recordTime = advance(state.recordTime, wallMs, state.clusterMs);
+  return state.recordTime;
+}
+
+/**
+ * Converts a time on this leader's wall clock (Unix milliseconds) to the clock of the uptime history (see `time.ts`).
+ * The result is never in the future, and never before this cluster began recording.
+ */
+function recordedOf(change: RecordChange, atWallMs: number): number {
+  const { nowRecordedMs, ownSinceRecordedMs } = timeOf(change);
+  return Math.max(ownSinceRecordedMs, nowRecordedMs - Math.max(0, Math.round(change.wallMs - atWallMs)));
+}

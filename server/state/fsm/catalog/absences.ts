@@ -1,0 +1,66 @@
+/** Adds an absence to the event log after it has ended. The agent reports such an absence if no leader noticed it, as in a power cut. */
+
+import { z } from 'zod';
+import { boundedName, unixMs } from '../../../../proto/schema/bounded.ts';
+import type { Change } from '../change.ts';
+import { type ApplyResult, unchanged } from '../outcome.ts';
+import { eventEvidence } from '../table.ts';
+import { putCheck } from './checks.ts';
+import { failureFields, returnFields } from './node-event-fields.ts';
+import { isReturnRecorded, type NodeExitsState, recordExit } from './node-exits.ts';
+import { putService } from './services.ts';
+
+export const nodeAbsenceBody = z.object({
+  node: boundedName,
+  nodeId: boundedName,
+  state: z.enum(['failed', 'left']),
+  goneWallMs: unixMs,
+  returnedWallMs: unixMs,
+  /** Why the node was gone, as `AbsenceEvidence`; null if that is not known. */
+  evidence: eventEvidence,
+});
+
+/** Writes the exit and the return of an alive node, with their real times in `ObservedAt`. Does nothing if the log already has the absence. */
+export function applyNodeAbsence(
+  change: Change<NodeExitsState>,
+  body: z.infer<typeof nodeAbsenceBody>,
+): ApplyResult {
+  const row = change.catalog.node(body.node);
+  if (row === undefined || row.external || row.id !== body.nodeId || row.state !== 'alive') return unchanged;
+  if (isReturnRecorded(change.state, row.name, body.returnedWallMs)) return unchanged;
+  const { life, name: Node } = row;
+  const { state } = body;
+  const offset = change.emit({
+    Kind: `node.${state}`,
+    ObservedAt: new Date(body.goneWallMs).toISOString(),
+    Node,
+    From: 'alive',
+    To: state,
+    Cause: 'late',
+    // No agent or server saw this failure, so it has no evidence of its own.
+    ...(state === 'failed' && failureFields(null)),
+    Life: life,
+  });
+  recordExit(change, row, offset, { state, goneWallMs: body.goneWallMs });
+  const services = change.catalog.servicesOf(Node);
+  const checks = change.catalog.checksOf(Node);
+  const losesRows = state === 'left' && !change.state.servers.has(row.id);
+  if (losesRows) change.catalog.clearNode(Node, change.index);
+  change.catalog.putNode({ ...row, life: life + 1, modifyIndex: change.index });
+  const returned = { ObservedAt: new Date(body.returnedWallMs).toISOString(), Cause: 'late' } as const;
+  change.emit({
+    Kind: state === 'failed' ? 'node.recovered' : 'node.joined',
+    Node,
+    From: state,
+    To: 'alive',
+    Life: life + 1,
+    ...returnFields(body.evidence),
+    ...returned,
+  });
+  if (!losesRows) return {};
+  // Emit the services and checks again, because subscribers drop them when a node leaves. The agent has registered them
+  // again since it returned.
+  for (const service of services) putService(change, Node, service, returned);
+  for (const check of checks) putCheck(change, check, returned, 'newest');
+  return {};
+}

@@ -1,0 +1,142 @@
+/**
+ * The commands with which the leader logs that a node is alive, has failed, has left or is reaped. A command that names a `life` has
+ * no effect if the node has returned since the leader proposed the command.
+ */
+
+import { z } from 'zod';
+import { boundedName, unixMs } from '../../../../proto/schema/bounded.ts';
+import type { NodeRow } from '../../../../proto/schema/catalog.ts';
+import type { WireBody } from '../../../../proto/schema/command.ts';
+import { agentIdentity } from '../../../../proto/schema/journal.ts';
+import type { Change } from '../change.ts';
+import { type ApplyResult, unchanged } from '../outcome.ts';
+import { expectBack, unconfirmedLeaveText } from '../problems/nodes.ts';
+import type { ProblemsState } from '../problems/state.ts';
+import { count, eventEvidence } from '../table.ts';
+import { failureFields } from './node-event-fields.ts';
+import { type NodeExitsState, recordExit } from './node-exits.ts';
+import type { RevokedNames } from './nodes.ts';
+import {
+  deleteNode,
+  failedOutput,
+  leftOutput,
+  rejoinNode,
+  updateSerfHealth,
+  upsertAgentNode,
+} from './nodes.ts';
+
+export const nodeAliveBody = z.object({
+  identity: agentIdentity,
+  incarnation: count,
+  evidence: eventEvidence.optional(),
+});
+
+/** Adds a new member to the catalog, or marks a failed or left node as alive. `evidence` says why a returning node was gone. */
+export function applyNodeAlive(
+  change: Change<RevokedNames & ProblemsState>,
+  body: z.infer<typeof nodeAliveBody>,
+): ApplyResult {
+  const { identity } = body;
+  const known = change.catalog.node(identity.node);
+  // Keep the tagged addresses, metadata and settings from the catalog. Gossip does not carry them, and the agent may
+  // have written them since this command was proposed.
+  const ofAgent = known?.id === identity.nodeId && !known.external ? known : identity;
+  const admitted = upsertAgentNode(
+    change,
+    {
+      ...identity,
+      taggedAddresses: ofAgent.taggedAddresses ?? {},
+      meta: ofAgent.meta ?? {},
+      settings: ofAgent.settings,
+    },
+    body.evidence,
+  );
+  if ('error' in admitted) return admitted;
+  const row = admitted.state === 'alive' ? admitted : rejoinNode(change, admitted, body.evidence);
+  if (row.incarnation !== body.incarnation) change.catalog.noteIncarnation(row.name, body.incarnation);
+  return {};
+}
+
+export const nodeFailedBody = z.object({
+  node: boundedName,
+  life: count,
+  evidence: eventEvidence,
+  /** When gossip detected the failure, if that was before this leader was elected. In Unix milliseconds of the leader's clock. */
+  observedWallMs: unixMs.optional(),
+  /** When a server last heard from the node, if that is known. */
+  contactWallMs: unixMs.optional(),
+});
+
+export function applyNodeFailed(
+  change: Change<NodeExitsState>,
+  body: z.infer<typeof nodeFailedBody>,
+): ApplyResult {
+  const row = rowInLife(change, body);
+  if (row?.state !== 'alive') return unchanged;
+  change.catalog.putNode({ ...row, state: 'failed', modifyIndex: change.index });
+  updateSerfHealth(change, row.name, 'critical', failedOutput);
+  const { observedWallMs, contactWallMs } = body;
+  const fields = failureFields(body.evidence, row.remote !== undefined);
+  const offset = change.emit({
+    Kind: 'node.failed',
+    ...(observedWallMs !== undefined && { ObservedAt: new Date(observedWallMs).toISOString() }),
+    Node: row.name,
+    From: row.state,
+    To: 'failed',
+    Cause: observedWallMs === undefined ? 'probe' : 'late',
+    ...fields,
+    Life: row.life,
+  });
+  const goneWallMs = observedWallMs ?? change.wallMs;
+  const { Reason, DeclaredBy } = fields.Evidence;
+  recordExit(change, row, offset, {
+    state: 'failed',
+    goneWallMs,
+    ...(contactWallMs !== undefined && { contactWallMs }),
+    // Evidence that no agent has declared comes from the pings that the servers have just sent.
+    ...(Reason === 'refused' && { refusedWallMs: DeclaredBy === '' ? change.wallMs : goneWallMs }),
+  });
+  return {};
+}
+
+/**
+ * Marks a node as left. A server keeps its services and checks, because the server remains a voter and will return. Other nodes lose
+ * their services and checks.
+ */
+export function applyNodeLeft(
+  change: Change<NodeExitsState & ProblemsState>,
+  body: WireBody<'node.left'>,
+): ApplyResult {
+  const row = rowInLife(change, body);
+  if (row === undefined || row.state === 'left') return unchanged;
+  if (body.cause === 'leave') expectBack(change, row, body.isUnconfirmed);
+  change.catalog.putNode({ ...row, state: 'left', modifyIndex: change.index });
+  if (change.state.servers.has(row.id)) updateSerfHealth(change, row.name, 'critical', leftOutput);
+  else change.catalog.clearNode(row.name, change.index);
+  const { observedWallMs } = body;
+  const offset = change.emit({
+    Kind: 'node.left',
+    ...(observedWallMs !== undefined && { ObservedAt: new Date(observedWallMs).toISOString() }),
+    Node: row.name,
+    From: row.state,
+    To: 'left',
+    ...(body.isUnconfirmed && { Output: unconfirmedLeaveText(row.name) }),
+    Cause: observedWallMs === undefined ? body.cause : 'late',
+    Life: row.life,
+  });
+  recordExit(change, row, offset, { state: 'left', goneWallMs: observedWallMs ?? change.wallMs });
+  return {};
+}
+
+export function applyNodeReap(change: Change<ProblemsState>, body: WireBody<'node.reap'>): ApplyResult {
+  const row = rowInLife(change, body);
+  if (row === undefined || row.state === 'alive' || change.state.servers.has(row.id)) return unchanged;
+  if (row.state === 'failed') expectBack(change, row);
+  deleteNode(change, row, 'reap');
+  return {};
+}
+
+function rowInLife(change: Change, of: { node: string; life: number }): NodeRow | undefined {
+  const row = change.catalog.node(of.node);
+  return row === undefined || row.external || row.life !== of.life ? undefined : row;
+}

@@ -1,0 +1,112 @@
+/**
+ * The context of one command while it is being applied: its Raft index, the leader's time, and the events that it has
+ * emitted so far. Commands change the state only through this class, and never read a clock.
+ */
+import { assert } from '../../../proto/assert.ts';
+import type { EventDraft, HealthEvent } from '../../../proto/schema/event.ts';
+import { draftEvent } from '../../../proto/schema/event-draft.ts';
+import type { CoreState, StateRecord } from './core-state.ts';
+import type { KeyStore } from './kv/key-store.ts';
+import type { Gap } from './offset-gaps.ts';
+
+/** Returns the milliseconds to add to a wall clock time that was read before a step of the clock. */
+export type StepOf = (wallMs: number) => number;
+
+export interface ClockStep {
+  readonly stepOf: StepOf;
+  /** Whether the clock has run through this time since its previous step. False for a time that a step has skipped. */
+  hasPassed(wallMs: number): boolean;
+}
+
+/** Returns the `Suppressed` text for a new event, or null if no silence or maintenance applies. */
+type MarkOf = (event: HealthEvent) => string | null;
+
+/**
+ * The context of the command that is being applied. `Used` is the part of the state that the command needs besides the
+ * catalog.
+ */
+export class Change<Used = unknown> {
+  readonly state: CoreState & Used;
+  /**
+   * Index of the command as API clients see it; becomes the `modifyIndex` of changed rows. It is the Raft index plus the
+   * skipped indexes, and only `tables/skipped-indexes.ts` changes it.
+   */
+  index: number;
+  /** Wall clock of the leader in Unix milliseconds. */
+  readonly wallMs: number;
+  readonly events: HealthEvent[] = [];
+  /** Set by a command that trims the event log: events before this offset can be deleted. */
+  trimmedTo: number | null = null;
+  /** The event offsets that this command has skipped, for example in a restore; null if it skipped none. */
+  gap: Gap | null = null;
+  /** Set by the last command of a restore: the snapshot's content, which is then merged into all tables. */
+  restored: { readonly records: readonly StateRecord[]; readonly keys: KeyStore } | null = null;
+  /** Set by `clock.step`: how far the tables must move their wall clock times. */
+  clockStep: ClockStep | null = null;
+  /**
+   * Brings the tables that follow the catalog, such as problems and the uptime history, up to date with what the command
+   * has done so far. That happens at the end of every command anyway. A command calls this function only if those tables
+   * must see a state that the rest of the command will overwrite.
+   */
+  informTables: () => void = () => {};
+  /** How many of `events` the tables have received. */
+  passedEvents = 0;
+  readonly #markOf: MarkOf;
+  #time: string | null = null;
+
+  constructor(state: CoreState & Used, index: number, wallMs: number, markOf: MarkOf = () => null) {
+    this.#markOf = markOf;
+    this.state = state;
+    this.index = index;
+    this.wallMs = wallMs;
+  }
+
+  get catalog(): CoreState['catalog'] {
+    return this.state.catalog;
+  }
+
+  /** `wallMs` as RFC 3339 with milliseconds. */
+  get time(): string {
+    this.#time ??= new Date(this.wallMs).toISOString();
+    return this.#time;
+  }
+
+  /**
+   * Skips the event offsets up to `to`, and always at least one offset. No event ever uses these offsets, and
+   * subscribers receive a gap.
+   */
+  skip(to: number, reason: string): void {
+    const { events } = this.state;
+    assert(this.gap === null && this.events.length === 0, 'a command skips offsets once, before its events');
+    this.gap = { from: events.last + 1, to: Math.max(to, events.last + 1), reason, time: this.time };
+    events.gaps = [...events.gaps, this.gap];
+    events.last = this.gap.to;
+  }
+
+  /** Emits an event with the next offset and the command's time. Returns its offset. */
+  emit(fields: Partial<EventDraft> & Pick<EventDraft, 'Kind'>): number {
+    const { events } = this.state;
+    events.last += 1;
+    const event = { Schema: 1, Offset: events.last, Time: this.time, ...draftEvent(fields) } as const;
+    const mark = this.#markOf(event);
+    this.events.push(mark === null ? event : { ...event, Suppressed: mark });
+    return events.last;
+  }
+
+  /**
+   * Raises a table's index, which wakes its blocking queries. A command's own table is marked automatically, so
+   * commands call this only for other tables.
+   */
+  markChanged(table: string): void {
+    this.catalog.indexes.change(tableTopic(table), this.index);
+  }
+}
+
+/** The topic of each table. A map finds a string faster if it has seen that same string before. */
+const tableTopics = new Map<string, string>();
+
+/** Returns the topic in `Indexes` on which blocking queries wait for any change of a table. */
+export function tableTopic(table: string): string {
+  if (!tableTopics.has(table)) tableTopics.set(table, `table ${table}`);
+  return tableTopics.get(table)!;
+}

@@ -1,0 +1,129 @@
+/**
+ * The commands in the Raft log. Each command has a kind and a version. A server that does not know the version stops
+ * with an error instead of guessing. The leader writes the wall clock time and the cluster time into each command,
+ * because the state machine must not read a clock.
+ */
+
+import { type CodecLimit, CompactCodec, decode, encode } from '../../../proto/encoding/codec.ts';
+import { ExpectedError } from '../../../proto/errors.ts';
+import { type PackedRegister, packRegister, unpackRegister } from './catalog/register-encoding.ts';
+import type { Change } from './change.ts';
+import { commandShapes } from './command-shapes.ts';
+import { type CommandError, type CommandResult, unchanged } from './outcome.ts';
+import { removeMapPrototypes } from './plain-data.ts';
+import { type Commands, type State, tables } from './state.ts';
+import type { CommandTime } from './table.ts';
+import { type PackedBatch, packBatch, unpackBatch } from './tables/notify-encoding.ts';
+
+export type CommandKind = keyof Commands;
+
+/** The body of one kind of command. */
+export type Body<Kind extends CommandKind> = Kind extends unknown
+  ? { kind: Kind; v: Commands[Kind]['version'] } & Parameters<Commands[Kind]['apply']>[1]
+  : never;
+
+export type CommandBody = Body<CommandKind>;
+
+/** The result of one kind of command that was not rejected. */
+export type CommandResultOf<Kind extends CommandKind> = CommandResult &
+  Exclude<ReturnType<Commands[Kind]['apply']>, { error: CommandError }>;
+
+export interface Command {
+  /** The servers' wall clock in Unix milliseconds (`server/raft/consensus/wall-clock.ts`). May decrease from one command to the next. */
+  readonly wallMs: number;
+  /** Elapsed time of the cluster in milliseconds, for all deadlines (`server/state/fsm/cluster-clock.ts`). */
+  readonly clusterMs: number;
+  /**
+   * Number of steps of the wall clock that the leader had applied. The command is rejected if another step comes before
+   * it in the log, because its times are then wrong. Omitted by repairs, which run without a leader.
+   */
+  readonly clockSteps?: number;
+  /** Set if `wallMs` comes from the clocks of hosts that have booted since the last leader ran (`unconfirmed-stop.ts`). */
+  readonly isAfterBoot?: boolean;
+  /**
+   * The API client and Idempotency-Key of an HTTP write, or null. The command's result is stored under them for a
+   * limited time.
+   */
+  readonly idempotencyKey: { readonly client: string; readonly key: string } | null;
+  /**
+   * Ids of the recurring silences that are active at the time of this command; omitted if there are none. The leader
+   * computes them for all servers, because servers may have different time zone data.
+   */
+  readonly recurringSilences?: readonly string[];
+  readonly body: CommandBody;
+}
+
+const commands = new Map(
+  tables.flatMap((table) =>
+    Object.entries(table.commands).map(([kind, definition]) => [kind, { table, definition }] as const),
+  ),
+);
+
+/**
+ * Returns the command level (the version of the set of Raft commands) that the cluster must have reached to use this
+ * kind of command. Returns 1 for an unknown kind, which `decodeCommand` rejects anyway.
+ */
+export function levelOf(kind: CommandKind): number {
+  return commands.get(kind)?.definition.level ?? 1;
+}
+
+/** Returns the error with which the command would be rejected now, or null; see `CommandDefinition.refusal`. */
+export function refusalOf(state: Readonly<State>, body: CommandBody, now: CommandTime): CommandError | null {
+  return commands.get(body.kind)!.definition.refusal?.(state as never, body as never, now)?.error ?? null;
+}
+
+/** Applies a command to its table, and returns the result fields that are specific to that command. */
+export function applyBody(change: Change<State>, body: CommandBody): object {
+  const { table, definition } = commands.get(body.kind)!;
+  const result = definition.apply(change, body as never);
+  if (result !== unchanged && !('error' in result)) change.markChanged(table.name);
+  return result;
+}
+
+const compactCodec = new CompactCodec(commandShapes);
+/** The command level from which entries use `compactCodec`. */
+const compactLevel = 2;
+/** A compact entry is a list that holds the command, so that its first byte tells it from other entries, which are maps. */
+const listOfOne = 0x91;
+
+/** Encodes a command for the Raft log of a cluster with the command level `level`. Throws TOO_LARGE if the result exceeds the limit. */
+export function encodeCommand(command: Command, limit?: CodecLimit, level = 1): Uint8Array {
+  const packed = withPackedBody(command);
+  return level >= compactLevel ? compactCodec.encode([packed], limit) : encode(packed, limit);
+}
+
+function withPackedBody(command: Command): object {
+  const { body } = command;
+  if (body.kind === 'catalog.register') return { ...command, body: packRegister(body) };
+  if (body.kind === 'notify.save') return { ...command, body: { ...body, ...packBatch(body) } };
+  return command;
+}
+
+/** Decodes a command without checking whether this server supports it. Throws PROTOCOL for bytes that are not a value. */
+export function readCommand(data: Uint8Array): Command {
+  const decoded = data[0] === listOfOne ? (compactCodec.decode(data) as [unknown])[0] : decode(data);
+  const command = decoded as { body: CommandBody | PackedRegister };
+  if (Array.isArray(command.body)) command.body = unpackRegister(command.body as PackedRegister);
+  const { body } = command as Command;
+  if (body?.kind === 'notify.save' && body.v === 1)
+    Object.assign(body, unpackBatch(body as unknown as PackedBatch));
+  return command as Command;
+}
+
+/**
+ * Decodes a command from the Raft log. Only its kind and version are checked, because commands are validated before
+ * they enter the log. Throws VERSION_TOO_OLD if a newer server wrote a command that this server does not support, since
+ * skipping it would make the servers' catalogs diverge.
+ */
+export function decodeCommand(data: Uint8Array, index: number): Command {
+  const command = readCommand(data);
+  removeMapPrototypes(command.body);
+  const { kind, v } = command.body;
+  if (commands.get(kind)?.definition.version !== v) {
+    throw new ExpectedError(
+      'VERSION_TOO_OLD',
+      `Raft log entry ${index} has the command "${kind}" in version ${v}, which this server does not support: a newer server wrote it. Upgrade this server and start it again. No data is lost.`,
+    );
+  }
+  return command;
+}

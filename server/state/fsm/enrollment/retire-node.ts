@@ -1,0 +1,62 @@
+/** Retires a node: the node leaves the catalog, is no longer expected back, and loses its credentials. */
+
+import { z } from 'zod';
+import { boundedName } from '../../../../proto/schema/bounded.ts';
+import { applyNodeLeft } from '../catalog/gossip-status.ts';
+import type { NodeExitsState } from '../catalog/node-exits.ts';
+import type { Change } from '../change.ts';
+import { type ApplyResult, reject } from '../outcome.ts';
+import { forgetInstances } from '../problems/forget-instances.ts';
+import { retireAbsent } from '../problems/nodes.ts';
+import type { ProblemsState } from '../problems/state.ts';
+import { type EnrollmentChange, revokeNode } from './state.ts';
+
+export const retireBody = z.object({
+  node: boundedName,
+  isLeaving: z.boolean(),
+  evenIfAlive: z.boolean().optional(),
+});
+
+/**
+ * How long the servers remember that `rollcall leave` was started on a node. If the node leaves within this
+ * time, it is retired instead of being expected back. The limit is needed because the leave can still be
+ * refused; an ordinary reboot weeks later must not retire the node.
+ */
+const retiringMs = 120_000;
+
+/**
+ * Applies the command `node.retire`. A failed or stopped node is no longer expected back, and an enrolled node loses its credentials.
+ *
+ * A node that is alive is only affected with one of two options. `isLeaving` announces `rollcall leave`, so the node is retired when it
+ * leaves. `evenIfAlive` revokes an enrolled node and retires it at once; for a running server the command is rejected with `QUORUM`.
+ */
+export function applyRetire(
+  change: Change<ProblemsState & NodeExitsState> & EnrollmentChange,
+  { node, isLeaving, evenIfAlive }: z.infer<typeof retireBody>,
+): ApplyResult<{ isRetired: boolean; isRevoked: boolean }> {
+  const { state, catalog } = change;
+  const row = catalog.node(node);
+  if (evenIfAlive && row?.state === 'alive' && state.servers.has(row.id) && state.enrolledNodes.has(node)) {
+    return reject(
+      'QUORUM',
+      `${node} is a running server for the leader: stop it, and repeat this after some seconds`,
+    );
+  }
+  change.markChanged('problems');
+  const isRevoked = (row?.state !== 'alive' || evenIfAlive === true) && revokeNode(change, node);
+  let hadInstances = false;
+  // The host may have left by itself in order to keep what it has registered, so its state does not matter here.
+  if (evenIfAlive && state.revokedNames.has(node)) {
+    hadInstances = forgetInstances(change, node, () => true);
+    if (row?.state === 'left' && !state.servers.has(row.id)) catalog.clearNode(node, change.index);
+    change.markChanged('catalog');
+  }
+  // The agent of a revoked node can no longer report its checks, so its services must not stay in service discovery.
+  if (row?.state === 'failed' || (isRevoked && row?.state === 'alive')) {
+    applyNodeLeft(change, { kind: 'node.left', v: 1, node, life: row.life, cause: 'operator' });
+    change.markChanged('catalog');
+    return { isRetired: true, isRevoked };
+  }
+  if (row?.state === 'alive' && isLeaving) state.retiringNodes.set(node, state.clusterMs + retiringMs);
+  return { isRetired: retireAbsent(change, node, 'operator') || hadInstances, isRevoked };
+}

@@ -1,0 +1,216 @@
+/**
+ * Decides whether a host may enroll. The leader checks this before it proposes the command, and the state machine
+ * checks again when it applies the command.
+ */
+
+import type { Refusal, RejoinRefusal } from '../../../../proto/enrollment/exchange.ts';
+import { joinTokenId, roleText } from '../../../../proto/enrollment/join-token.ts';
+import type { ApiJoinToken } from '../../../../proto/schema/api/join-tokens.ts';
+import type { EnrolledNode, EnrollingHost, JoinTokenRow } from '../../../../proto/schema/rpc/enrollment.ts';
+import { noService } from '../../../../proto/text/service-pattern.ts';
+import type { AclState } from '../acl/state.ts';
+import { siteNamed } from '../catalog/host-fields.ts';
+import type { CoreState } from '../core-state.ts';
+import type { ProblemsState } from '../problems/state.ts';
+import { enrolledNodesMax } from '../shared-limits.ts';
+import { siteProblem } from './site-names.ts';
+import { type EnrollmentState, revokedKeysMax } from './state.ts';
+
+type State = Readonly<CoreState & EnrollmentState & ProblemsState & { acl: AclState }>;
+
+export interface Applicant {
+  readonly host: EnrollingHost;
+  readonly joinSecretHash: string;
+}
+
+const newToken = 'run `rollcall join-token create` on a server for a new one';
+
+export function joinTokenState(token: JoinTokenRow, nowWallMs: number): ApiJoinToken['State'] {
+  if (token.isRevoked) return 'revoked';
+  if (token.expiresWallMs <= nowWallMs) return 'expired';
+  return token.usesMax !== null && token.uses >= token.usesMax ? 'used' : 'valid';
+}
+
+/**
+ * Whether this host has already enrolled with this join token. The host may be retrying after a lost response, so this
+ * does not count as another use of the token.
+ */
+export function isRepetition(state: State, { host, joinSecretHash }: Applicant): boolean {
+  const row = state.enrolledNodes.get(host.node);
+  return row?.publicKey === host.publicKey && row.joinTokenId === joinTokenId(joinSecretHash);
+}
+
+/** Returns the site of the host and the services that it may register, after it has enrolled with `token`. */
+export function limitsOfApplicant(
+  state: State,
+  applicant: Applicant,
+  token: JoinTokenRow,
+): Pick<EnrolledNode, 'services' | 'site'> {
+  const services =
+    servicesOfApplicant(state, applicant, token) ?? (token.role === 'remote' ? noService : undefined);
+  return { ...(services && { services }), ...(token.site && { site: token.site }) };
+}
+
+/** A host that enrolls again with the same role keeps its list of services, unless it brings another join token that has a list. */
+function servicesOfApplicant(
+  state: State,
+  applicant: Applicant,
+  token: JoinTokenRow,
+): JoinTokenRow['services'] {
+  const row = state.enrolledNodes.get(applicant.host.node);
+  if (row?.publicKey !== applicant.host.publicKey || row.role !== token.role) return token.services;
+  return isRepetition(state, applicant) ? row.services : (token.services ?? row.services);
+}
+
+/**
+ * Returns why the host may not enroll, or null if it may. If the host has no valid join token, the function takes
+ * constant time and its answer reveals nothing about other nodes.
+ */
+export function refusalOf(state: State, applicant: Applicant, nowWallMs: number): Refusal | null {
+  const { host } = applicant;
+  const row = state.enrolledNodes.get(host.node);
+  const isSameHost = row?.publicKey === host.publicKey;
+  const unusable = tokenProblem(state, applicant, nowWallMs);
+  const token = state.joinTokens.get(joinTokenId(applicant.joinSecretHash));
+  if (unusable !== null) {
+    const isEnrolled =
+      isSameHost && row.role === host.role && (token === undefined || row.site === token.site);
+    return { outcome: 'refused', message: unusable, isEnrolled };
+  }
+  const owner = isSameHost ? undefined : nodeWithKey(state, host.publicKey);
+  if (owner !== undefined) return { outcome: 'keyInUse', node: owner };
+  // A host with a revoked key replaces all its tokens, so it does not matter who has those tokens now.
+  const isRevoked = state.revokedKeys.has(host.publicKey);
+  const message =
+    (isSameHost ? roleProblem(row, host) : nameProblem(state, host)) ??
+    siteProblem(state, token?.site, host.node) ??
+    (isRevoked ? null : secretProblem(state, host));
+  if (message !== null) return { outcome: 'refused', message, isEnrolled: false };
+  // Check for a revoked key last, because that response makes the host delete its secrets.
+  return isRevoked ? { outcome: 'keyRevoked' } : null;
+}
+
+/** Returns why a host may not fetch the gossip keys, or null if it is a client agent or server that is enrolled with this public key. */
+export function rejoinRefusalOf(
+  { revokedKeys, enrolledNodes }: Readonly<EnrollmentState>,
+  { node, publicKey }: Pick<EnrollingHost, 'node' | 'publicKey'>,
+): RejoinRefusal | null {
+  if (revokedKeys.has(publicKey)) return 'removed';
+  const row = enrolledNodes.get(node);
+  // A client agent that has become a remote agent may have kept its old certificate.
+  return row?.publicKey === publicKey && row.role !== 'remote' ? null : 'notEnrolled';
+}
+
+/** Returns why a host may not use the remote port, or null if it is enrolled as a remote agent with this public key and site. */
+export function remoteRefusalOf(
+  { revokedKeys, enrolledNodes }: Readonly<EnrollmentState>,
+  { node, publicKey }: Pick<EnrollingHost, 'node' | 'publicKey'>,
+  site: string | undefined,
+): RejoinRefusal | null {
+  if (revokedKeys.has(publicKey)) return 'removed';
+  const row = enrolledNodes.get(node);
+  return row?.publicKey === publicKey && row.role === 'remote' && row.site === site ? null : 'notEnrolled';
+}
+
+/**
+ * Whether a client agent with a valid certificate of the CA may be enrolled again without a join token. The servers remember every key
+ * that they have signed, as enrolled or as revoked. So an unknown key was enrolled in a time that the servers have lost, such as after
+ * the backup from which they were restored. That conclusion is wrong once old revoked keys have been forgotten.
+ */
+export function mayReadmit(state: State, host: EnrollingHost): boolean {
+  return host.role === 'client' && isLost(state, host);
+}
+
+/**
+ * Like `mayReadmit`, for a remote agent whose certificate states `site`. The servers may also have lost only the step in which a known
+ * host became a remote agent or moved to that site. The certificate is then newer than the host's enrollment.
+ */
+export function mayReadmitRemote(
+  state: State,
+  { host, site, issuedWallMs }: { host: EnrollingHost; site?: string | undefined; issuedWallMs: number },
+): boolean {
+  if (siteProblem(state, site, host.node) !== null) return false;
+  const row = state.enrolledNodes.get(host.node);
+  if (row?.publicKey !== host.publicKey) return isLost(state, host);
+  if (row.role === 'server' || (row.role === 'remote' && row.site === site)) return false;
+  const enrolledWallMs = state.acl.tokens.get(row.accessorIds.agent)?.createdWallMs;
+  return enrolledWallMs !== undefined && enrolledWallMs < issuedWallMs && secretProblem(state, host) === null;
+}
+
+function isLost(state: State, host: EnrollingHost): boolean {
+  const { enrolledNodes, revokedKeys, catalog, servers } = state;
+  if (revokedKeys.has(host.publicKey) || revokedKeys.size >= revokedKeysMax) return false;
+  if (siteNamed(state, host.node) !== undefined) return false;
+  if (enrolledNodes.size >= enrolledNodesMax(state) || secretProblem(state, host) !== null) return false;
+  const [namesake] = enrolledNodes.where('node', host.node);
+  if (namesake !== undefined || nodeWithKey(state, host.publicKey) !== undefined) return false;
+  // The catalog may have the host already, because gossip can report the host before the host asks to rejoin.
+  const row = catalog.node(host.node);
+  return row === undefined || !(row.external || servers.has(row.id));
+}
+
+function nodeWithKey({ enrolledNodes }: State, publicKey: string): string | undefined {
+  return enrolledNodes.where('publicKey', publicKey).next().value?.node;
+}
+
+function tokenProblem(state: State, applicant: Applicant, nowWallMs: number): string | null {
+  const token = state.joinTokens.get(joinTokenId(applicant.joinSecretHash));
+  if (token?.secretHash !== applicant.joinSecretHash)
+    return `the servers do not know this join token: ${newToken}`;
+  if (token.role !== applicant.host.role) return `this join token is for the role ${token.role}`;
+  switch (joinTokenState(token, nowWallMs)) {
+    case 'valid':
+      return null;
+    case 'revoked':
+      return `the join token was revoked: ${newToken}`;
+    case 'expired':
+      return `the join token expired at ${new Date(token.expiresWallMs).toISOString().slice(0, 19)}Z: ${newToken}`;
+    case 'used':
+      if (isRepetition(state, applicant)) return null;
+      return `the join token is used up (it was for ${token.usesMax === 1 ? 'one host' : `${token.usesMax} hosts`}): ${newToken}`;
+  }
+}
+
+/** A client agent can become a remote agent, and the reverse. Both keep their node. */
+function roleProblem({ node, role }: EnrollingHost, host: EnrollingHost): string | null {
+  if ((role === 'server') === (host.role === 'server')) return null;
+  return `this host is enrolled as a ${roleText(role)}, and the token is for a ${roleText(host.role)}: to change that, stop its agent and run \`rollcall force-leave ${node}\` on a server first`;
+}
+
+/**
+ * Returns why the node name cannot be enrolled, or null. Names that differ only in case count as the same name, because
+ * DNS ignores case.
+ */
+function nameProblem(state: State, { node }: EnrollingHost): string | null {
+  const lowerName = node.toLowerCase();
+  const isSame = (name: string) => name.toLowerCase() === lowerName;
+  const taken = (name: string) =>
+    `the node name ${name} is taken: choose another one with --node, or if that host is gone for good, run \`rollcall force-leave ${name}\` on a server first`;
+  const site = siteNamed(state, node);
+  if (site !== undefined) return `${site} is the name of a site: choose another one with --node`;
+  for (const row of state.enrolledNodes.where('node', node)) if (!row.isReplaceable) return taken(row.node);
+  for (const name of state.absentNodes.keys()) if (isSame(name)) return taken(name);
+  for (const name of [...state.catalog.lookups.nodeName.nodes(lowerName).keys()].sort()) {
+    const row = state.catalog.node(name)!;
+    const owner = row.appliedAs === undefined ? 'a node without an agent' : `one of the ${row.appliedAs}`;
+    if (row.external) return `${row.name} is the name of ${owner}: choose another one with --node`;
+    if (row.state !== 'left') return taken(row.name);
+  }
+  const hasRoom =
+    state.enrolledNodes.size < enrolledNodesMax(state) ||
+    [...state.enrolledNodes.values()].some(({ isReplaceable }) => isReplaceable);
+  return hasRoom ? null : `the cluster has ${enrolledNodesMax(state)} enrolled nodes, which is the limit`;
+}
+
+/**
+ * Returns an error if one of the host's token secrets already belongs to someone else's token, which enrolling would
+ * replace.
+ */
+function secretProblem({ acl }: State, { node, secretHashes }: EnrollingHost): string | null {
+  const isForeign = (hash: string) => {
+    const token = acl.tokens.get(acl.accessors.get(hash) ?? '');
+    return token !== undefined && token.enrolled?.node !== node;
+  };
+  if (!Object.values(secretHashes).some(isForeign)) return null;
+  return 'a token of this host belongs to another node: delete the copied *.token files in the configuration directory';
+}

@@ -1,0 +1,287 @@
+/**
+ * The commands of the table `applied`, which holds what `rollcall apply` has stored: fleet checks, targets (hosts or
+ * URLs without an agent) and cron jobs. Targets and cron jobs are nodes in the catalog, and only these commands change
+ * those nodes.
+ */
+
+import { z } from 'zod';
+import { withKeys } from '../../../../proto/runtime/with-keys.ts';
+import {
+  boundedCheckId,
+  boundedName,
+  boundedTexts,
+  shortenedText,
+} from '../../../../proto/schema/bounded.ts';
+import { builtInChecks, builtInRow, isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
+import { ownCheck } from '../../../../proto/schema/catalog.ts';
+import { fleetKinds } from '../../../../proto/schema/constants.ts';
+import { appliedNotifyMax } from '../../../../proto/schema/notify/applied.ts';
+import { maintenanceDuration } from '../../../../proto/schema/rpc/agents.ts';
+import { registerNode } from '../catalog/catalog-register.ts';
+import { checkInput, type EventMeta, putCheck, removeCheck } from '../catalog/checks.ts';
+import { type MaintenanceLimitsState, setTimeLimit } from '../catalog/maintenance-limits.ts';
+import { deleteNode } from '../catalog/nodes.ts';
+import type { Change } from '../change.ts';
+import type { CoreState } from '../core-state.ts';
+import type { EnrollmentState } from '../enrollment/state.ts';
+import { fleetCheckOf, isRemovedFleetCheck } from '../fleet-selection.ts';
+import { type ApplyResult, reject } from '../outcome.ts';
+import { commandList, count, eventEvidence } from '../table.ts';
+import { newCronRun, rescheduled } from './cron-commands.ts';
+import {
+  detectionTimes,
+  type FleetState,
+  fleetSelector,
+  setAgents,
+  setCronRun,
+  workTopics,
+} from './state.ts';
+
+type FleetChange = Change<FleetState>;
+
+const definedCheck = ownCheck.pick({ id: true, name: true, notes: true, type: true, definition: true });
+const named = z.object({ kind: z.enum(fleetKinds), name: boundedCheckId });
+export type Named = z.infer<typeof named>;
+
+/**
+ * One definition from `rollcall apply`, together with the fields that the leader has parsed from it. The state machine
+ * does no parsing itself, because servers could get different results.
+ */
+const putDefinition = named.extend({
+  source: z.string().max(8 * 1024 * 1024),
+  /** Set for a fleet check. */
+  select: fleetSelector.exactOptional(),
+  /** Set for a target. */
+  detection: detectionTimes.exactOptional(),
+  /** The catalog node to create. Set for a cron job and for a target (a host or URL without an agent). */
+  node: z
+    .object({ address: boundedName, meta: boundedTexts, checks: commandList(definedCheck) })
+    .exactOptional(),
+  /**
+   * Set for a cron job that is new or whose schedule has changed. `secret` is used only for a new job; an existing job
+   * keeps its secret.
+   */
+  schedule: z.object({ secret: boundedName }).exactOptional(),
+});
+export type PutDefinition = z.infer<typeof putDefinition>;
+
+export const definitionsBody = z.object({
+  /**
+   * Version of the stored definitions (`fleetRevision`) from which these changes were computed. The command is rejected
+   * if the definitions have changed since.
+   */
+  after: count,
+  datacenter: boundedName,
+  put: commandList(putDefinition),
+  remove: commandList(named),
+  /** The new value of `appliedNotify`, if it changes. */
+  notify: z.string().max(appliedNotifyMax.length).exactOptional(),
+  event: z.object({ Output: shortenedText, Evidence: eventEvidence }),
+});
+export type Definitions = z.infer<typeof definitionsBody>;
+
+const byOperator: EventMeta = { Cause: 'operator' };
+
+/**
+ * Stores and removes the definitions of one `rollcall apply`. Returns the offset of the `definitions.applied` event.
+ */
+export function applyDefinitions(
+  change: Change<FleetState & EnrollmentState>,
+  body: Definitions,
+): ApplyResult<{ event: number }> {
+  const { state, catalog, index, wallMs } = change;
+  if (state.fleetRevision !== body.after) {
+    const text =
+      'another apply changed the definitions at the same time, so this one changed nothing: run it again';
+    return reject('INDEX_CHANGED', text);
+  }
+  const taken = takenName(state, body);
+  if (taken !== null) return reject('BAD_REQUEST', taken);
+  const event = change.emit({ Kind: 'definitions.applied', Cause: 'operator', ...body.event });
+  for (const { kind, name } of body.remove) {
+    wakeAgents(change, { kind, name });
+    state.fleet[kind].delete(name);
+    if (kind === 'fleet_checks') continue;
+    setAgents(state, name, []);
+    setCronRun(state, name, null);
+    deleteNode(change, catalog.node(name)!, 'operator');
+  }
+  for (const definition of body.put) {
+    const { kind, name, source, select, detection, schedule } = definition;
+    wakeAgents(change, definition);
+    state.fleet[kind].set(name, {
+      kind,
+      name,
+      source,
+      revision: index,
+      ...(select && { select }),
+      ...(detection && { detection }),
+    });
+    putNode(change, definition, body.datacenter);
+    if (schedule === undefined) continue;
+    const run = state.cronRuns.get(name) ?? newCronRun(name, schedule.secret, wallMs);
+    setCronRun(state, name, rescheduled(run, wallMs));
+  }
+  state.appliedNotify = body.notify ?? state.appliedNotify;
+  state.fleetRevision = index;
+  if ([...body.put, ...body.remove].some(({ kind }) => kind === 'fleet_checks'))
+    dropRemovedFleetChecks(change);
+  return { event };
+}
+
+/**
+ * Deletes the catalog rows of the fleet checks that no longer apply to their hosts. The passing checks of running hosts are left to their
+ * agents, so that one command does not write an event for every host.
+ */
+export function dropRemovedFleetChecks(change: FleetChange): void {
+  for (const node of change.catalog.nodes()) {
+    for (const check of change.catalog.checksOf(node.name)) {
+      if (node.state === 'alive' && check.status === 'passing') continue;
+      if (isRemovedFleetCheck(change.state, fleetCheckOf(check), node))
+        removeCheck(change, node.name, check.id, byOperator);
+    }
+  }
+}
+
+/**
+ * Returns an error message for the first cron job or target (a host or URL without an agent) whose name is already used
+ * by another node. Returns null if all names are free.
+ */
+export function takenName(
+  { catalog, enrolledNodes }: Readonly<CoreState & EnrollmentState>,
+  { put, remove }: Pick<Definitions, 'put' | 'remove'>,
+): string | null {
+  const freed = new Set(remove.flatMap(({ kind, name }) => (kind === 'fleet_checks' ? [] : [name])));
+  // Also check the enrolled hosts, because a host whose agent has never started is not in the catalog.
+  const enrolled = new Map([...enrolledNodes.keys()].map((node) => [node.toLowerCase(), node]));
+  const sites = new Set([...enrolledNodes.values()].map(({ site }) => site?.toLowerCase()));
+  for (const { kind, name } of put) {
+    if (kind === 'fleet_checks') continue;
+    if (sites.has(name.toLowerCase()))
+      return `${kind}: the name "${name}" is taken by a site: choose another name`;
+    const row = catalog.nodeIgnoringCase(name);
+    const host = enrolled.get(name.toLowerCase());
+    if (row === undefined && host !== undefined)
+      return `${kind}: the name "${name}" is taken by an enrolled host, ${host}: choose another name`;
+    if (row === undefined || freed.has(row.name) || (row.name === name && row.appliedAs === kind)) continue;
+    const owner = row.appliedAs === undefined ? 'a node' : `one of the ${row.appliedAs}`;
+    return `${kind}: the name "${name}" is taken by ${owner}, ${row.name}: choose another name`;
+  }
+  return null;
+}
+
+/**
+ * Writes the catalog node and the checks of a cron job or a target (a host or URL without an agent). Checks that
+ * already exist keep their status.
+ */
+export function putNode(
+  change: FleetChange,
+  { kind, name, node }: Omit<PutDefinition, 'source'>,
+  datacenter: string,
+): void {
+  if (node === undefined || kind === 'fleet_checks') return;
+  const { catalog } = change;
+  const { address, meta, checks } = node;
+  const host = { name, id: '', address, datacenter, taggedAddresses: null, meta, appliedAs: kind };
+  registerNode(change, withKeys(host, { skipUpdate: false }));
+  for (const { id } of catalog.checksOf(name)) {
+    if (!isReservedCheckId(id) && !checks.some((check) => check.id === id))
+      removeCheck(change, name, id, byOperator);
+  }
+  for (const check of checks) {
+    const { status = 'pending', output = '' } = catalog.check(name, check.id) ?? {};
+    const row = checkInput(change, name, withKeys(check, { status, output, serviceId: '' }));
+    putCheck(change, row, byOperator, 'newest');
+  }
+}
+
+function wakeAgents({ state, catalog, index }: FleetChange, { kind, name }: Named): void {
+  if (kind === 'fleet_checks') catalog.indexes.change(workTopics('')[0], index);
+  if (kind !== 'targets') return;
+  for (const node of state.targetAgents.get(name) ?? []) catalog.indexes.change(workTopics(node)[1], index);
+}
+
+export const targetAgentsBody = z.object({
+  /** Pairs of a target and the agents that check it. */
+  moves: commandList(z.tuple([boundedName, commandList(boundedName)]).readonly()),
+});
+
+export function applyTargetAgents(
+  change: FleetChange,
+  { moves }: z.infer<typeof targetAgentsBody>,
+): ApplyResult {
+  const { state, catalog, index } = change;
+  for (const [target, agents] of moves) {
+    if (!state.fleet.targets.has(target)) continue;
+    const before = state.targetAgents.get(target) ?? [];
+    setAgents(state, target, agents);
+    for (const node of [...before, ...agents]) {
+      if (before.includes(node) && agents.includes(node)) continue;
+      catalog.indexes.change(workTopics(node)[1], index, state.agentTargets.has(node));
+    }
+  }
+  return {};
+}
+
+const targetUpdate = z.object({
+  target: boundedName,
+  /**
+   * Version of the target's definition with which the agents ran the check. The update is ignored if the definition has
+   * changed since.
+   */
+  revision: count,
+  /**
+   * Id of the check to update: a check from the target's definition, or a built-in check that rollcall adds to the
+   * target.
+   */
+  check: boundedCheckId,
+  /** New status of the check. '' removes a built-in check. */
+  status: boundedName,
+  output: shortenedText,
+  evidence: eventEvidence,
+});
+export type TargetUpdate = z.infer<typeof targetUpdate>;
+
+const targetChecks = [builtInChecks.disagreement, builtInChecks.nameConflict];
+
+export const targetStatusesBody = z.object({ updates: commandList(targetUpdate) });
+
+export function applyTargetStatuses(
+  change: FleetChange,
+  { updates }: z.infer<typeof targetStatusesBody>,
+): ApplyResult {
+  const { state, catalog } = change;
+  for (const { target, revision, check, status, output, evidence } of updates) {
+    if ((state.fleet.targets.get(target) ?? state.fleet.cron_jobs.get(target))?.revision !== revision)
+      continue;
+    const meta: EventMeta = { Cause: status === 'stale' ? 'stale' : 'check', Evidence: evidence };
+    const builtIn = targetChecks.find(({ id }) => id === check);
+    if (builtIn === undefined)
+      putCheck(change, { ...catalog.check(target, check)!, status, output }, meta, 'newest');
+    else if (status === '') removeCheck(change, target, check, meta);
+    else putCheck(change, checkInput(change, target, builtInRow(builtIn, status, output)), meta, 'newest');
+  }
+  return {};
+}
+
+export const maintenanceBody = z.object({
+  node: boundedName,
+  enable: z.boolean(),
+  reason: shortenedText,
+  durationMs: maintenanceDuration.optional(),
+});
+
+export function applyMaintenance(
+  change: Change<FleetState & MaintenanceLimitsState>,
+  { node, enable, reason, durationMs }: z.infer<typeof maintenanceBody>,
+): ApplyResult {
+  if (change.catalog.node(node)?.appliedAs === undefined) {
+    return reject('NOT_FOUND', `there is no target or cron job ${JSON.stringify(node)}`);
+  }
+  const { nodeMaintenance } = builtInChecks;
+  const row = builtInRow({ ...nodeMaintenance, notes: reason || nodeMaintenance.notes }, 'critical', '');
+  setTimeLimit(change, node, row.id, enable && durationMs !== undefined ? { id: 0, durationMs } : null);
+  if (enable) putCheck(change, checkInput(change, node, row), byOperator, 'newest');
+  else removeCheck(change, node, row.id, byOperator);
+  return {};
+}

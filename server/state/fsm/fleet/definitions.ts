@@ -1,0 +1,55 @@
+/** Parses the definitions that `rollcall apply` has stored, and finds the hosts that they select. */
+import { ExpectedError } from '../../../../proto/errors.ts';
+import type { NodeRow } from '../../../../proto/schema/catalog.ts';
+import {
+  type FleetCheckDefinition,
+  type FleetDefinitions,
+  type FleetKind,
+  parseFleetDefinition,
+} from '../../../../proto/schema/definitions/fleet.ts';
+import { defaultFleetPolicy, refusalOf, tooOldText } from '../../../../proto/schema/fleet-rights.ts';
+import type { State } from '../state.ts';
+import type { FleetRow } from './state.ts';
+
+const parsedRows = new WeakMap<FleetRow, unknown>();
+
+/**
+ * Returns the parsed definition, or null if this server cannot parse what another server has accepted, for example
+ * because it runs an older version or lacks a time zone.
+ */
+export function parsedOrNull<Kind extends FleetKind>(
+  kind: Kind,
+  row: FleetRow,
+): FleetDefinitions[Kind] | null {
+  if (!parsedRows.has(row)) {
+    const parsed = parseFleetDefinition(kind, JSON.parse(row.source));
+    parsedRows.set(row, parsed.ok ? parsed.definition : null);
+  }
+  return parsedRows.get(row) as FleetDefinitions[Kind] | null;
+}
+
+/** Returns the parsed definition. Throws PROTOCOL if this server cannot parse it. */
+export function parsed<Kind extends FleetKind>(kind: Kind, row: FleetRow): FleetDefinitions[Kind] {
+  const definition = parsedOrNull(kind, row);
+  if (definition === null) throw new ExpectedError('PROTOCOL', unreadableText(row));
+  return definition;
+}
+
+export function unreadableText({ kind, name }: FleetRow): string {
+  return `The leader cannot read "${name}" in ${kind}: upgrade all servers to the same version, or apply it again.`;
+}
+
+/**
+ * Returns the nodes that run a rollcall agent, whether alive, failed or left. Such a node has a `journalId`, because
+ * only rollcall agents send their journal of changes to the servers. Serf and Consul members never do.
+ */
+export function agentNodes({ catalog }: Readonly<State>): NodeRow[] {
+  return catalog.nodes().filter(({ external, journalId }) => !external && journalId !== '');
+}
+
+/** Returns why the node's agent would refuse one of the checks, or null if it would run them all. */
+export function refusalOn({ settings }: NodeRow, checks: readonly FleetCheckDefinition[]): string | null {
+  if (checks.some(({ level = 1 }) => level > (settings?.level ?? 1))) return tooOldText;
+  const rights = new Set(checks.flatMap((check) => check.rights));
+  return refusalOf(settings?.appliedChecks ?? defaultFleetPolicy, [...rights]);
+}

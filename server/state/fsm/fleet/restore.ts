@@ -1,0 +1,52 @@
+/**
+ * Restores the definitions of `rollcall apply` from a snapshot. They replace the current definitions. Cron jobs and
+ * targets (hosts or URLs without an agent) keep their current status, because it is newer than the snapshot's.
+ */
+import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
+import { fleetKinds } from '../../../../proto/schema/constants.ts';
+import type { Change } from '../change.ts';
+import type { CoreState } from '../core-state.ts';
+import { dropRemovedFleetChecks, putNode } from './commands.ts';
+import { newCronRun, rescheduled } from './cron-commands.ts';
+import { cronCheckId, type FleetRow, type FleetState, setAgents, setCronRun } from './state.ts';
+
+/** Replaces the applied definitions with the snapshot's. The catalog must have been restored first. */
+export function restoreFleet(change: Change<FleetState>, saved: CoreState & FleetState): void {
+  const { state, catalog, index, wallMs } = change;
+  const [jobsBefore, runsBefore] = [state.fleet.cron_jobs, new Map(state.cronRuns)];
+  // Restore a target or cron job only if its node is in both the restored catalog and the snapshot. The name
+  // may now belong to an agent of this cluster, and in an edited snapshot a definition may lack its rows.
+  const canRestore = ({ kind, name }: FleetRow) =>
+    kind === 'fleet_checks' ||
+    (catalog.node(name)?.appliedAs === kind &&
+      saved.catalog.node(name) !== undefined &&
+      (kind === 'targets' ||
+        (saved.cronRuns.has(name) && saved.catalog.check(name, cronCheckId) !== undefined)));
+  for (const kind of fleetKinds) {
+    const rows = [...saved.fleet[kind].values()].filter(canRestore);
+    state.fleet[kind] = new Map(rows.map((row) => [row.name, { ...row, revision: index }]));
+    if (rows.length > 0 || state.fleetRevision > 0) state.fleetRevision = index;
+    for (const { name } of kind === 'fleet_checks' ? [] : rows) {
+      const { address, meta, datacenter } = saved.catalog.node(name)!;
+      const checks = saved.catalog.checksOf(name).filter(({ id }) => !isReservedCheckId(id));
+      putNode(change, { kind, name, node: { address, meta: meta ?? {}, checks } }, datacenter);
+    }
+  }
+  // A snapshot from before `notify` was first applied must not end all notifications.
+  if (saved.appliedNotify !== '') {
+    state.appliedNotify = saved.appliedNotify;
+    state.fleetRevision = index;
+  }
+  dropRemovedFleetChecks(change);
+  for (const target of [...state.targetAgents.keys()]) {
+    if (!state.fleet.targets.has(target)) setAgents(state, target, []);
+  }
+  for (const name of runsBefore.keys()) setCronRun(state, name, null);
+  for (const { name, source } of state.fleet.cron_jobs.values()) {
+    // Treat a cron job that exists only in the snapshot as newly created. The snapshot lacks the runs since
+    // it was taken, so with its saved deadline the job would be late at once.
+    const { secret, lastEnd } = saved.cronRuns.get(name)!;
+    const run = runsBefore.get(name) ?? { ...newCronRun(name, secret, wallMs), lastEnd };
+    setCronRun(state, name, jobsBefore.get(name)?.source === source ? run : rescheduled(run, wallMs));
+  }
+}

@@ -1,0 +1,101 @@
+/** What `rollcall apply` has stored, the agents that check each target, and the last report of each cron job. */
+
+import { z } from 'zod';
+import { fleetKinds } from '../../../../proto/schema/constants.ts';
+import { findAppliedError } from '../../../../proto/schema/notify/applied.ts';
+import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
+import { count, defineTable } from '../table.ts';
+import {
+  applyDefinitions,
+  applyMaintenance,
+  applyTargetAgents,
+  applyTargetStatuses,
+  definitionsBody,
+  maintenanceBody,
+  targetAgentsBody,
+  targetStatusesBody,
+} from './commands.ts';
+import {
+  afterClockStep,
+  applyCronDeadlines,
+  applyCronPing,
+  applyCronRemotePing,
+  cronDeadlinesBody,
+  cronPingBody,
+  cronPingRefusal,
+  cronRemotePingBody,
+  cronRemotePingRefusal,
+} from './cron-commands.ts';
+import { restoreFleet } from './restore.ts';
+import { cronRun, type FleetState, fleetRow, setAgents, setCronRun } from './state.ts';
+
+export const fleetTable = defineTable({
+  name: 'applied',
+  empty: (): FleetState => ({
+    fleet: { fleet_checks: new Map(), targets: new Map(), cron_jobs: new Map() },
+    appliedNotify: '',
+    fleetRevision: 0,
+    targetAgents: new Map(),
+    agentTargets: new Map(),
+    cronRuns: new Map(),
+    cronSecrets: new Map(),
+  }),
+  records: {
+    applied: {
+      schema: fleetRow,
+      save: ({ fleet }) => fleetKinds.flatMap((kind) => [...fleet[kind].values()]),
+      load: ({ fleet }, row) => fleet[row.kind].set(row.name, row),
+    },
+    appliedNotify: {
+      schema: z.string().refine((source) => findAppliedError(tryParseJson(source)) === null),
+      save: ({ appliedNotify }) => (appliedNotify === '' ? [] : [appliedNotify]),
+      load(state, source) {
+        state.appliedNotify = source;
+      },
+    },
+    appliedIndex: {
+      schema: count,
+      save: ({ fleetRevision }) => (fleetRevision === 0 ? [] : [fleetRevision]),
+      load(state, index) {
+        state.fleetRevision = index;
+      },
+      isRestored: false,
+    },
+    targetAgents: {
+      schema: z.tuple([z.string(), z.array(z.string()).readonly()]),
+      save: ({ targetAgents }) => targetAgents,
+      load: (state, [target, agents]) => setAgents(state, target, agents),
+      isRestored: false,
+    },
+    cronRun: {
+      schema: cronRun,
+      save: ({ cronRuns }) => cronRuns.values(),
+      load: (state, row) => setCronRun(state, row.name, row),
+    },
+  },
+  restore: restoreFleet,
+  onClockStep({ cronRuns }, { stepOf }) {
+    for (const [name, run] of cronRuns) cronRuns.set(name, afterClockStep(run, stepOf));
+  },
+  commands: {
+    'fleet.put': { level: 1, version: 1, schema: definitionsBody, apply: applyDefinitions },
+    'fleet.maintenance': { level: 1, version: 1, schema: maintenanceBody, apply: applyMaintenance },
+    'targets.assign': { level: 1, version: 1, schema: targetAgentsBody, apply: applyTargetAgents },
+    'targets.status': { level: 1, version: 1, schema: targetStatusesBody, apply: applyTargetStatuses },
+    'cron.ping': {
+      level: 1,
+      version: 1,
+      schema: cronPingBody,
+      refusal: cronPingRefusal,
+      apply: applyCronPing,
+    },
+    'cron.remotePing': {
+      level: 2,
+      version: 1,
+      schema: cronRemotePingBody,
+      refusal: cronRemotePingRefusal,
+      apply: applyCronRemotePing,
+    },
+    'cron.deadlines': { level: 1, version: 1, schema: cronDeadlinesBody, apply: applyCronDeadlines },
+  },
+});

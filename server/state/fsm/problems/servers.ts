@@ -1,0 +1,62 @@
+/** Presents the warnings of the servers about themselves, such as a full disk, as problems, so that they appear in the same list. */
+import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import { isLimitName, sharedLimits } from '../shared-limits.ts';
+import type { State } from '../state.ts';
+import type { ServerWarning } from '../tables/server-warnings.ts';
+import { subjectOf } from './subject.ts';
+
+/**
+ * Returns the node, check id and check name under which a warning of the servers is listed, as if the warning
+ * were a failing check. Silences match `node` and `check`, and the titles of notifications show `name`.
+ */
+export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'node' | 'subject'>) {
+  const names = {
+    voter: 'Raft voter',
+    disk: 'Free space of data_dir',
+    delivery: `Delivery to ${subject}`,
+    notify: 'Notifications',
+    config: 'Configuration of notifications',
+    members: 'Gossip membership',
+    remote: 'Link to the remote agents',
+    subscriber: subject === '' ? 'Subscribers' : `Subscriber ${subject}`,
+  };
+  const name = isLimitName(kind) ? `Limit of ${sharedLimits[kind].what}` : names[kind];
+  return { node, service: '', check: `_server_${kind}`, name };
+}
+
+/** A warning is critical if it means that notifications or reports are not arriving, because other failures then go unnoticed. */
+export function severityOf(warning: ServerWarning): Problem['severity'] {
+  return ['delivery', 'notify', 'remote'].includes(warning.kind) ? 'critical' : 'warning';
+}
+
+/** Converts an open warning of the servers to a problem, with its durations counted up to `wallMs`. */
+export function serverProblem({ catalog }: Readonly<State>, warning: ServerWarning, wallMs: number): Problem {
+  const { node, output, offset, sinceWallMs } = warning;
+  const { check, name } = namesOf(warning);
+  const severity = severityOf(warning);
+  const failingMs = Math.max(0, wallMs - sinceWallMs);
+  return {
+    ...subjectOf(catalog, node),
+    check,
+    checkName: name,
+    kind: 'server',
+    key: `server ${warning.kind} ${warning.subject}`,
+    id: `${offset}`,
+    severity,
+    status: severity,
+    output,
+    offset,
+    severityOffset: offset,
+    sinceWallMs,
+    criticalSinceWallMs: severity === 'critical' ? sinceWallMs : null,
+    failingMs,
+    criticalMs: severity === 'critical' ? failingMs : 0,
+    earlierMs: 0,
+    paused: '',
+    isStarting: false,
+    startPeriodUntilWallMs: null,
+    isMarked: false,
+    causes: [],
+    ended: null,
+  };
+}

@@ -1,0 +1,189 @@
+/**
+ * Keeps the problems of whole services up to date. A service is a problem if none of its instances is in service discovery, or fewer
+ * than `min_passing`. This lets a team be notified of an outage of its service instead of each failing instance.
+ */
+
+import type { CheckRow } from '../../../../proto/schema/catalog.ts';
+import { serfHealth } from '../../../../proto/schema/constants.ts';
+import { shownCheckName } from '../../../../proto/text/plain-words.ts';
+import type { Instance, ServiceInstances } from '../../catalog/discovery.ts';
+import { end, momentOf, pause, put } from './lifecycle.ts';
+import type { MissingInstance } from './missing-instances.ts';
+import { hasEnoughInstances, type Instances, instancesOf, neededOf, problemOf } from './service-instances.ts';
+import { failWithStartPeriod } from './service-start-period.ts';
+import { counted, type ProblemChange, type ProblemRow } from './state.ts';
+import { serviceSubject } from './subject.ts';
+
+/** How long to wait for the checks of a new instance. Nomad registers an instance first, and its checks with further requests. */
+const checksFollowMs = 3_000;
+/** Maximum number of failing checks, and of missing nodes, that the problem of a service lists as its causes. */
+const causesMax = 100;
+/** Maximum number of causes that the output of the problem describes in words. */
+const namedCausesMax = 3;
+/** Maximum number of instances for which the problem of a service lists their nodes. */
+const nodesMax = 100;
+
+/**
+ * Begins, updates or ends the problem of the service with this name. Call this function after the problems of checks and nodes have been
+ * updated, because the problem of the service refers to them as its causes.
+ */
+export function updateService(change: ProblemChange, name: string): void {
+  const { state } = change;
+  const known = state.problems.get('')?.get(name);
+  // The usual case: the service is no problem, and one instance in service discovery is enough for it.
+  if (known?.ended !== null && hasEnoughInstances(change, name)) return;
+  const instances = instancesOf(change, name);
+  if (instances === undefined) {
+    // The service has no instances left. End its problem if the service or a host was retired. After an
+    // ordinary deregistration or shutdown, only pause the problem, because an instance may come back.
+    const isRetired = change.events.some(
+      ({ Kind, Node, ServiceName }) =>
+        (Kind === 'service.retired' && ServiceName === name) ||
+        (['node.left', 'node.reaped', 'node.retired'].includes(Kind) && !state.absentNodes.has(Node)),
+    );
+    if (isRetired) end(change, known, momentOf(change), '');
+    else pause(change, known, 'deregistered', momentOf(change));
+    return;
+  }
+  const { up, down, missing, maintenance, minimums } = instances;
+  const needed = neededOf(instances);
+  // A service is no problem if it lacks instances only because they are in maintenance.
+  const isBad = up.size < needed && (down.size + missing.length > 0 || up.size + maintenance.size < needed);
+  const wasBad = known?.ended === null;
+  if (!isBad && !wasBad) return;
+  const summary = `Instances of ${name} in service discovery: ${up.size} of ${up.size + down.size + missing.length + maintenance.size}${minimums.size > 0 ? ` (min_passing needs ${needed})` : ''}.`;
+  // Only enough instances in service discovery count as a recovery. If the failing instances are put into
+  // maintenance instead, the last line of this function pauses the problem.
+  const isRepaired = up.size >= needed;
+  if (wasBad && isRepaired && waitForChecks(change, known, instances)) return;
+  if (isRepaired) state.removedInstances.delete(name);
+  if (minimums.size > 0 && (wasBad ? isRepaired : isBad)) {
+    const [From, To] = isBad ? ['passing', 'critical'] : ['critical', 'passing'];
+    change.emit({ Kind: 'service.changed', Service: name, ServiceName: name, From, To, Output: summary });
+  }
+  if (isBad) failService(change, known, instances, summary);
+  else if (isRepaired) end(change, known, momentOf(change), 'passing', summary);
+  else pause(change, known, 'pending', momentOf(change));
+}
+
+/**
+ * Prevents a false recovery. An instance is in service discovery as long as it has no checks, so each run of a crash loop looks healthy
+ * for a moment. If the service has enough instances only because of such a new instance, this function pauses the problem for 3 s.
+ * Returns true while that wait lasts.
+ */
+function waitForChecks(change: ProblemChange, known: ProblemRow, instances: Instances): boolean {
+  const { state, catalog, index } = change;
+  const unchecked = [...instances.up].filter(
+    ({ row }) => catalog.checksOfService(row.node, row.id).length === 0,
+  );
+  if (instances.up.size - unchecked.length >= neededOf(instances)) return false;
+  if (isWaitingForChecks(known)) return state.clusterMs < known.expiresClusterMs!;
+  if (!unchecked.some(({ row }) => row.createIndex === index)) return false;
+  put(change, {
+    ...counted(known, state.clusterMs),
+    paused: 'pending',
+    expiresClusterMs: state.clusterMs + checksFollowMs,
+  });
+  return true;
+}
+
+/** Whether `waitForChecks` has paused this problem. When the wait expires, `updateService` has to decide whether the service has recovered. */
+export function isWaitingForChecks({ subject, paused, expiresClusterMs }: ProblemRow): boolean {
+  return subject.node === '' && paused === 'pending' && expiresClusterMs !== null;
+}
+
+/** Records that the service has too few instances, with the checks and nodes that are the cause. */
+function failService(
+  change: ProblemChange,
+  known: ProblemRow | undefined,
+  instances: Instances,
+  summary: string,
+): void {
+  const down = firstOf(instances.down);
+  const blockers = [...new Set(down.flatMap(({ blockers }) => blockers))].slice(0, causesMax);
+  const onMissingHosts = instances.missing.slice(0, instances.missing.length - instances.removed);
+  const missingNodes = [...new Set(onMissingHosts.map(({ node }) => node))].slice(0, causesMax);
+  const causes = [...blockers, ...missingNodes.map((node) => ({ node, id: serfHealth }))].flatMap(
+    (check) => problemOf(change, check)?.key ?? [],
+  );
+  const texts = [...blockers.map(causeText), ...missingNodes.map((node) => `The node ${node} is missing.`)];
+  const lines = [summary, ...texts.slice(0, namedCausesMax)];
+  const first = down[0] ?? firstOf([...instances.up, ...instances.maintenance])[0];
+  const subject = {
+    ...(first === undefined ? instances.missing[0]!.subject : serviceSubject(change, first.row)),
+    nodes: nodesOf(instances, instances.missing),
+  };
+  if (instances.removed > 0) {
+    const removed = change.state.removedInstances.get(subject.serviceName)!;
+    // Keep the problems of the deregistered instances as causes. A silence or a failed dependency that
+    // suppressed those problems then still suppresses the notification about the service.
+    causes.push(...removed.causes.filter((key) => !causes.includes(key)));
+    lines.push(
+      `The instance on ${removed.node} had failed and was deregistered. If it will not return, run \`rollcall retire ${subject.serviceName}\`.`,
+    );
+  }
+  failWithStartPeriod(change, known, instances, {
+    subject,
+    status: 'critical',
+    output: lines.join('\n'),
+    causes,
+    instances:
+      (known?.ended === null && known.instances) ||
+      instances.up.size + instances.down.size + instances.maintenance.size,
+  });
+}
+
+/**
+ * Retires a service, as `rollcall retire` does: its failed instances that were deregistered no longer count
+ * as failed. If the service has no other instances, this ends its problem and its down time. Returns false if
+ * the service has no such deregistered instances.
+ */
+export function retireService(change: ProblemChange, name: string, cause: 'operator' | 'overflow'): boolean {
+  if (!change.state.removedInstances.delete(name)) return false;
+  change.emit({ Kind: 'service.retired', Service: name, ServiceName: name, Cause: cause });
+  updateService(change, name);
+  return true;
+}
+
+/** One sentence about a check that keeps an instance out of service discovery. */
+function causeText({ node, id, name, status, serviceId }: CheckRow): string {
+  if (id === serfHealth) return `The node ${node} has failed.`;
+  const text = `The check "${shownCheckName(name) || id}" on ${node} ${status === 'pending' ? 'has no result yet' : `is ${status}`}.`;
+  return serviceId === '' ? `${text} If it should only notify, give it affects_discovery: false.` : text;
+}
+
+/**
+ * Returns the sorted names of the nodes on which a service has instances. A route such as `node:
+ * "!staging-*"` needs these names to exclude the service. Returns an empty list if the service has more than
+ * 100 instances.
+ */
+export function nodesOf(
+  { up, down, maintenance }: ServiceInstances,
+  missing: readonly MissingInstance[],
+): string[] {
+  if (up.size + down.size + maintenance.size + missing.length > nodesMax) return [];
+  const rows = [...up, ...down, ...maintenance].map(({ row }) => row);
+  return [...new Set([...rows, ...missing].map(({ node }) => node))].sort();
+}
+
+/**
+ * Returns the first 100 instances in the order of node and id, so that every server lists the same instances
+ * as the causes of a problem. Sorting thousands of instances at every change during a large outage would be
+ * too slow, so the working list is sorted and cut to 100 whenever it reaches 200 entries.
+ */
+function firstOf(instances: Iterable<Instance>): Instance[] {
+  let first: Instance[] = [];
+  let last: Instance | undefined;
+  for (const instance of instances) {
+    if (last !== undefined && byPlace(last, instance) < 0) continue;
+    if (first.push(instance) < 2 * causesMax) continue;
+    first = first.sort(byPlace).slice(0, causesMax);
+    last = first.at(-1);
+  }
+  return first.sort(byPlace).slice(0, causesMax);
+}
+
+/** Orders instances by node and id. */
+export function byPlace({ row: a }: Instance, { row: b }: Instance): number {
+  return (a.node === b.node ? a.id < b.id : a.node < b.node) ? -1 : 1;
+}

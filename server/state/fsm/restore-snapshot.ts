@@ -1,0 +1,112 @@
+/**
+ * Validates a snapshot that an operator restores, and merges it into all tables. `restore-table.ts` collects the
+ * snapshot's chunks from the Raft log.
+ */
+
+import { z } from 'zod';
+import { decode } from '../../../proto/encoding/codec.ts';
+import { ExpectedError } from '../../../proto/errors.ts';
+import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
+import type { Change } from './change.ts';
+import type { StateRecord } from './core-state.ts';
+import { afterLostHistory } from './offset-gaps.ts';
+import { hasDepthAtMost } from './plain-data.ts';
+import { formatProblem, recordKinds } from './snapshot.ts';
+import { type State, tables } from './state.ts';
+import { count } from './table.ts';
+import { boundedStep } from './tables/clock.ts';
+import { skipLostHistory } from './tables/skipped-indexes.ts';
+
+/**
+ * Merges the `saved` state into all tables, and wakes all blocking queries. No events are emitted for the changed rows.
+ * Instead the event log skips at least one offset, which tells subscribers to read the catalog again.
+ */
+export function restoreSnapshot(change: Change<State>, saved: State): void {
+  const { state } = change;
+  const isSameLog = saved.events.logId === state.events.logId;
+  if (isSameLog) state.clusterMs = Math.max(state.clusterMs, saved.clusterMs);
+  const shiftMs = isSameLog ? 0 : state.clusterMs - saved.clusterMs;
+  const context = { isSameLog, shiftMs, catalogBefore: state.catalog, offsetBefore: state.events.last };
+  const reason = 'a snapshot was restored: read the catalog again';
+  const isOwnPast = isSameLog && saved.index <= state.index && saved.events.last <= state.events.last;
+  if (isOwnPast) change.skip(state.events.last + 1, reason);
+  else {
+    // The cluster that wrote the snapshot went on after it. Its offsets and fencing tokens must not be used again.
+    const last = Math.max(state.events.last, saved.events.last);
+    skipLostHistory(change, afterLostHistory(last, Math.max(change.wallMs, saved.events.wallMs)), reason);
+  }
+  // The times in the snapshot have missed the steps of the clock since it was taken.
+  if (isSameLog && state.clock.steps > saved.clock.steps) {
+    const stepOf = boundedStep(() => Math.round(state.clock.steppedMs - saved.clock.steppedMs));
+    const hasPassed = (wallMs: number) =>
+      saved.clock.steppedToWallMs <= wallMs && wallMs <= saved.events.wallMs;
+    for (const table of tables) table.onClockStep?.(saved, { stepOf, hasPassed });
+  }
+  for (const table of tables) table.restore?.(change, saved, context);
+  state.catalog.indexes.changeAll(change.index);
+}
+
+/**
+ * Whether this snapshot record is used when an operator restores the snapshot. Records that only describe the running
+ * cluster are ignored.
+ */
+export function isRestored([kind]: StateRecord): boolean {
+  const known = recordKinds.get(kind);
+  return known?.table.restore !== null && known?.definition.isRestored !== false;
+}
+
+/**
+ * Decodes and validates one chunk of a snapshot, and returns the records that are to be restored. This happens before
+ * the records enter the Raft log, because every server must be able to apply them. `level` is the cluster's command
+ * level (the version of its set of Raft commands). Throws BAD_REQUEST.
+ */
+export function recordsIn(number: number, bytes: Uint8Array, level: number): StateRecord[] {
+  const records = decode(bytes);
+  if (!Array.isArray(records) || records.length === 0) throw unreadable(number, 'expected a list of records');
+  for (const [at, record] of records.entries()) {
+    const [kind, row] = Array.isArray(record) ? record : [];
+    if ((kind === 'head') !== (number === 1 && at === 0))
+      throw unreadable(number, 'the header must be the first record');
+    if (!hasDepthAtMost(record, recordDepthMax))
+      throw unreadable(number, `a record has more than ${recordDepthMax} levels`);
+    const problem = kind === 'head' ? headProblem(row, level) : rowProblem(kind, row);
+    if (problem !== null) throw unreadable(number, problem.slice(0, 300));
+  }
+  return (records as StateRecord[]).filter(isRestored);
+}
+
+/**
+ * Maximum nesting depth of a record. The schemas do not check unknown keys, whose values could otherwise be too deeply
+ * nested to compare or encode.
+ */
+const recordDepthMax = 32;
+
+/** The event log stores offsets in 48 bits, and the cluster must have room to go on counting from a restored offset or time. */
+const counter = count.max(2 ** 47);
+
+const head = z.object({
+  format: count,
+  index: count,
+  term: count,
+  level: count,
+  clusterMs: counter,
+  events: z.object({ logId: z.string(), first: counter, last: counter, wallMs: z.number() }),
+});
+
+function headProblem(row: unknown, clusterLevel: number): string | null {
+  const { data, error } = parseUntrusted(head, row);
+  if (error !== undefined) return z.prettifyError(error);
+  const tooNew = `a newer version of rollcall saved it (it needs command level ${data.level}, but the cluster uses level ${clusterLevel}): upgrade all servers first, and run \`rollcall operator finalize-upgrade\``;
+  return formatProblem(data.format) ?? (data.level > clusterLevel ? tooNew : null);
+}
+
+function rowProblem(kind: string, row: unknown): string | null {
+  const known = recordKinds.get(kind);
+  if (known === undefined) return `unknown record kind ${JSON.stringify(kind)}`;
+  const { error } = parseUntrusted(known.definition.schema, row);
+  return error === undefined ? null : z.prettifyError(error);
+}
+
+function unreadable(number: number, what: string): ExpectedError {
+  return new ExpectedError('BAD_REQUEST', `piece ${number} of the snapshot cannot be restored: ${what}`);
+}

@@ -1,0 +1,32 @@
+/** Finds the maintenance mode that applies to a node or a service instance. */
+import { nodeMaintenance, serviceMaintenancePrefix } from '../../../../proto/schema/constants.ts';
+import type { Catalog } from '../../catalog/catalog.ts';
+
+interface AbsentNode {
+  readonly maintenance: Readonly<Record<string, string>>;
+}
+
+interface MaintenanceState {
+  readonly catalog: Catalog;
+  readonly absentNodes: ReadonlyMap<string, AbsentNode>;
+}
+
+/**
+ * Returns the reason of the maintenance, or undefined if there is none. `service` is '' for the node itself. Maintenance
+ * remains in effect while the node is shut down.
+ */
+export function maintenanceReason(
+  { catalog, absentNodes }: MaintenanceState,
+  node: string,
+  service: string,
+): string | undefined {
+  const reasonOf = (id: string) => catalog.check(node, id)?.notes ?? absentNodes.get(node)?.maintenance[id];
+  return (
+    reasonOf(nodeMaintenance) ?? (service === '' ? undefined : reasonOf(serviceMaintenancePrefix + service))
+  );
+}
+
+/** Whether a host that is expected back is in maintenance, or its service instance with this id is. */
+export function isAbsentInMaintenance({ maintenance }: AbsentNode, service: string): boolean {
+  return nodeMaintenance in maintenance || serviceMaintenancePrefix + service in maintenance;
+}

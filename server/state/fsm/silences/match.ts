@@ -1,0 +1,127 @@
+/** Which silence applies to an alert at a given time. */
+
+import { ownValue } from '../../../../proto/encoding/type-guards.ts';
+import { clockSetMs, serfHealth } from '../../../../proto/schema/constants.ts';
+import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
+import type { Silence, SilenceMatch, SilenceStatus } from '../../../../proto/schema/rpc/silences.ts';
+import { type NextTime, parseCron } from '../../../../proto/text/cron.ts';
+import { matchesGlob } from '../../../../proto/text/glob.ts';
+import { checkPattern, namesForPatterns } from '../../../../proto/text/plain-words.ts';
+
+/** The properties of a node or check against which a silence's patterns are matched. Names that do not apply are ''. */
+export type Subject = Omit<ProblemSubject, 'datacenter' | 'meta' | 'nodes'>;
+
+/** Whether the silence is for this subject, at whatever time. */
+export function covers({ host, match }: Silence, subject: Subject): boolean {
+  return (host === undefined || host === subject.node) && matchesSubject(match, subject);
+}
+
+export function matchesSubject(match: SilenceMatch, subject: Subject): boolean {
+  return (
+    matchesOne(match.node, [subject.node]) &&
+    matchesOne(match.service, [subject.service, subject.serviceName]) &&
+    matchesCheck(match.check, subject) &&
+    matchesOne(match.tag, subject.tags) &&
+    Object.entries(match.labels).every(([name, pattern]) =>
+      matchesOne(pattern, [ownValue(subject.labels, name) ?? '']),
+    )
+  );
+}
+
+/** A failed host has no check in its subject. It matches only the whole name of its built-in check, and no wildcard. */
+function matchesCheck(given: string, { check, checkName, service, serviceName }: Subject): boolean {
+  if (given === '') return true;
+  const pattern = checkPattern(given);
+  if (pattern === serfHealth && check === '') return service === '' && serviceName === '';
+  return matchesOne(pattern, namesForPatterns({ check, checkName, serviceName }));
+}
+
+/**
+ * Whether the pattern matches any of the names. An empty pattern matches everything. Any other pattern, even `*`, needs
+ * a name that is not empty.
+ */
+function matchesOne(pattern: string, names: readonly string[]): boolean {
+  return pattern === '' || names.some((name) => name !== '' && matchesGlob(pattern, name));
+}
+
+/**
+ * Returns when the silence ends, in Unix milliseconds, if it is active at `nowWallMs`; otherwise null. A stop of all servers
+ * does not count toward the silence while the length of that stop is unconfirmed (`../unconfirmed-stop.ts`).
+ */
+export function activeUntil(silence: Silence, nowWallMs: number): number | null {
+  const { bootStop } = silence;
+  const endWallMs = scheduledUntil(silence, nowWallMs);
+  if (bootStop === undefined || nowWallMs >= bootStop.untilWallMs + clockSetMs) return endWallMs;
+  const leftMs = (scheduledUntil(silence, bootStop.fromWallMs) ?? -Infinity) - bootStop.fromWallMs;
+  const heldWallMs = bootStop.untilWallMs + Math.min(leftMs, clockSetMs);
+  return heldWallMs > (endWallMs ?? nowWallMs) ? heldWallMs : endWallMs;
+}
+
+function scheduledUntil(silence: Silence, nowWallMs: number): number | null {
+  const { startWallMs, durationMs, recurring } = silence;
+  if (nowWallMs < startWallMs) return null;
+  if (recurring === null) return nowWallMs < startWallMs + durationMs ? startWallMs + durationMs : null;
+  // Find the first occurrence of the recurring silence that has not ended yet. Only that one can be active now.
+  const begunWallMs = nextOf(silence)(Math.max(startWallMs - 1_000, nowWallMs - durationMs));
+  if (begunWallMs === null || begunWallMs > nowWallMs || begunWallMs >= (recurring.endWallMs ?? Infinity))
+    return null;
+  return begunWallMs + durationMs;
+}
+
+export function statusOf(silence: Silence, nowWallMs: number): SilenceStatus {
+  return {
+    ...silence,
+    activeUntilWallMs: activeUntil(silence, nowWallMs),
+    nextWallMs: nextStart(silence, nowWallMs),
+  };
+}
+
+function nextStart(silence: Silence, nowWallMs: number): number | null {
+  const { startWallMs, recurring } = silence;
+  if (recurring === null) return startWallMs > nowWallMs ? startWallMs : null;
+  const next = nextOf(silence)(Math.max(startWallMs - 1_000, nowWallMs));
+  return next !== null && next < (recurring.endWallMs ?? Infinity) ? next : null;
+}
+
+/**
+ * Caches which recurring silences are active. The cron expressions are evaluated again only when a silence begins or
+ * ends.
+ */
+export class RecurringSilences {
+  #known: ReadonlyMap<string, Silence> | null = null;
+  #fromWallMs = 0;
+  #untilWallMs = 0;
+  #ids: readonly string[] = [];
+
+  /**
+   * Returns the ids of the recurring silences that are active at `nowWallMs`. When the silences change, the caller must
+   * pass a new map, or the cache is not refreshed.
+   */
+  at(silences: ReadonlyMap<string, Silence>, nowWallMs: number): readonly string[] {
+    if (silences !== this.#known || nowWallMs < this.#fromWallMs || nowWallMs >= this.#untilWallMs) {
+      const recurring = [...silences.values()].filter((silence) => silence.recurring !== null);
+      const all = recurring.map((silence) => statusOf(silence, nowWallMs));
+      this.#known = silences;
+      this.#fromWallMs = nowWallMs;
+      this.#untilWallMs = Math.min(
+        ...all.map(({ activeUntilWallMs, nextWallMs }) => activeUntilWallMs ?? nextWallMs ?? Infinity),
+      );
+      this.#ids = all.filter(({ activeUntilWallMs }) => activeUntilWallMs !== null).map(({ id }) => id);
+    }
+    return this.#ids;
+  }
+}
+
+const never: NextTime = () => null;
+/** Cache of the parsed cron expressions, because parsing one takes much longer than evaluating it. */
+const schedules = new WeakMap<Silence, NextTime>();
+
+function nextOf(silence: Silence): NextTime {
+  let next = schedules.get(silence);
+  if (next === undefined) {
+    const parsed = parseCron(silence.recurring?.cron ?? '', silence.recurring?.timezone ?? '');
+    next = parsed.ok ? parsed.next : never;
+    schedules.set(silence, next);
+  }
+  return next;
+}

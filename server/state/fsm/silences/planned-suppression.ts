@@ -1,0 +1,133 @@
+/**
+ * Decides whether maintenance or a silence applies to a failure. This determines both the `Suppressed` field of events
+ * and whether the failure is notified.
+ */
+import { labelsOf } from '../../../../proto/schema/check-labels.ts';
+import type { HealthEvent } from '../../../../proto/schema/event.ts';
+import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
+import type { Silence } from '../../../../proto/schema/rpc/silences.ts';
+import type { State } from '../state.ts';
+import { maintenanceReason } from './maintenance.ts';
+import { activeUntil, covers, type Subject } from './match.ts';
+
+export interface PlannedSuppression {
+  readonly kind: 'silence' | 'maintenance';
+  readonly reason: string;
+  /** End of the silence in Unix milliseconds; not set for maintenance. */
+  readonly untilWallMs?: number;
+}
+
+/**
+ * Identifies a node or a check; `name` is the check's name. The optional fields serve as a fallback if the catalog no
+ * longer contains the node or service.
+ */
+export type Named = Pick<Subject, 'node' | 'service' | 'check' | 'labels'> &
+  Partial<Pick<Subject, 'serviceName' | 'tags'>> & { readonly name: string; readonly datacenter?: string };
+
+export function namedOf(subject: ProblemSubject): Named {
+  const { node, service, serviceName, tags, check, checkName: name, labels, datacenter } = subject;
+  return { node, service, serviceName, tags, check, name, labels, datacenter };
+}
+
+/**
+ * Returns the maintenance or silence that applies at `nowWallMs` (Unix milliseconds), or null. The state machine must not
+ * call this, because it uses time zone data, which may differ between servers.
+ */
+export function plannedOf(
+  state: Readonly<State>,
+  alert: Named,
+  nowWallMs: number,
+): PlannedSuppression | null {
+  return maintenanceOf(state, alert) ?? silenceOf(state, alert, (silence) => activeUntil(silence, nowWallMs));
+}
+
+/** Whether only a silence that the host has added itself applies at `nowWallMs`. Like `plannedOf`, not for the state machine. */
+export function isSilencedByHost(state: Readonly<State>, alert: Named, nowWallMs: number): boolean {
+  const has = (isOfHost: boolean) =>
+    silenceOf(state, alert, (silence) =>
+      (silence.host !== undefined) === isOfHost ? activeUntil(silence, nowWallMs) : null,
+    ) !== null;
+  return has(true) && !has(false) && maintenanceOf(state, alert) === null;
+}
+
+const hostsBySilences = new WeakMap<State['silences'], ReadonlySet<string>>();
+
+/** Returns the hosts with a silence of their own, active or not. It is cached, because it is needed for each instance of a failed parent. */
+export function silencedHosts({ silences }: Readonly<State>): ReadonlySet<string> {
+  if (!hostsBySilences.has(silences))
+    hostsBySilences.set(silences, new Set([...silences.values()].flatMap(({ host }) => host ?? [])));
+  return hostsBySilences.get(silences)!;
+}
+
+/** Returns the maintenance mode that applies to the node or service, or null. */
+export function maintenanceOf(state: Readonly<State>, { node, service }: Named): PlannedSuppression | null {
+  const reason = maintenanceReason(state, node, service);
+  return reason === undefined ? null : { kind: 'maintenance', reason };
+}
+
+/**
+ * Returns the active silence that matches the alert; if there are several, the one that ends last. `endOf` returns the
+ * end of an active silence in Unix milliseconds, and null for an inactive one.
+ */
+function silenceOf(
+  state: Readonly<State>,
+  alert: Named,
+  endOf: (silence: Silence) => number | null,
+): PlannedSuppression | null {
+  let found: PlannedSuppression | null = null;
+  let untilWallMs = 0;
+  const subject = state.silences.size === 0 ? null : subjectOf(state, alert);
+  for (const silence of subject === null ? [] : state.silences.values()) {
+    // Match the patterns first, because computing the times of a recurring silence is slower.
+    const endWallMs = covers(silence, subject!) ? (endOf(silence) ?? 0) : 0;
+    if (endWallMs <= untilWallMs) continue;
+    untilWallMs = endWallMs;
+    // A host can state any name as the author.
+    const by = silence.host === undefined ? silence.by : `${silence.by} on ${silence.host}`;
+    found = { kind: 'silence', reason: `${silence.reason} (${by})`, untilWallMs };
+  }
+  return found;
+}
+
+/**
+ * Returns the text for the `Suppressed` field of a failure event, or null if no maintenance or silence applies. The
+ * state machine calls this function, so it must not evaluate schedules with time zone data, which may differ between
+ * servers. Instead, the leader passes the ids of the active recurring silences in `recurring`.
+ */
+export function markOf(
+  state: Readonly<State>,
+  event: HealthEvent,
+  nowWallMs: number,
+  recurring: readonly string[],
+): string | null {
+  if (!isFailure(event)) return null;
+  const { Node: node, Service: service, Check: check } = event;
+  const row = state.catalog.check(node, check);
+  const alert = { node, service, check, name: row?.name ?? '', labels: labelsOf(row) };
+  const endOf = (silence: Silence) => {
+    if (silence.recurring === null) return activeUntil(silence, nowWallMs);
+    return recurring.includes(silence.id) ? Number.POSITIVE_INFINITY : null;
+  };
+  const found = maintenanceOf(state, alert) ?? silenceOf(state, alert, endOf);
+  return found && `${found.kind}: ${found.reason}`;
+}
+
+export function subjectOf({ catalog }: Readonly<State>, alert: Named): Subject {
+  const service = alert.service === '' ? undefined : catalog.service(alert.node, alert.service);
+  return {
+    node: alert.node,
+    service: alert.service,
+    serviceName: service?.name ?? alert.serviceName ?? '',
+    check: alert.check,
+    checkName: alert.name,
+    tags: service?.tags ?? alert.tags ?? [],
+    labels: { datacenter: catalog.node(alert.node)?.datacenter ?? alert.datacenter ?? '', ...alert.labels },
+  };
+}
+
+const failing: ReadonlySet<string> = new Set(['warning', 'critical', 'stale']);
+
+function isFailure({ Kind, To }: HealthEvent): boolean {
+  if (Kind === 'node.failed' || Kind === 'node.missing') return true;
+  return (Kind.startsWith('check.') || Kind === 'service.changed') && failing.has(To);
+}

@@ -1,0 +1,141 @@
+/**
+ * The state machine's table for silences. A silence that has ended is deleted only when the table is full and a new
+ * silence needs the room.
+ */
+
+import { z } from 'zod';
+import { boundedName } from '../../../../proto/schema/bounded.ts';
+import {
+  type BootStop,
+  hostSilenceLimits,
+  type Silence,
+  silence,
+  silenceDraft,
+} from '../../../../proto/schema/rpc/silences.ts';
+import type { Change } from '../change.ts';
+import { type ApplyResult, reject, unchanged } from '../outcome.ts';
+import { sharedLimits, tooMany } from '../shared-limits.ts';
+import { type CommandTime, defineTable } from '../table.ts';
+
+export interface SilencesState {
+  /** The silences by id, oldest first. Commands replace the whole map instead of modifying it. */
+  silences: Map<string, Silence>;
+}
+
+/** In both commands, `host` is set if the caller may change only the silences of that host. */
+const silencePutBody = z.object({ silence: silenceDraft, host: silence.shape.host });
+const silenceRemoveBody = z.object({ id: boundedName, host: silence.shape.host });
+
+export const silencesTable = defineTable({
+  name: 'silences',
+  empty: (): SilencesState => ({ silences: new Map() }),
+  records: {
+    silence: {
+      schema: silence,
+      save: ({ silences }) => silences.values(),
+      load: ({ silences }, row) => silences.set(row.id, row),
+    },
+  },
+  /** Adds the snapshot's silences. If both have a silence with the same id, the current silence is kept. */
+  restore({ state }, saved) {
+    state.silences = new Map([...saved.silences, ...state.silences]);
+  },
+  /** Moves the start of each silence that has begun, so that it keeps its remaining time. A later start stays a time of day. */
+  onClockStep(state, { stepOf, hasPassed }) {
+    const moved = (row: Silence): Silence =>
+      row.isElapsed || (row.recurring === null && hasPassed(row.startWallMs))
+        ? { ...row, isElapsed: true, startWallMs: row.startWallMs + stepOf(row.startWallMs) }
+        : row;
+    state.silences = new Map(Array.from(state.silences, ([id, row]) => [id, moved(row)]));
+  },
+  commands: {
+    'silence.put': {
+      level: 1,
+      version: 1,
+      schema: silencePutBody,
+      refusal: putRefusal,
+      apply: applySilencePut,
+    },
+    'silence.remove': { level: 1, version: 1, schema: silenceRemoveBody, apply: applySilenceRemove },
+  },
+});
+
+/** Gives each silence the stop that `activeUntil` must leave out, or removes that stop from the silences. */
+export function setBootStop(state: SilencesState, bootStop: BootStop | null): void {
+  const updated = ({ bootStop: _, ...row }: Silence) => (bootStop === null ? row : { ...row, bootStop });
+  state.silences = new Map(Array.from(state.silences, ([id, row]) => [id, updated(row)]));
+}
+
+/** Removes the silences that a host has added, so that they do not apply to the next host with that name. */
+export function removeSilencesOfHost(change: Change<SilencesState>, host: string): void {
+  const kept = [...change.state.silences].filter(([, row]) => row.host !== host);
+  if (kept.length === change.state.silences.size) return;
+  change.state.silences = new Map(kept);
+  change.markChanged('silences');
+}
+
+type PutBody = z.infer<typeof silencePutBody>;
+
+/**
+ * Returns the id of the ended silence that must make room for this silence, null if there is room, or the error. The silences of
+ * hosts have their own limits, so that hosts cannot keep an operator from adding a silence.
+ */
+function roomFor({ silences }: SilencesState, { silence: { id }, host }: PutBody, wallMs: number) {
+  const before = silences.get(id);
+  if (before !== undefined && before.host === host) return { endedId: null };
+  if (before !== undefined) return reject('BAD_REQUEST', `another silence has the id "${id}"`);
+  const ofKind = [...silences.values()].filter((each) => (each.host === undefined) === (host === undefined));
+  const own = ofKind.filter((each) => each.host === host);
+  const isHostFull = host !== undefined && own.length >= hostSilenceLimits.count;
+  if (!isHostFull && ofKind.length < sharedLimits.silences.max) return { endedId: null };
+  const ended = (isHostFull ? own : ofKind).find((each) => lastEnd(each) <= wallMs);
+  if (ended !== undefined) return { endedId: ended.id };
+  if (host === undefined) return tooMany(sharedLimits.silences);
+  return reject(
+    'BAD_REQUEST',
+    isHostFull
+      ? `${host} already has ${own.length} silences of its own: remove one with \`rollcall silence remove\``
+      : `hosts already have ${ofKind.length} silences of their own: on a server, add one silence for many hosts`,
+  );
+}
+
+function putRefusal(state: SilencesState, body: PutBody, { wallMs }: CommandTime) {
+  const room = roomFor(state, body, wallMs);
+  return 'error' in room ? room : null;
+}
+
+/** Adds a silence, or replaces the one with this id. */
+function applySilencePut(change: Change<SilencesState>, body: PutBody): ApplyResult {
+  const { silence, host } = body;
+  const room = roomFor(change.state, body, change.wallMs);
+  if ('error' in room) return room;
+  const silences = new Map(change.state.silences);
+  if (room.endedId !== null) silences.delete(room.endedId);
+  silences.set(silence.id, {
+    ...silence,
+    ...(host !== undefined && { host }),
+    startWallMs: silence.startWallMs ?? Math.floor(change.wallMs),
+    ...(silence.startWallMs === null && { isElapsed: true }),
+  });
+  change.state.silences = silences;
+  return {};
+}
+
+function applySilenceRemove(
+  change: Change<SilencesState>,
+  { id, host }: z.infer<typeof silenceRemoveBody>,
+): ApplyResult {
+  const silences = new Map(change.state.silences);
+  if (host !== undefined && silences.get(id)?.host !== host) return unchanged;
+  if (!silences.delete(id)) return unchanged;
+  change.state.silences = silences;
+  return {};
+}
+
+/**
+ * Returns the latest time at which the silence can end. It does not evaluate the cron expression, because servers with
+ * different time zone data would then delete different silences.
+ */
+export function lastEnd({ startWallMs, durationMs, recurring }: Silence): number {
+  return (recurring === null ? startWallMs : (recurring.endWallMs ?? Number.POSITIVE_INFINITY)) + durationMs;
+}

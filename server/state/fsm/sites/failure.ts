@@ -1,0 +1,102 @@
+/**
+ * The commands with which the leader logs that remote hosts have failed together with their link, and that such a host is a problem of its
+ * own after all. `server/leader/liveness/remote/links.ts` decides when.
+ */
+import { z } from 'zod';
+import { boundedName } from '../../../../proto/schema/bounded.ts';
+import { isRemoteHost, isSite, type NodeRow, type RemoteRow } from '../../../../proto/schema/catalog.ts';
+import { isExpectedToAnswer } from '../../catalog/site-counts.ts';
+import { applyNodeFailed, nodeFailedBody } from '../catalog/gossip-status.ts';
+import { failureFields } from '../catalog/node-event-fields.ts';
+import type { NodeExitsState } from '../catalog/node-exits.ts';
+import type { Change } from '../change.ts';
+import { type ApplyResult, unchanged } from '../outcome.ts';
+import { nodeDependenciesKey } from '../problems/dependencies.ts';
+import { commandList, count, eventEvidence } from '../table.ts';
+import { putFailedWith, putSite, type SiteChange } from './rows.ts';
+import { hostsOfSite, missedRecovery } from './state.ts';
+import { siteFailureText } from './texts.ts';
+
+export const linkFailedBody = z.object({
+  /** Whose link has failed: that of each host's site, or that of the servers. */
+  link: z.enum(['site', 'servers']),
+  /** Hosts that are alive, or have failed with a link before. */
+  hosts: commandList(nodeFailedBody),
+});
+type LinkFailedBody = z.infer<typeof linkFailedBody>;
+
+/** Fails the site of each host, and then the host. Hosts and sites that have failed by themselves stay as they are. */
+export function applyLinkFailed(change: SiteChange, { link, hosts }: LinkFailedBody): ApplyResult {
+  const { catalog, state } = change;
+  for (const failure of hosts) {
+    const row = catalog.node(failure.node);
+    if (!isRemoteHost(row) || row.life !== failure.life || !isExpectedToAnswer(row)) continue;
+    if (link === 'servers' && !state.remoteOutage?.isOpen)
+      state.remoteOutage = { isOpen: true, changedClusterMs: state.clusterMs };
+    const site = catalog.node(row.remote.site);
+    if (isSite(site)) failSite(change, site, link, failure.evidence);
+    applyNodeFailed(change, failure);
+    if (isSite(site) || link === 'servers') putFailedWith(change, catalog.node(row.name)!, link);
+    if (row.state === 'failed' && row.failedWith !== link) emitEvidence(change, row, failure.evidence);
+  }
+  return {};
+}
+
+function failSite(change: SiteChange, site: NodeRow, link: LinkFailedBody['link'], evidence: unknown): void {
+  const { catalog, state } = change;
+  const { name, life } = site;
+  const failedWith = link === 'servers' ? link : undefined;
+  // A failed site changes only if the servers are reachable again, and the site is not.
+  if (site.state === 'failed' && (link === 'servers' || site.failedWith === undefined)) return;
+  const hosts = hostsOfSite(catalog, name).filter(isExpectedToAnswer);
+  const { ReachedInSite: _, ...ofHost } = failureFields(evidence, true).Evidence;
+  const Evidence = { ...ofHost, Address: name };
+  const fields = { Node: name, Output: siteFailureText(name, hosts, link), Evidence, Life: life };
+  const known = state.siteFailures.get(name);
+  if (site.state === 'failed') {
+    putSite(change, site);
+    change.emit({ Kind: 'node.evidence', ...fields, Ref: known?.offset ?? 0 });
+    return;
+  }
+  const dependencies = sharedDependencies(hosts);
+  const meta = { site: name, ...(dependencies !== '' && { [nodeDependenciesKey]: dependencies }) };
+  putSite(change, { ...site, state: 'failed', meta }, failedWith);
+  const offset = change.emit({ Kind: 'node.failed', From: 'alive', To: 'failed', Cause: 'probe', ...fields });
+  const missed = missedRecovery(state, name);
+  state.siteFailures.set(name, {
+    // If the problem of the last failure is still open, it continues.
+    offset: known?.returns ? known.offset : offset,
+    changedClusterMs: state.clusterMs,
+    returns: null,
+    ...(missed && { missed }),
+    ...(known?.returns && known.lostChanges && { lostChanges: known.lostChanges }),
+  });
+}
+
+/** A site depends on the nodes on which all its hosts depend. So no host can hide the failure of the others with its own `depends_on`. */
+function sharedDependencies(hosts: readonly RemoteRow[]): string {
+  const namesOf = ({ meta }: RemoteRow) =>
+    new Set((meta?.[nodeDependenciesKey] ?? '').split(',').map((name) => name.trim()));
+  const [first = [], ...others] = hosts.map(namesOf);
+  return [...first].filter((name) => name !== '' && others.every((names) => names.has(name))).join(',');
+}
+
+export const failedAloneBody = z.object({ node: boundedName, life: count, evidence: eventEvidence });
+
+/** Makes a host that has not returned with its link a problem of its own. `evidence` says how many other hosts of its site answer. */
+export function applyFailedAlone(
+  change: Change<NodeExitsState>,
+  { node, life, evidence }: z.infer<typeof failedAloneBody>,
+): ApplyResult {
+  const row = change.catalog.node(node);
+  if (!isRemoteHost(row) || row.life !== life || row.failedWith === undefined) return unchanged;
+  putFailedWith(change, row, undefined);
+  emitEvidence(change, row, evidence);
+  return {};
+}
+
+/** Replaces the explanation of a host that has failed before. */
+function emitEvidence(change: Change<NodeExitsState>, { name, life }: RemoteRow, evidence: unknown): void {
+  const Ref = change.state.nodeExits.get(name)?.offset ?? 0;
+  change.emit({ Kind: 'node.evidence', Node: name, ...failureFields(evidence, true), Ref, Life: life });
+}

@@ -1,0 +1,97 @@
+/**
+ * Turns what the leader announces into `problem.*` and `alert.*` events, and remembers which of them are open. Nothing is decided here: see
+ * `server/notify/subscribers/`. An announcement states how a problem is now, so repeating it writes no second event.
+ */
+import { earlierStatesMax } from '../../../../proto/schema/constants.ts';
+import type { EventDraft, HealthEvent, ProblemEvidence } from '../../../../proto/schema/event.ts';
+import type { Change } from '../change.ts';
+import type { SkippedIndexesState } from './skipped-indexes.ts';
+
+export interface Announcement extends Pick<EventDraft, 'Output' | 'ObservedAt'> {
+  /** `problem ID` or `alert ID`. The first word is also that of the kinds of the events. */
+  readonly name: string;
+  /** What has failed. Null for the end of a problem that the servers no longer store. */
+  readonly subject:
+    | (Pick<EventDraft, 'Node' | 'Service' | 'ServiceName' | 'Check'> & { Evidence: ProblemEvidence })
+    | null;
+  /** The severity, or `passing` for the end. */
+  readonly To: 'warning' | 'critical' | 'passing';
+  readonly Suppressed: string;
+}
+
+export interface AnnouncementsState {
+  /**
+   * The first event of everything that subscribers know as open, by `Announcement.name`, oldest first. `To`, `Output` and `Suppressed`
+   * are those of the newest change.
+   */
+  announced: Map<string, HealthEvent>;
+}
+
+/** Writes the events that bring subscribers from what they know to what `announcement` says. */
+export function announce(
+  change: Change<AnnouncementsState & SkippedIndexesState>,
+  announcement: Announcement,
+): void {
+  const { name, subject, To, Output, Suppressed, ObservedAt } = announcement;
+  const { announced } = change.state;
+  const emit = (
+    step: string,
+    { Node, Service, ServiceName, Check, Evidence }: NonNullable<Announcement['subject']> | HealthEvent,
+    fields: Partial<EventDraft>,
+  ) => {
+    const Kind = `${name.slice(0, name.indexOf(' '))}.${step}` as EventDraft['Kind'];
+    const Life = change.catalog.node(Node)?.life ?? 0;
+    change.emit({
+      Kind,
+      Node,
+      Service,
+      ServiceName,
+      Check,
+      Evidence,
+      Life,
+      ObservedAt,
+      To,
+      Output,
+      Suppressed,
+      ...fields,
+    });
+    change.markChanged('problems');
+  };
+  const known = announced.get(name);
+  if (known !== undefined) {
+    // Later events have the names of the first, even if a restarted check has a new id by now, so that a filter selects all of them.
+    const followUp = { From: known.To, Ref: known.Offset };
+    const end = endOf(known, announcement, change.state.lostHistory.offset);
+    if (end === null) {
+      if (To === known.To && Suppressed === known.Suppressed) return;
+      const Evidence = withEarlierState(known);
+      emit('changed', known, { ...followUp, Evidence, ObservedAt: '' });
+      announced.set(name, { ...known, To, Output, Suppressed, Evidence });
+      return;
+    }
+    emit('resolved', known, { ...followUp, To: 'passing', Output: end, Suppressed: known.Suppressed });
+    announced.delete(name);
+  }
+  if (To === 'passing' || subject === null) return;
+  emit('opened', subject, {});
+  announced.set(name, change.events.at(-1)!);
+}
+
+/** Returns the `Output` with which the events of `known` end, or null if they continue. */
+function endOf(known: HealthEvent, { subject, To, Output }: Announcement, lostOffset: number): string | null {
+  // The id of a check can be used again for another service, whose output the readers of the first service may not see.
+  if (subject !== null && subject.ServiceName !== known.ServiceName)
+    return 'The check now belongs to another service.';
+  if (To === 'passing') return Output;
+  // Subscribers may have got the end already, in an event that was lost. So the failure needs a new beginning.
+  return known.Offset <= lostOffset
+    ? 'The servers have lost events. This failure still exists, and the next event opens it again.'
+    : null;
+}
+
+/** Adds the state of this event to `Evidence.Earlier`, from which `proto/filter/problem-ends.ts` tells who needs the end. */
+function withEarlierState({ Evidence, To, Suppressed = '' }: HealthEvent): ProblemEvidence {
+  const evidence = Evidence as ProblemEvidence;
+  const others = (evidence.Earlier ?? []).filter((each) => each.To !== To || each.Suppressed !== Suppressed);
+  return { ...evidence, Earlier: [...others, { To, Suppressed }].slice(-earlierStatesMax) };
+}

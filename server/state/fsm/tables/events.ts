@@ -1,0 +1,47 @@
+/**
+ * Commands that trim the event log or skip offsets. This table has no state of its own: the offsets are in `StateHead`,
+ * because every table can emit events.
+ */
+
+import { z } from 'zod';
+import { shortenedText } from '../../../../proto/schema/bounded.ts';
+import type { Change } from '../change.ts';
+import { nextOffsetAfterGap } from '../offset-gaps.ts';
+import { type ApplyResult, unchanged } from '../outcome.ts';
+import { count, defineTable } from '../table.ts';
+import { type SkippedIndexesState, skipLostHistory } from './skipped-indexes.ts';
+
+const trimBody = z.object({ firstKept: count });
+const skipBody = z.object({ to: count, reason: shortenedText });
+
+export const eventsTable = defineTable({
+  name: 'events',
+  empty: () => ({}),
+  records: {},
+  restore: null,
+  commands: {
+    'events.trim': { level: 1, version: 1, schema: trimBody, apply: applyTrim },
+    'events.skip': { level: 1, version: 1, schema: skipBody, apply: applySkip },
+  },
+});
+
+/**
+ * Removes the events before `firstKept`. The log's first offset never decreases, and never moves beyond the end of the
+ * log.
+ */
+function applyTrim(change: Change, body: z.infer<typeof trimBody>): ApplyResult {
+  const { events } = change.state;
+  const first = nextOffsetAfterGap(events.gaps, Math.min(body.firstKept, events.last + 1));
+  if (first <= events.first) return unchanged;
+  events.first = first;
+  events.gaps = events.gaps.filter(({ to }) => to >= first);
+  events.hours = events.hours.filter(({ offset }) => offset >= first);
+  change.trimmedTo = first;
+  return {};
+}
+
+/** Skips the offsets and indexes that lost Raft entries may have used: see `recover-quorum.ts` and `lost-history.ts`. */
+function applySkip(change: Change<SkippedIndexesState>, body: z.infer<typeof skipBody>): ApplyResult {
+  if (body.to > change.state.events.last) skipLostHistory(change, body.to, body.reason);
+  return {};
+}

@@ -1,0 +1,65 @@
+/**
+ * Lists all tables of the state machine. The state, the set of commands and the snapshot format are derived from this
+ * list.
+ */
+
+import { aclTable } from '../acl/table.ts';
+import { availabilityTable } from '../availability/table.ts';
+import { maintenanceLimitsTable } from '../catalog/maintenance-limits.ts';
+import { nodeExitsTable } from '../catalog/node-exits.ts';
+import { catalogTable } from '../catalog/table.ts';
+import { enrollmentTable } from '../enrollment/table.ts';
+import { fleetTable } from '../fleet/table.ts';
+import { sessionsTable } from '../kv/sessions-table.ts';
+import { keysTable } from '../kv/table.ts';
+import { acknowledgementsTable } from '../problems/acknowledgements.ts';
+import { problemsTable } from '../problems/table.ts';
+import { restoreTable } from '../restore-table.ts';
+import { silencesTable } from '../silences/table.ts';
+import { sitesTable } from '../sites/table.ts';
+import { autopilotTable } from './autopilot.ts';
+import { clockTable } from './clock.ts';
+import { clusterTable } from './cluster.ts';
+import { cursorsTable } from './cursors.ts';
+import { eventsTable } from './events.ts';
+import { idempotencyTable } from './idempotency.ts';
+import { linkKeyTable } from './link-key.ts';
+import { lostContactTable } from './lost-contact.ts';
+import { notifyTable } from './notify.ts';
+import { outagesTable } from './outages.ts';
+import { serverWarningsTable } from './server-warnings.ts';
+import { skippedIndexesTable } from './skipped-indexes.ts';
+
+/** The tables in the order in which they are saved, restored and told about events. */
+export const tableList = [
+  catalogTable,
+  nodeExitsTable,
+  lostContactTable,
+  // This table adds and removes the rows of sites, so it comes before all other tables that follow the catalog.
+  sitesTable,
+  eventsTable,
+  skippedIndexesTable,
+  cursorsTable,
+  idempotencyTable,
+  clusterTable,
+  clockTable,
+  autopilotTable,
+  aclTable,
+  enrollmentTable,
+  silencesTable,
+  acknowledgementsTable,
+  outagesTable,
+  notifyTable,
+  linkKeyTable,
+  serverWarningsTable,
+  // The sessions table must come before the problems table. Both handle `node.left`, and the sessions table needs
+  // `retiringNodes` (the nodes that are leaving for good) before the problems table removes the node from it.
+  sessionsTable,
+  keysTable,
+  problemsTable,
+  fleetTable,
+  // This table comes after the problems table, which decides whether a removed node is expected back.
+  maintenanceLimitsTable,
+  availabilityTable,
+  restoreTable,
+] as const;

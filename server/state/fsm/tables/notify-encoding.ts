@@ -1,0 +1,103 @@
+/**
+ * The form of the command `notify.save` in the Raft log. Announcements and the members of incidents are lists of values without their
+ * keys, because they are three quarters of the command, and keys take longer to decode than values. Other lists need a new command.
+ */
+import type { ProblemEvidence } from '../../../../proto/schema/event.ts';
+import type { Announcement } from './announcements.ts';
+import type { Incident, Member, RecordBatch } from './notify.ts';
+
+export type PackedBatch = ReturnType<typeof packBatch>;
+export type PackedMember = ReturnType<typeof packMember>;
+
+export function packBatch({ put, announcements }: RecordBatch) {
+  return { put: mapMembers(put, packMember), announcements: announcements.map(packAnnouncement) };
+}
+
+export function unpackBatch({ put, announcements }: PackedBatch): Omit<RecordBatch, 'remove'> {
+  return { put: mapMembers(put, unpackMember), announcements: announcements.map(unpackAnnouncement) };
+}
+
+function mapMembers<From>(
+  records: RecordBatch['put'],
+  convert: (member: From) => unknown,
+): RecordBatch['put'] {
+  return records.map((record) => {
+    const [key, incident] = record as [string, Omit<Incident, 'members'> & { members: Array<From | number> }];
+    if (!key.startsWith('incident/')) return record;
+    const members = incident.members.map((each) => (typeof each === 'number' ? each : convert(each)));
+    return [key, { ...incident, members }];
+  });
+}
+
+function packMember(member: Member) {
+  const { alert } = member;
+  return [
+    [member.key, member.problem, member.severity, member.current, member.isAcknowledged, member.flapping],
+    [member.notifiesEnd, member.changedClusterMs, member.notifiedClusterMs, member.notifiedOffset],
+    [alert.node, alert.service, alert.check, alert.name, alert.status, alert.output],
+    [alert.sinceWallMs, alert.resolvedWallMs, alert.labels, alert.offset],
+    [alert.serviceName, alert.healthyMs, alert.isDurationUncertain, alert.host, member.earlierHealthyMs],
+  ] as const;
+}
+
+function unpackMember([
+  [key, problem, severity, current, isAcknowledged, flapping],
+  [notifiesEnd, changedClusterMs, notifiedClusterMs, notifiedOffset],
+  [node, service, check, name, status, output],
+  [sinceWallMs, resolvedWallMs, labels, offset],
+  [serviceName, healthyMs, isDurationUncertain, host, earlierHealthyMs],
+]: PackedMember): Member {
+  const alert: Member['alert'] = {
+    node,
+    service,
+    check,
+    name,
+    status,
+    output,
+    sinceWallMs,
+    resolvedWallMs,
+    labels,
+    offset,
+  };
+  if (serviceName !== undefined) alert.serviceName = serviceName;
+  if (healthyMs !== undefined) alert.healthyMs = healthyMs;
+  if (isDurationUncertain !== undefined) alert.isDurationUncertain = isDurationUncertain;
+  if (host !== undefined) alert.host = host;
+  const member = {
+    key,
+    problem,
+    alert,
+    severity,
+    current,
+    changedClusterMs,
+    notifiedClusterMs,
+    notifiedOffset,
+    isAcknowledged,
+    flapping,
+    notifiesEnd,
+  };
+  return earlierHealthyMs === undefined ? member : Object.assign(member, { earlierHealthyMs });
+}
+
+function packAnnouncement({ name, subject, To, Output, Suppressed, ObservedAt }: Announcement) {
+  return [name, subject && packSubject(subject), To, Output, Suppressed, ObservedAt] as const;
+}
+
+function unpackAnnouncement(packed: ReturnType<typeof packAnnouncement>): Announcement {
+  const [name, subject, To, Output, Suppressed, ObservedAt] = packed;
+  return { name, subject: subject && unpackSubject(subject), To, Output, Suppressed, ObservedAt };
+}
+
+type Subject = NonNullable<Announcement['subject']>;
+
+function packSubject({ Node, Service, ServiceName, Check, Evidence }: Subject) {
+  const { ID, Kind, Since, Tags, Labels, Services } = Evidence;
+  return [Node, Service, ServiceName, Check, ID, Kind, Since, Tags, Labels, Services] as const;
+}
+
+function unpackSubject(packed: ReturnType<typeof packSubject>): Subject {
+  const [Node, Service, ServiceName, Check, ID, Kind, Since, Tags, Labels, Services] = packed;
+  const Evidence: ProblemEvidence = { ID, Kind, Since, Tags, Labels };
+  if (Services !== undefined) Evidence.Services = Services;
+  return { Node, Service, ServiceName, Check, Evidence };
+}

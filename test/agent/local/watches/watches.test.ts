@@ -1,0 +1,122 @@
+/** A whole agent whose watches run programs and send requests. */
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { AgentHarness } from '../../agent-harness.ts';
+
+/** A handler that writes its index and input to a new file, and a function that reads these files. */
+function recorder(name: string) {
+  const folder = mkdtempSync(join(tmpdir(), 'watch-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  // The file gets its final name when it is complete.
+  const command = `cd ${folder} && f=$(date +%s%N) && { echo "$CONSUL_INDEX"; cat; } >$f.new && mv $f.new $f.${name}`;
+  return {
+    args: JSON.stringify(['/bin/sh', '-c', command]),
+    runs: () =>
+      readdirSync(folder)
+        .filter((file) => file.endsWith(`.${name}`))
+        .sort()
+        .map((file) => {
+          const [index, ...lines] = readFileSync(join(folder, file), 'utf8').split('\n');
+          const text = lines.join('\n');
+          return { index, text, input: JSON.parse(text) };
+        }),
+  };
+}
+
+async function eventually(check: () => void): Promise<void> {
+  await vi.waitFor(check, { timeout: 20_000, interval: 20 });
+}
+
+test('the handler of a watch runs after each change, with the response of the API', async () => {
+  const services = recorder('services');
+  const events = recorder('events');
+  const critical = recorder('critical');
+  const agent = new AgentHarness();
+  const text = `watches:
+  - {type: services, args: ${services.args}}
+  - {type: event, name: deploy, args: ${events.args}}
+  - {type: checks, state: critical, args: ${critical.args}}
+`;
+  agent.write(text);
+  await agent.start();
+  await agent.request('PUT', '/v1/agent/service/register', {
+    Name: 'web',
+    Tags: ['a'],
+    Check: { TTL: '9m' },
+  });
+  await eventually(() => {
+    expect(services.runs().at(-1)).toMatchObject({ input: { web: ['a'] } });
+    expect(critical.runs().at(-1)).toMatchObject({ input: [{ ServiceName: 'web', Status: 'critical' }] });
+  });
+  const { index } = services.runs().at(-1)!;
+  expect(Number(index)).toBeGreaterThan(0);
+
+  await agent.request('PUT', '/v1/event/fire/deploy');
+  await eventually(() => expect(events.runs()).toHaveLength(2));
+  await agent.request('PUT', '/v1/event/fire/other');
+  await agent.request('PUT', '/v1/event/fire/deploy');
+  // Only new events: the first run is at the start of the agent.
+  await eventually(() => {
+    expect(events.runs().map(({ input }) => input.length)).toEqual([0, 1, 1]);
+  });
+
+  agent.write('server: true\n');
+  await agent.agent.reload();
+  const before = services.runs().length;
+  await agent.request('PUT', '/v1/agent/service/deregister/web');
+  await agent.stop();
+  expect(services.runs()).toHaveLength(before);
+});
+
+test('an HTTP handler gets the response and its index', async () => {
+  const bodies: unknown[] = [];
+  const server = createServer(async (request, response) => {
+    const chunks: Buffer[] = [];
+    for await (const chunk of request) chunks.push(chunk as Buffer);
+    const { 'x-consul-index': index, 'x-key': key } = request.headers;
+    bodies.push([
+      request.method,
+      request.url,
+      key,
+      Number(index) > 0,
+      JSON.parse(Buffer.concat(chunks).toString()),
+    ]);
+    response.end();
+  });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  onTestFinished(() => void server.close());
+  const { port } = server.address() as AddressInfo;
+  const agent = new AgentHarness();
+  agent.write(`watches:
+  - type: nodes
+    handler_type: http
+    http_handler_config: {path: "http://127.0.0.1:${port}/hook", header: {x-key: [secret]}}
+`);
+  await agent.start();
+  await eventually(() => {
+    expect(bodies.at(-1)).toMatchObject(['POST', '/hook', 'secret', true, [{ Node: 'web-1' }]]);
+  });
+});
+
+test('watches of keys get null without a key, and exact flags', async () => {
+  const [key, prefix] = [recorder('key'), recorder('prefix')];
+  const agent = new AgentHarness();
+  agent.write(`watches:
+  - {type: key, key: app/a, args: ${key.args}}
+  - {type: keyprefix, prefix: app/, args: ${prefix.args}}
+`);
+  await agent.start();
+  const expectInputs = (inputs: unknown[]) =>
+    eventually(() => expect([key, prefix].map((each) => each.runs().at(-1)?.input)).toMatchObject(inputs));
+  await expectInputs([null, null]);
+  await agent.request('PUT', '/v1/kv/app/a?flags=18446744073709551615', 1);
+  const pair = { Key: 'app/a', Value: 'MQ==', Session: '' };
+  await expectInputs([pair, [pair]]);
+  expect(key.runs().at(-1)!.text).toContain('"Flags":18446744073709551615,');
+  await agent.request('DELETE', '/v1/kv/app/a');
+  await expectInputs([null, null]);
+});

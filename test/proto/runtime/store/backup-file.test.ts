@@ -1,0 +1,15 @@
+import { gzipSync } from 'node:zlib';
+import { packTar } from 'modern-tar';
+import { expect, test } from 'vitest';
+import { unpackBackup } from '../../../../proto/runtime/store/backup-file.ts';
+
+test.each([
+  [1, /format 1.*`rollcall export.*`rollcall kv export/],
+  [5, /format 5.*install rollcall 9.0.0/],
+])('a backup of format %i is refused with advice', async (format, advice) => {
+  const body = Buffer.from(JSON.stringify({ format, version: '9.0.0' }));
+  const tar = await packTar(
+    ['backup.json', 'snapshot.snap'].map((name) => ({ header: { name, size: body.length }, body })),
+  );
+  await expect(unpackBackup(gzipSync(tar))).rejects.toThrow(advice);
+});

@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest';
+import { combineProblems } from '../../../proto/text/problem-summary.ts';
+
+const problem = (ID: string, Kind: string, ...Causes: string[]) => ({
+  ID,
+  Kind,
+  Causes,
+  Severity: 'critical',
+  ServiceName: Kind === 'service' ? ID : '',
+  Expected: false,
+});
+
+const combined = (...problems: ReturnType<typeof problem>[]) =>
+  Object.fromEntries(
+    combineProblems(problems).map((each) => [each.problem.ID, each.related.map(({ ID }) => ID).sort()]),
+  );
+
+const behindSite = [
+  problem('till', 'service', 'till-1', 'till-2'),
+  problem('till-1', 'node', 'lisbon'),
+  problem('till-2', 'node', 'lisbon'),
+  problem('printer', 'check', 'lisbon'),
+];
+
+test('a failed site is one entry with its hosts, its targets and their services', () => {
+  expect(combined(...behindSite, problem('lisbon', 'node'), problem('web-1', 'node'))).toEqual({
+    lisbon: ['printer', 'till', 'till-1', 'till-2'],
+    'web-1': [],
+  });
+});
+
+test('the link of the servers takes over what is behind a site', () => {
+  expect(combined(...behindSite, problem('lisbon', 'node', 'link'), problem('link', 'server'))).toEqual({
+    link: ['lisbon', 'printer', 'till', 'till-1', 'till-2'],
+  });
+});

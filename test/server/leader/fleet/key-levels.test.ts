@@ -1,0 +1,75 @@
+/** Definitions of `rollcall apply` with a key that a later release has added. Here, `udp` and others pose as such keys. */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { admit } from '../../../../agent/local/fleet/admit.ts';
+import {
+  type FleetKind,
+  levelOfDefinition,
+  parseFleetDefinition,
+} from '../../../../proto/schema/definitions/fleet.ts';
+import { keyLevels } from '../../../../proto/schema/definitions/key-levels.ts';
+import { defaultFleetPolicy } from '../../../../proto/schema/fleet-rights.ts';
+import { effectsOf } from '../../../../server/leader/fleet/effects.ts';
+import { planApply } from '../../../../server/leader/fleet/plan.ts';
+import { FsmHarness, identityOf } from '../../fsm-harness.ts';
+import { finish } from './sources.ts';
+
+const added = { 'check.udp': 2, 'check.method=PATCH': 2, 'targets.from.spread': 2 };
+beforeAll(() => void Object.assign(keyLevels, added));
+afterAll(() => {
+  for (const key of Object.keys(added)) delete keyLevels[key];
+});
+
+const udp = { id: 'syslog', udp: 'localhost:514', interval: '10s' };
+const http = { id: 'web', http: 'http://localhost/', interval: '10s' };
+
+/** A cluster at this level with the hosts `old`, whose agent supports level 1, and `new`. */
+function warningsAt(level: number, kind: FleetKind, definition: object): string[] {
+  const harness = new FsmHarness();
+  harness.commit({ kind: 'level.raise', v: 1, level });
+  for (const identity of [identityOf('old'), { ...identityOf('new'), settings: { level: 2 } }])
+    harness.commit({ kind: 'sync', v: 1, identity, journalId: 'j', revision: 0, services: [], checks: [] });
+  const { state } = harness.fsm;
+  const plan = finish(planApply(state, [{ kind, source: JSON.stringify(definition) }], false));
+  return finish(effectsOf(state, plan)).warnings;
+}
+
+test.each([
+  ['fleet_checks', http, 1],
+  ['fleet_checks', { ...http, labels: { udp: 'yes' }, method: 'POST' }, 1],
+  ['fleet_checks', udp, 2],
+  ['fleet_checks', { ID: 'syslog', UDP: 'localhost:514', Interval: '10s' }, 2],
+  ['fleet_checks', { ...http, method: 'PATCH' }, 2],
+  ['targets', { name: 't', checks: [http], from: { agents: 1 } }, 1],
+  ['targets', { name: 't', checks: [http, udp] }, 2],
+  ['targets', { name: 't', checks: [http], from: { spread: 'zone' } }, 2],
+  ['cron_jobs', { name: 'backup', every: '1d' }, 1],
+] as const)('%s %j needs level %i', (kind, definition, level) => {
+  expect(levelOfDefinition(kind, definition)).toBe(level);
+});
+
+test('a new key is refused until the upgrade is finalized, because an old server could not read it', () => {
+  expect(warningsAt(1, 'fleet_checks', http)).toEqual([]);
+  expect(() => warningsAt(1, 'fleet_checks', udp)).toThrow(/"syslog" is new .*operator finalize-upgrade/);
+});
+
+test('apply names the hosts whose agent is too old for a check', () => {
+  expect(warningsAt(2, 'fleet_checks', udp)).toEqual([
+    'fleet_checks syslog: will not run on old, because the version of rollcall on the host is too old for the check: upgrade it',
+  ]);
+  const from = (node: string) => ({ name: 't', checks: [udp], from: { select: { node } } });
+  expect(warningsAt(2, 'targets', from('new'))).toEqual([]);
+  expect(warningsAt(2, 'targets', from('old'))).toEqual([
+    expect.stringMatching(/no agent will check.*too old/),
+  ]);
+});
+
+test('an agent that is too old for a check reports that, and does not run it without the new key', async () => {
+  const typeOf = async (keys: object) => {
+    const parsed = parseFleetDefinition('fleet_checks', { id: 'c', interval: '1m', ...keys });
+    if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
+    return (await admit(parsed.definition, defaultFleetPolicy)).spec;
+  };
+  expect(await typeOf(udp)).toMatchObject({ type: 'udp' });
+  Object.assign(keyLevels, { 'check.udp': 3 });
+  expect(await typeOf(udp)).toMatchObject({ type: 'refused', reason: expect.stringContaining('too old') });
+});

@@ -1,0 +1,84 @@
+import { expect, test } from 'vitest';
+import { type Command, encodeCommand, readCommand } from '../../../../../server/state/fsm/command.ts';
+import type { Announcement } from '../../../../../server/state/fsm/tables/announcements.ts';
+import type { Member } from '../../../../../server/state/fsm/tables/notify.ts';
+
+const alert = {
+  node: 'web-1',
+  service: 'shop-1',
+  check: 'http',
+  name: 'Home page',
+  status: 'stale',
+  output: 'HTTP 503',
+  sinceWallMs: 1,
+  resolvedWallMs: 2,
+  labels: { team: 'web' },
+  offset: 3,
+};
+const member: Member = {
+  key: 'web-1/http',
+  problem: '3-abc',
+  alert,
+  severity: 'critical',
+  current: 'warning',
+  changedClusterMs: Number.POSITIVE_INFINITY,
+  notifiedClusterMs: 4,
+  notifiedOffset: 5,
+  isAcknowledged: true,
+  flapping: 'lasting',
+  notifiesEnd: false,
+};
+// `Required` makes the type check fail when a new optional field is missing here.
+const fullAlert: Required<Member['alert']> = {
+  ...alert,
+  serviceName: 'shop',
+  healthyMs: 0,
+  isDurationUncertain: false,
+  host: 'web-2',
+};
+const fullMember: Required<Member> = { ...member, alert: fullAlert, earlierHealthyMs: -6 };
+
+const subject: NonNullable<Announcement['subject']> = {
+  Node: 'web-1',
+  Service: 'shop-1',
+  ServiceName: 'shop',
+  Check: 'http',
+  Evidence: {
+    ID: '3-abc',
+    Kind: 'check',
+    Since: '2026-12-30T09:00:00.000Z',
+    Tags: ['v1'],
+    Labels: { team: 'web' },
+  },
+};
+const announcement: Required<Announcement> = {
+  name: 'alert 7',
+  subject,
+  To: 'critical',
+  Output: 'HTTP 503',
+  Suppressed: 'silence: upgrade',
+  ObservedAt: '2026-12-30T09:00:01.000Z',
+};
+
+test('notify.save is read from the Raft log as it was written, with and without its optional fields', () => {
+  const command: Command = {
+    wallMs: 1,
+    clusterMs: 2,
+    idempotencyKey: null,
+    body: {
+      kind: 'notify.save',
+      v: 1,
+      put: [
+        ['position', { offset: 3, sequence: 1 }],
+        ['incident/chat/7', { id: '7', members: [member, 0, fullMember] }],
+      ],
+      remove: ['notice/1'],
+      announcements: [
+        announcement,
+        { ...announcement, subject: null },
+        { ...announcement, subject: { ...subject, Evidence: { ...subject.Evidence, Services: ['shop'] } } },
+      ],
+    },
+  };
+  expect(readCommand(encodeCommand(command))).toStrictEqual(command);
+});
