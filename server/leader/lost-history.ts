@@ -104,7 +104,7 @@ export class LostHistory {
     // The reason does not name the agent, because a subscriber may not be allowed to read that node.
     const reason = `a host or a subscriber ${cause}: read the catalog again`;
     await propose({ kind: 'events.skip', v: 1, to: this.#gapEnd(seenIndex), reason });
-    logger.warn(`${witness} ${cause}. Subscribers get a gap; see docs/how-to/restore-a-virtual-machine.md`);
+    logger.warn(`${witness} ${cause}. Subscribers get a gap; see docs/how-to/repair-the-servers.md`);
   }
 
   /** Returns the last offset and index to skip, if somebody has seen the lost index `seenIndex`. */

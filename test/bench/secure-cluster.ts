@@ -1,5 +1,5 @@
 /**
- * Sets up three servers and two client agents on 127.24.0.1 to 127.24.0.5, as docs/how-to/run-a-cluster-on-one-machine.md says, and counts the commands:
+ * Sets up three servers and two client agents on 127.24.0.1 to 127.24.0.5, as docs/how-to/set-up-a-cluster.md#try-a-cluster-on-one-machine says, and counts the commands:
  *
  *     npm run build && node dist/test/bench/secure-cluster.js
  *

@@ -1,4 +1,4 @@
-/** Runs the client example of docs/how-to/subscribe-to-events.md. */
+/** Runs the client example of docs/how-to/subscribe-to-failures.md. */
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -8,7 +8,7 @@ import { startApi } from '../agent/api/http/harness.ts';
 const root = fileURLToPath(new URL('../../', import.meta.url));
 
 test('the client example prints events and the gap of a restored snapshot', async () => {
-  const text = readFileSync(new URL('../../docs/how-to/subscribe-to-events.md', import.meta.url), 'utf8');
+  const text = readFileSync(new URL('../../docs/how-to/subscribe-to-failures.md', import.meta.url), 'utf8');
   const example = /```ts\n(import \{ connect \}[^`]*)```/.exec(text)![1]!;
   const on = await startApi();
   on.server.flap('ext', 'critical');

@@ -15,7 +15,7 @@ import { fileSchema } from '../../agent/config/schema.ts';
 import { checkInput } from '../../proto/schema/definitions.ts';
 import { notifySchema } from '../../proto/schema/notify/settings.ts';
 import { Terminal } from '../agent/cli/harness.ts';
-import { blocksOf, codeSpansOf, documents, proseOf, read, root } from './documents.ts';
+import { anchorsOf, blocksOf, codeSpansOf, documents, proseOf, read, root } from './documents.ts';
 import { sampleMetrics } from './reference/metrics.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'rollcall-documents-'));
@@ -58,8 +58,8 @@ test('each guide and tutorial with commands is named by a test that follows docu
   const guides = documents.filter(
     (path) => /^docs\/(how-to|tutorials)\//.test(path) && textsOf(read(path), 'sh').length > 0,
   );
-  const isNamed = (path: string) => code.includes(path) || code.includes(`'${basename(path, '.md')}'`);
-  expect(guides.length).toBeGreaterThan(30);
+  const isNamed = (path: string) => code.includes(path) || code.includes(`'${basename(path)}`);
+  expect(guides.length).toBeGreaterThan(25);
   expect(guides.filter((path) => !isNamed(path))).toEqual([]);
 });
 
@@ -191,17 +191,6 @@ test('metrics exist', async () => {
 
 function linksOf(markdown: string): string[] {
   return [...proseOf(markdown).matchAll(/\]\((?!\w+:)([^)]+)\)/g)].map(([, link]) => link!);
-}
-
-/** As GitHub derives them from headings. */
-function anchorsOf(markdown: string): string[] {
-  const headings = proseOf(markdown).match(/(?<=^#+ ).*/gm) ?? [];
-  return headings.map((heading) =>
-    heading
-      .toLowerCase()
-      .replace(/[^\w -]/g, '')
-      .replaceAll(' ', '-'),
-  );
 }
 
 function textsOf(markdown: string, wanted: string): string[] {

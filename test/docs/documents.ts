@@ -20,8 +20,25 @@ export interface Block {
 
 const fenced = /^```(.*)\n([\s\S]*?)^```$/gm;
 
+/** Reads a file. With `PATH#ANCHOR`, returns only that section of level 2 with its subsections, and throws if there is none. */
 export function read(document: string): string {
-  return readFileSync(root + document, 'utf8');
+  const [path, anchor] = document.split('#');
+  const text = readFileSync(root + path, 'utf8');
+  if (anchor === undefined) return text;
+  const section = text.split(/^(?=## )/m).find((each) => anchorsOf(each)[0] === anchor);
+  if (section === undefined) throw new Error(`there is no section ${document}`);
+  return section;
+}
+
+/** The anchors of all headings, as GitHub derives them. */
+export function anchorsOf(markdown: string): string[] {
+  const headings = proseOf(markdown).match(/(?<=^#+ ).*/gm) ?? [];
+  return headings.map((heading) =>
+    heading
+      .toLowerCase()
+      .replace(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  );
 }
 
 /** The text under a heading, up to the next heading of level 2 or 3. */

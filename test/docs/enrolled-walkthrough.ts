@@ -4,9 +4,9 @@
  *     const cluster = new GuideCluster();
  *     afterAll(() => cluster.stop());
  *     const server = await cluster.init('server-1', { 8080: await freePort() });
- *     await server.follow('docs/how-to/dns.md');
+ *     await server.follow('docs/how-to/use-dns-and-locks.md#find-services-with-dns');
  *     const web = await cluster.enroll('web-1');
- *     await web.follow('docs/how-to/dns.md', 'On a client agent');
+ *     await web.follow('docs/how-to/silence-notifications.md', 'Put a host into maintenance mode');
  *
  * Each host has its own folder, which stands for `/etc/rollcall.d`, `/var/lib/rollcall` and the other paths in
  * `pathsOf`. The commands that need root are replaced:

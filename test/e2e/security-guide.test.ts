@@ -1,4 +1,4 @@
-/** Follows the steps of docs/how-to/use-your-own-tokens.md on a server and a client agent, each with only its own files, and then uses that cluster. */
+/** Follows the steps of docs/how-to/set-up-a-cluster-by-hand.md#use-your-own-certificates-and-tokens on a server and a client agent, each with only its own files, and then uses that cluster. */
 import { randomUUID } from 'node:crypto';
 import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { Walkthrough } from '../docs/walkthrough.ts';
 import { describeWithPeers } from '../peers.ts';
 import { freePorts, type Ports, run, type TestAgent, TestFleet } from './agents.ts';
 
-const guide = 'docs/how-to/use-your-own-tokens.md';
+const guide = 'docs/how-to/set-up-a-cluster-by-hand.md#use-your-own-certificates-and-tokens';
 const patience = { timeout: 60_000, interval: 200 };
 
 describeWithPeers('the cluster of the security guide', ['dig'], () => {

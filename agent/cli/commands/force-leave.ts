@@ -65,7 +65,7 @@ export function command(io: Io): Command {
           ...(isRevoked && { Revoked: true }),
         });
       if (isRevoked) {
-        const running = `Its agent stays a gossip member while it has the gossip key: stop or block it, and see docs/how-to/lock-out-a-stolen-host.md.\n`;
+        const running = `Its agent stays a gossip member while it has the gossip key: stop or block it, and see docs/how-to/protect-against-a-stolen-host.md.\n`;
         return io.print(
           `The certificate and the tokens of ${name} are revoked, and the catalog has no services or checks of it.\n${isAlive ? running : ''}`,
         );

@@ -112,7 +112,7 @@ async function requireFirstServer(files: HostFiles, { config, exists }: Enrollme
     }
     if ((await files.read(files.adminTokenPath('server'))) === null) {
       throw refuse(
-        `the cluster has started, and ${files.adminTokenPath('server')} is lost: use the operator token of another server, or \`rollcall acl bootstrap\` as docs/how-to/create-tokens.md describes`,
+        `the cluster has started, and ${files.adminTokenPath('server')} is lost: use the operator token of another server, or \`rollcall acl bootstrap\` as docs/how-to/give-access.md describes`,
       );
     }
   }

@@ -24,7 +24,7 @@ const settings: Readonly<Record<string, string>> = {
   tunneling: 'checks have no SSH tunnels; run an agent in that network',
   connectivity: 'several agents check each target instead',
   remote: 'convert the files of the other instances too',
-  security: 'see docs/concepts/security.md',
+  security: 'see docs/reference/security.md',
   ...Object.fromEntries(['ui', 'announcements', 'web', 'storage'].map((key) => [key, `see ${guide}`])),
 };
 /** Top-level keys that are dropped without a warning, because they only tune the Gatus process. */

@@ -83,7 +83,7 @@ export function outdatedServerAdvice(
     enrollment === null
       ? ['', 'list the other servers in retry_join']
       : [' and `rollcall join-token create --role server`', 'run `rollcall enroll TOKEN`'];
-  return `To add this server again, run \`rollcall force-leave ${nodeName}\`${onServer} on another server. Then, on this host, ${empty}, ${here}, and start the agent. See docs/how-to/restore-a-virtual-machine.md`;
+  return `To add this server again, run \`rollcall force-leave ${nodeName}\`${onServer} on another server. Then, on this host, ${empty}, ${here}, and start the agent. See docs/how-to/repair-the-servers.md`;
 }
 
 /**

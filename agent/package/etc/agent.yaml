@@ -12,7 +12,7 @@ retry_join: []
 # server: true
 # bootstrap_expect: 3
 
-# The address at which other hosts reach this one. Default: that of the route to the servers; see /usr/lib/rollcall/docs/concepts/networks.md.
+# The address at which other hosts reach this one. Default: that of the route to the servers; see /usr/lib/rollcall/docs/reference/networks.md.
 # advertise_addr: 203.0.113.7
 
 # The gossip key, from `rollcall keygen`, in the file /etc/credstore/rollcall.encrypt:

@@ -114,7 +114,7 @@ async function judge({ config }: ReachabilityTest, answers: readonly Answer[]): 
   const open = `Open ${closedNames} for the other hosts in the firewalls of this host and of its network, or choose another address with advertise_addr (\`rollcall enroll --advertise\`).`;
   // A server cannot be a remote agent.
   const forNat = config.server
-    ? 'A server behind NAT needs a VPN, or these ports forwarded to it; see docs/concepts/networks.md.'
+    ? 'A server behind NAT needs a VPN, or these ports forwarded to it; see docs/reference/networks.md.'
     : remoteAgentAdvice;
   return critical(
     `Other hosts cannot reach this host: ${namesOf(failing)} got no answer from ${advertise.host} on ${closedNames}. ${consequenceOf(closed)}`,

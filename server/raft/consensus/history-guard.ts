@@ -263,7 +263,7 @@ export class HistoryGuard {
     if (reason !== null) this.#stop(reason, [id, ...membership.voters]);
     else if (!this.#diverged.has(id)) {
       logger.warn(
-        `ignoring ${name}: its Raft log differs from that of this server, because a disk was restored; see docs/reference/restored-disks.md`,
+        `ignoring ${name}: its Raft log differs from that of this server, because a disk was restored; see docs/reference/recovery.md`,
       );
       this.#lostIndex = Math.max(this.#lostIndex, other.index);
     }

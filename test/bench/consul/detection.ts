@@ -5,7 +5,7 @@
  *     npm run build && node dist/test/bench/consul/detection.js [rounds = 5] [killed] [silent] [udp]
  *
  * On two busy CPUs (2026-12-25, Node 20, Consul 1.8.7): killed 1.2 s (0.19 times), UDP blocked 15 s (0.57 times), silent 5.7 s (1.03
- * times in 25 rounds; both took 5 to 8 s, so a few rounds say little). docs/concepts/liveness.md says why killed and silent miss their targets.
+ * times in 25 rounds; both took 5 to 8 s, so a few rounds say little). docs/reference/liveness.md says why killed and silent miss their targets.
  */
 import { spawnSync } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';

@@ -4,7 +4,7 @@ import { code, page, table } from './markdown.ts';
 
 const advice: Readonly<Record<ErrorCode, string>> = {
   NO_LEADER:
-    'Retry, because an election takes only seconds. If the error persists, see [lost quorum](../how-to/recover-from-a-lost-quorum.md). Reads with `?stale` still work.',
+    'Retry, because an election takes only seconds. If the error persists, see [lost quorum](../how-to/repair-the-servers.md#recover-from-a-lost-quorum). Reads with `?stale` still work.',
   NO_SERVERS: 'Look for servers in `rollcall members`. Check `retry_join`, `datacenter` and port 8300.',
   NOT_LEADER: 'Retry. Servers normally forward the request to the leader.',
   OUTCOME_UNKNOWN: 'The write may have been applied. Read the value to find out, or repeat the write.',
@@ -18,9 +18,9 @@ const advice: Readonly<Record<ErrorCode, string>> = {
   BUSY: 'Retry after a pause, with fewer requests at a time.',
   TOO_MANY_READS: 'Repeat the read later, or ask for less with a filter. Writes and events are not affected.',
   RATE_LIMITED:
-    'Repeat the write after the seconds in `Retry-After`. See [Limits for each node](node-limits.md).',
+    'Repeat the write after the seconds in `Retry-After`. See [Limits for each node](limits.md#limits-for-each-node).',
   NODE_FULL:
-    'Remove services or checks of the node, or raise [its limit](node-limits.md). Nothing was registered.',
+    'Remove services or checks of the node, or raise [its limit](limits.md#limits-for-each-node). Nothing was registered.',
   BAD_REQUEST: 'Correct the field or parameter that the message names.',
   NO_GOSSIP: 'Send the request to a server or a client agent.',
   PERMISSION_DENIED: 'Use a token with the right that the message names.',
@@ -29,7 +29,7 @@ const advice: Readonly<Record<ErrorCode, string>> = {
   NAME_TAKEN: 'Set another `node_name`, or stop the other agent.',
   NODE_ID_IN_USE: 'Do not copy `node_id` or the data directory to other hosts.',
   NODE_REMOVED:
-    '[Enroll the host again](../how-to/bring-back-a-host.md#enroll-the-host-again) with a new join token.',
+    '[Enroll the host again](../how-to/manage-hosts.md#enroll-the-host-again) with a new join token.',
   FOREIGN_CLUSTER:
     'Check `retry_join`. To move an agent to another cluster, start it with an empty data directory.',
   VERSION_TOO_OLD:
@@ -43,10 +43,10 @@ const advice: Readonly<Record<ErrorCode, string>> = {
     'The offset may belong to another cluster. To find out, compare the response header `X-Rollcall-Log`, which is the id of the event log, with the value that you received together with the offset.',
   INDEX_CHANGED: 'Read the value again, and repeat the change.',
   QUORUM: 'Start the failed servers, or add a server first.',
-  DISK_DAMAGED: 'Check the disk, and [replace the server](../how-to/replace-a-server.md).',
+  DISK_DAMAGED: 'Check the disk, and [replace the server](../how-to/repair-the-servers.md#replace-a-server).',
   DISK_FOREIGN: 'Check `data_dir`, or start with an empty data directory.',
   DISK_OUTDATED:
-    'Add the server again, as in [Restore a virtual machine](../how-to/restore-a-virtual-machine.md).',
+    'Add the server again, as in [Restore a virtual machine](../how-to/repair-the-servers.md#restore-a-virtual-machine).',
   DISK_IN_USE: 'Stop the other agent, or set another `data_dir`.',
   INTERNAL: 'This is a bug. Report it with the log of the server.',
   CANNOT_LISTEN:

@@ -11,7 +11,7 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'alert.resolved':
     'An alert has ended. `To` is `passing`, and `Output` says whether the check has recovered, is only a warning now, or was removed. `Ref` is the offset of its `alert.opened`.',
   'problem.opened':
-    'A check, node, service or server has a new [problem](../concepts/problems.md), which is a failure that needs attention. `To` is `warning` or `critical`. For a check that has never passed, the event is written only after its `start_period`.',
+    'A check, node, service or server has a new [problem](problems.md), which is a failure that needs attention. `To` is `warning` or `critical`. For a check that has never passed, the event is written only after its `start_period`.',
   'problem.changed':
     'The severity of a problem has changed, or the reason why its notifications are suppressed (`Suppressed`). `Ref` is the offset of its `problem.opened` event.',
   'problem.resolved':
@@ -49,14 +49,14 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'incident.acknowledged':
     'A person has acknowledged a failure. In `Evidence`, `Incident` identifies the failure, `By` is the name that the person gave, and `AccessorID` identifies the ACL token. It is empty for the link in a notification.',
   'definitions.applied':
-    '`rollcall apply` has changed [fleet checks, targets](../concepts/fleet.md) or cron jobs. In `Evidence`, `By` is the author, and `AccessorID` identifies the ACL token. `Added`, `Changed` and `Removed` each have the number of definitions (`Count`) and the first 100 of their names (`Names`).',
+    '`rollcall apply` has changed [fleet checks, targets](fleet.md) or cron jobs. In `Evidence`, `By` is the author, and `AccessorID` identifies the ACL token. `Added`, `Changed` and `Removed` each have the number of definitions (`Count`) and the first 100 of their names (`Names`).',
   'session.ended':
     'A session that held a lock has ended. `Cause` is `probe` (its node has failed), `check`, `ttl`, `leave`, `reap` or `operator`, and `Ref` is the offset of the event that ended the session, if there is one. `Evidence` has the id (`Session`), `Name` and `Behavior` of the session, the number of keys that it had locked (`KeyCount`), and the first 10 of them (`Keys`).',
   'journal.lost':
     'Some changes of an agent never reached the catalog, for example because its journal (its queue of unsent changes) overflowed. `Evidence.Count` is the number of lost changes.',
   'leader.elected': 'A server has become the leader.',
   'raft.entry_skipped':
-    'An operator has [skipped a Raft log entry](../how-to/skip-a-raft-log-entry.md) that the servers could not apply. `Evidence.Index` is the index of that entry. In a stream, a [`Gap` record](#other-records-in-a-stream) comes before this event.',
+    'An operator has [skipped a Raft log entry](../how-to/repair-the-servers.md#skip-a-raft-log-entry) that the servers could not apply. `Evidence.Index` is the index of that entry. In a stream, a [`Gap` record](#other-records-in-a-stream) comes before this event.',
   'server.added': 'A server was added to the Raft configuration.',
   'server.warning':
     'Something is wrong with the servers themselves. For example, a voting server is down, its disk or the key/value store is nearly full, or notifications are not delivered. `Output` describes the warning.',
@@ -87,7 +87,7 @@ const causes: Readonly<Record<EventCause, string>> = {
   reap: 'A failed or stopped member was removed from the member list, because it stayed away too long; see `reconnect_timeout`.',
   stale: 'The newest result is too old; see `stale_after`.',
   overflow: 'The journal of an agent, which is its queue of unsent changes, was full.',
-  limit: 'The node has reached one of [its limits](node-limits.md).',
+  limit: 'The node has reached one of [its limits](limits.md#limits-for-each-node).',
   security: 'The agent has rejected gossip messages.',
   raft: 'An election, or a change of the Raft configuration.',
   late: 'The change happened while the servers had no leader, and was logged afterwards. `ObservedAt` says when it happened.',
@@ -105,7 +105,7 @@ export function eventsPage(): string {
   } = (schemaOf('record') as Schema).$defs ?? {};
   return page(
     'Events',
-    'The servers record every change of health as an event. This page lists the kinds of events and their fields. [The event log](../concepts/events.md) explains offsets and cursors, and [Reading the event log](event-log.md) describes streams and filters. `rollcall schema record` prints the JSON Schema of the records in an event stream, including events.',
+    'The servers record every change of health as an event. This page lists the kinds of events and their fields. [The event log](event-log.md) explains offsets and cursors, and [Reading the event log](event-log.md) describes streams and filters. `rollcall schema record` prints the JSON Schema of the records in an event stream, including events.',
     '## Kinds',
     table(
       ['kind', 'meaning'],
@@ -114,7 +114,7 @@ export function eventsPage(): string {
     '## Fields',
     keyTable(keysOf(event)),
     '## Evidence of a problem',
-    'A [problem](../concepts/problems.md) is a failure that needs attention, such as a critical check. In the events `problem.*` and `alert.*`, the field `Evidence` identifies the problem with these keys:',
+    'A [problem](problems.md) is a failure that needs attention, such as a critical check. In the events `problem.*` and `alert.*`, the field `Evidence` identifies the problem with these keys:',
     keyTable(keysOf(ProblemEvidence)),
     '## Evidence of a failure',
     'In the events `node.failed` and `node.evidence`, the field `Evidence` says how the failure of the host was detected. The field always has these keys:',

@@ -8,7 +8,7 @@ export async function metricsPage(): Promise<string> {
   const { agent, cluster } = await sampleMetrics();
   return page(
     'Metrics',
-    'Every agent serves these metrics at `/metrics`. [Prometheus and Grafana](../how-to/prometheus-and-grafana.md) explains how to collect them.',
+    'Every agent serves these metrics at `/metrics`. [Prometheus and Grafana](../how-to/show-uptime-and-metrics.md#collect-metrics-with-prometheus) explains how to collect them.',
     '## Metrics of every agent',
     'Only servers report the metrics whose names begin with `rollcall_raft_`, and only client agents report `rollcall_server_connected`.',
     metricTable(agent),

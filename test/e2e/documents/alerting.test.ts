@@ -74,23 +74,27 @@ describeWithPeers('guides to notifications, events and uptime', ['curl'], () => 
   });
 
   test('a failure reaches Slack', async () => {
-    await server.follow('docs/how-to/send-notifications.md');
+    await server.follow('docs/how-to/set-up-notifications.md#send-notifications');
     await setShop('passing');
     await setShop('critical');
     await expectRequest(/^\/services\/T0000\/B0000\/XXXX .*web-1: .* is critical/);
   });
 
   test('the doctor finds the heartbeat in the configuration', async () => {
-    await server.follow('docs/how-to/monitor-rollcall-itself.md');
+    await server.follow('docs/how-to/set-up-notifications.md#monitor-rollcall-itself');
   });
 
   test('a subscriber reads the open problem', async () => {
-    await server.follow('docs/how-to/subscribe-to-events.md');
+    await server.follow('docs/how-to/subscribe-to-failures.md#read-events-from-your-own-program');
+  });
+
+  test('the commands that explain a missing notification work', async () => {
+    await server.follow('docs/how-to/why-was-i-not-paged.md');
   });
 
   test('the report shows the incident, also on a client agent', async () => {
     await setShop('passing');
-    await client.follow('docs/how-to/report-uptime.md');
+    await client.follow('docs/how-to/show-uptime-and-metrics.md#report-the-uptime-of-a-month');
   });
 
   test('silences work on a server, and maintenance mode on a client agent', async () => {
@@ -110,7 +114,7 @@ describeWithPeers('guides to notifications, events and uptime', ['curl'], () => 
   });
 
   test('the routes select the receivers that the guide shows', async () => {
-    const guide = 'docs/how-to/route-notifications.md';
+    const guide = 'docs/how-to/set-up-notifications.md#send-each-team-its-own-problems';
     const receivers = ['shop-chat', 'pagerduty'].map(
       (name) => `{name: ${name}, type: webhook, url: "${outsideUrl}/${name}"}`,
     );

@@ -10,7 +10,7 @@ import { type EnrolledWalkthrough, GuideCluster } from '../../docs/enrolled-walk
 import { describeWithPeers } from '../../peers.ts';
 import { freePort } from '../../ports.ts';
 
-const guide = (name: string) => `docs/how-to/${name}.md`;
+const guide = (name: string) => `docs/how-to/${name}`;
 
 /** Two checks as the Management API of Healthchecks lists them, without the fields that the guide does not use. */
 const healthchecks = [
@@ -51,19 +51,19 @@ async function follow(name: string, ...sections: Array<[EnrolledWalkthrough, str
 }
 
 async function monitorCronJob(server: EnrolledWalkthrough, web: EnrolledWalkthrough): Promise<void> {
-  await follow('monitor-a-cron-job', [server, '1. Define the job']);
+  await follow('monitor-a-cron-job.md', [server, '1. Define the job']);
   const [path] = /\/v1\/ping\/\S+/.exec(await server.host.run('cron-jobs', 'backup'))!;
   web.save('job.url', `http://127.0.0.1:${web.host.ports.http}${path}`);
   web.save('bin/backup', '#!/bin/sh\necho 12 files saved\n', 0o755);
-  await follow('monitor-a-cron-job', [web, '2. Let the job report'], [web, '3. See that it worked']);
+  await follow('monitor-a-cron-job.md', [web, '2. Let the job report'], [web, '3. See that it worked']);
   expect(await server.host.run('checks', 'backup')).toContain('12 files saved');
   await web.run('! sudo rollcall cron-jobs run backup --url-file /etc/backup.url -- false');
   expect(await server.host.run('checks', 'backup')).toMatch(/critical .*failed with exit code 1/);
-  await follow('monitor-a-cron-job', [server, 'Use a token instead of the URL']);
+  await follow('monitor-a-cron-job.md', [server, 'Use a token instead of the URL']);
   web.save('backup.token', server.host.read('backup.token'));
   await web.run(`rollcall cron-jobs run backup --token-file backup.token -- echo with a token`);
   expect(await server.host.runInProcess('checks', 'backup')).toMatch(/passing .*with a token/s);
-  await follow('monitor-a-cron-job', [server, 'Report from a host without an agent']);
+  await follow('monitor-a-cron-job.md', [server, 'Report from a host without an agent']);
   await server.run(
     'rollcall cron-jobs run backup --http-addr server-1:8081 --token-file backup.token -- echo from afar',
   );
@@ -71,15 +71,18 @@ async function monitorCronJob(server: EnrolledWalkthrough, web: EnrolledWalkthro
 }
 
 async function runNightlyJob(server: EnrolledWalkthrough, web: EnrolledWalkthrough): Promise<void> {
-  await follow('run-a-job-on-one-host', [server, '1. Create a token and the key']);
+  await follow('use-dns-and-locks.md#run-a-job-on-only-one-host', [server, '1. Create a token and the key']);
   web.save('report.token', server.host.read('report.token'));
-  await follow('run-a-job-on-one-host', [web, '2. Install the script on each host']);
+  await follow('use-dns-and-locks.md#run-a-job-on-only-one-host', [
+    web,
+    '2. Install the script on each host',
+  ]);
   // A run that fails must not count as the run of this night.
   web.save('bin/make-report', '#!/bin/sh\nexit 3\n', 0o755);
   await web.run('! sudo /usr/local/bin/nightly-report');
   web.save('bin/make-report', '#!/bin/sh\necho run >> runs\n');
   await follow(
-    'run-a-job-on-one-host',
+    'use-dns-and-locks.md#run-a-job-on-only-one-host',
     [web, '3. See that it worked'],
     [server, 'Find the holder and take its lock'],
   );
@@ -115,7 +118,7 @@ describeWithPeers('guides to checks', ['curl', 'jq', 'check_disk'], () => {
 
   test('a fleet check runs on the hosts with a role', () =>
     follow(
-      'check-every-host',
+      'monitor-hosts.md#run-a-check-on-many-hosts',
       [web, '1. Give the hosts a role'],
       [server, '2. Write the checks'],
       [server, '3. Apply the file'],
@@ -123,29 +126,31 @@ describeWithPeers('guides to checks', ['curl', 'jq', 'check_disk'], () => {
       [server, 'Change or remove a check'],
     ));
 
-  test.each(['monitor-a-website-or-device', 'publish-a-status-page', 'monitor-a-debian-host'])(
-    '%s.md works on a server',
-    (name) => server.follow(guide(name)),
-  );
+  test.each([
+    'monitor-a-website-or-device.md',
+    'show-uptime-and-metrics.md#publish-a-status-page',
+    'monitor-hosts.md#start-with-the-basic-checks',
+  ])('%s works on a server', (name) => server.follow(guide(name)));
 
   test('the nightly job runs once', () => runNightlyJob(server, web));
 
   test('a cron job reports its success and its failure', () => monitorCronJob(server, web));
 
-  test.each(['check-all-disks-and-units', 'run-plugins', 'monitor-containers'])(
-    '%s.md works on a client host',
-    (name) => web.follow(guide(name)),
-  );
+  test.each([
+    'monitor-hosts.md#adjust-the-checks-of-disks-and-units',
+    'monitor-containers-and-programs.md#run-a-script-or-a-nagios-plugin',
+    'monitor-containers-and-programs.md#monitor-containers',
+  ])('%s works on a client host', (name) => web.follow(guide(name)));
 
   test.each([
-    'prometheus-and-grafana',
-    'moving-from-consul',
-    'moving-from-gatus',
-    'moving-from-nagios',
-    'moving-from-uptime-kuma',
-    'moving-from-healthchecks',
-    'moving-from-serf',
-  ])('%s.md works on a server', (name) => server.follow(guide(name)));
+    'show-uptime-and-metrics.md#collect-metrics-with-prometheus',
+    'moving-from-consul-or-serf.md#moving-from-consul',
+    'moving-from-gatus.md',
+    'moving-from-nagios.md',
+    'moving-from-uptime-kuma.md',
+    'moving-from-healthchecks.md',
+    'moving-from-consul-or-serf.md#moving-from-serf',
+  ])('%s works on a server', (name) => server.follow(guide(name)));
 
   test('the read-only port shows the nodes once the anonymous token may read them', () =>
     openReadOnlyPort(server, readOnlyPort));

@@ -13,7 +13,7 @@ import { poisonBug } from '../raft/poison-bug.ts';
 /** Returns a function that follows sections of a how-to page, in the given order, on one host. */
 function howTo(name: string) {
   return async (host: Walkthrough, ...headings: string[]) => {
-    for (const heading of headings) await host.follow(`docs/how-to/${name}.md`, heading);
+    for (const heading of headings) await host.follow(`docs/how-to/${name}`, heading);
   };
 }
 
@@ -61,39 +61,40 @@ describeWithPeers('the guides to operating a cluster', ['curl', 'dig'], () => {
     await server.follow(tutorial, '9. See the recovery');
   });
 
-  test.each(['production', 'when-something-fails', 'create-tokens', 'rotate-the-gossip-key'])(
-    '%s.md works on a server',
-    (name) => server.follow(`docs/how-to/${name}.md`),
-  );
+  test.each([
+    'set-up-a-cluster.md#prepare-a-cluster-for-production',
+    'when-something-fails.md',
+    'give-access.md#create-tokens',
+    'protect-against-a-stolen-host.md#rotate-the-gossip-key',
+  ])('%s works on a server', (name) => server.follow(`docs/how-to/${name}`));
 
-  test.each(['dns', 'take-a-host-down'])('%s.md works on a client host', (name) =>
-    web.follow(`docs/how-to/${name}.md`),
-  );
+  test('a client host finds its service with DNS', () =>
+    web.follow('docs/how-to/use-dns-and-locks.md#find-services-with-dns'));
 
   test('a token from a server allows a command that the client host was refused', async () => {
-    const follow = howTo('use-a-token-on-a-client-host');
+    const follow = howTo('give-access.md#use-a-token-on-a-client-host');
     await follow(web, '1. Find out which right is missing');
     await follow(server, '2. Create the token on a server');
     web.save('deploy.token', server.host.read('deploy.token'));
     await follow(web, '3. Store the token on the client host', '4. Use the token');
   });
 
-  test.each(['give-read-only-access', 'https'])(
-    '%s.md opens a port that serves the catalog',
-    async (name) => {
-      await server.follow(`docs/how-to/${name}.md`);
-      await waitForThreeVoters();
-    },
-  );
+  test.each([
+    'give-access.md#give-a-colleague-read-only-access',
+    'serve-over-https.md#let-the-agent-serve-https',
+  ])('%s opens a port that serves the catalog', async (name) => {
+    await server.follow(`docs/how-to/${name}`);
+    await waitForThreeVoters();
+  });
 
   test('a stolen host is locked out, and can be enrolled again afterwards', async () => {
-    const lockOut = howTo('lock-out-a-stolen-host');
+    const lockOut = howTo('protect-against-a-stolen-host.md#lock-out-a-stolen-host');
     await lockOut(server, '2. Revoke its certificate and its tokens');
     await lockOut(server, '3. Revoke the join tokens that the host knew');
     await web.host.agent!.kill();
     await lockOut(server, '4. Replace the gossip key');
 
-    const bringBack = howTo('bring-back-a-host');
+    const bringBack = howTo('manage-hosts.md#bring-a-host-back');
     await bringBack(web, 'Find the cause', 'Delete the identity of a host');
     await bringBack(server, 'Enroll the host again');
     await enrollAgain(web, 'client');
@@ -102,10 +103,10 @@ describeWithPeers('the guides to operating a cluster', ['curl', 'dig'], () => {
   });
 
   test('the services of a host are limited', () =>
-    server.follow('docs/how-to/limit-the-services-of-a-host.md'));
+    server.follow('docs/how-to/protect-against-a-stolen-host.md#limit-the-services-of-a-host'));
 
   test('a running host and a host that is down are removed', async () => {
-    const follow = howTo('add-and-remove-hosts');
+    const follow = howTo('manage-hosts.md#add-and-remove-hosts');
     await follow(server, 'Create a join token', 'See that the host has joined');
     await follow(server, 'List and revoke join tokens');
     const web2 = await cluster.enroll('web-2');
@@ -116,7 +117,7 @@ describeWithPeers('the guides to operating a cluster', ['curl', 'dig'], () => {
   });
 
   test('a server is replaced', async () => {
-    const follow = howTo('replace-a-server');
+    const follow = howTo('repair-the-servers.md#replace-a-server');
     await follow(server3, '1. Stop the old server');
     await follow(server, '2. Remove the old server');
     await follow(server3, '3. Prepare the new machine');
@@ -126,7 +127,7 @@ describeWithPeers('the guides to operating a cluster', ['curl', 'dig'], () => {
 
   test('the last server recovers from the loss of the other two', async () => {
     await Promise.all([server2.host.agent!.kill(), server3.host.agent!.kill()]);
-    await server.follow('docs/how-to/recover-from-a-lost-quorum.md');
+    await server.follow('docs/how-to/repair-the-servers.md#recover-from-a-lost-quorum');
   });
 });
 
@@ -144,7 +145,11 @@ describeWithPeers('the guides that need a cluster of their own', ['curl'], () =>
     server.save('etc/poison.yaml', 'checks: [{id: poison, name: poison, ttl: 1h}]');
     await host.start().ended;
     server.save('index', /cannot apply Raft log entry (\d+)/.exec(host.log())![1]!);
-    await howTo('skip-a-raft-log-entry')(server, '3. Skip the entry', '4. See that the cluster works');
+    await howTo('repair-the-servers.md#skip-a-raft-log-entry')(
+      server,
+      '3. Skip the entry',
+      '4. See that the cluster works',
+    );
   });
 
   test('two agents on one machine form a cluster without root', async () => {
@@ -165,6 +170,6 @@ describeWithPeers('the guides that need a cluster of their own', ['curl'], () =>
       user.stop();
       return fleet.stop();
     });
-    await user.follow('docs/how-to/run-a-cluster-on-one-machine.md');
+    await user.follow('docs/how-to/set-up-a-cluster.md#try-a-cluster-on-one-machine');
   });
 });

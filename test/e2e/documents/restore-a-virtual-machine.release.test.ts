@@ -6,7 +6,7 @@ import { EnrolledWalkthrough } from '../../docs/enrolled-walkthrough.ts';
 import { freePort } from '../../ports.ts';
 import { type EnrolledHost, EnrolledHosts } from '../enrolled-hosts.ts';
 
-const page = 'docs/how-to/restore-a-virtual-machine.md';
+const page = 'docs/how-to/repair-the-servers.md#restore-a-virtual-machine';
 const hosts = new EnrolledHosts();
 const guides: EnrolledWalkthrough[] = [];
 let s1: EnrolledHost;

@@ -19,14 +19,14 @@ async function prepare(replacements: Readonly<Record<string, string | number>>) 
   return user;
 }
 
-/** Accepts messages as Slack does. */
+/** Accepts messages as Slack does. Also stands in for the website of the README, which has no page `/missing`. */
 async function startSlack() {
   const messages: string[] = [];
   const server = createServer((request, response) => {
     text(request).then(
       (body) => {
         messages.push(body);
-        response.end('ok');
+        response.writeHead(request.url === '/missing' ? 404 : 200).end('ok');
       },
       () => response.destroy(),
     );
@@ -40,7 +40,7 @@ async function startSlack() {
 describeWithPeers('commands of the documents', ['python3'], () => {
   test('the README leads to a notification', async () => {
     const slack = await startSlack();
-    const user = await prepare({ 8080: await freePort(), 'https://hooks.slack.com': slack.url });
+    const user = await prepare({ 'https://example.com': slack.url, 'https://hooks.slack.com': slack.url });
     await user.follow('README.md');
     await until('the failure is notified', () =>
       slack.messages.some((body) => body.includes(' is critical')),

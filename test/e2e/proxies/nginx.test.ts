@@ -12,7 +12,7 @@ describeWithPeers('behind nginx', ['nginx', 'openssl', 'curl'], () => {
       '.curlrc',
       `cacert rollcall.pem\nconnect-to ${siteName}:443:127.0.0.1:${through('nginx').port}\n`,
     );
-    await server().follow('docs/how-to/use-a-reverse-proxy.md', '3. See that it works');
+    await server().follow('docs/how-to/serve-over-https.md#use-a-reverse-proxy', '3. See that it works');
   });
 
   test('a command reads events below a prefix', async () => {

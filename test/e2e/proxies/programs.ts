@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { blocksOf, read, sectionOf } from '../../docs/documents.ts';
 import { PeerProcess } from '../../interop/programs/peer-process.ts';
 
-export const guide = 'docs/how-to/use-a-reverse-proxy.md';
+export const guide = 'docs/how-to/serve-over-https.md#use-a-reverse-proxy';
 
 interface Place {
   readonly folder: string;

@@ -47,7 +47,7 @@ step('validate refuses a file that only root can read, as the start of the servi
 });
 
 step('after the three commands of the guide, a script gets a failure and its recovery', async () => {
-  const guide = 'docs/how-to/run-a-script-for-every-failure.md';
+  const guide = 'docs/how-to/subscribe-to-failures.md#run-a-script-for-every-failure';
   await server.write('/home/admin/pager.sh', documentedBlock(guide, 'Write the script', 'bash'));
   await follow(server, guide, 'Start it on a server');
   await expect.poll(() => get(server, '/v1/events/cursors')).toMatchObject([{ Name: 'pager', Taken: true }]);
@@ -133,7 +133,11 @@ step(
     await web.write('/etc/rollcall/subscribers/repair', '#!/bin/sh\ncat >>/etc/repaired\n', '755');
     await web.write(
       '/etc/systemd/system/rollcall-subscriber@repair.service.d/override.conf',
-      documentedBlock('docs/how-to/run-a-script-for-every-failure.md', 'Change the service', 'ini'),
+      documentedBlock(
+        'docs/how-to/subscribe-to-failures.md#run-a-script-for-every-failure',
+        'Change the service',
+        'ini',
+      ),
     );
     await web.run('systemctl daemon-reload; systemctl enable --now rollcall-subscriber@repair');
     await expect.poll(() => web.run('cat /etc/repaired || true')).toContain('alert.opened');

@@ -1,5 +1,5 @@
 /**
- * An operator sets up a cluster by hand, as docs/how-to/use-your-own-certificates.md describes it. The server is
+ * An operator sets up a cluster by hand, as docs/how-to/set-up-a-cluster-by-hand.md#use-your-own-certificates describes it. The server is
  * installed from the tarball, and the client agent from the RPM package.
  */
 import { expect } from 'vitest';
@@ -13,7 +13,7 @@ const scenario = new Scenario('own-certificates');
 const { step } = scenario;
 const server = scenario.host('server-1', { interfaces: { eth0: '10.20.0.11' } });
 const client = scenario.host('web-1', { interfaces: { eth0: '10.20.0.21' } });
-const guide = 'docs/how-to/use-your-own-certificates.md';
+const guide = 'docs/how-to/set-up-a-cluster-by-hand.md#use-your-own-certificates';
 
 step('the tarball and the RPM package install without internet access', async () => {
   await Promise.all([install(server, 'tarball'), install(client, 'rpm')]);
@@ -35,7 +35,7 @@ step('the guide leads to a cluster in which doctor finds nothing critical', asyn
 });
 
 step('after the recovery from a lost quorum, the server accepts writes from the client agent', async () => {
-  const recovery = 'docs/how-to/recover-from-a-lost-quorum.md';
+  const recovery = 'docs/how-to/repair-the-servers.md#recover-from-a-lost-quorum';
   await follow(server, recovery, '2. Find the server with the newest log');
   await follow(server, recovery, '3. Make that server the only server');
   await expect.poll(() => leaderName(client)).toBe(server.name);

@@ -89,11 +89,14 @@ step('a user without rights reports a job from a client host, with an empty envi
   expect(await server1.run('rollcall checks backup')).toMatch(/passing .*succeeded after .*12 files/s);
 });
 
-step('the first check of the README passes while its service runs', async () => {
+step('the check of the shop in the README passes while the shop runs', async () => {
   // With --collect, systemd forgets the unit when it fails, so the check of all units does not report it as well.
   await web.run('systemd-run --collect --unit=shop --working-directory=/srv python3 -m http.server 8080');
   await expect.poll(() => web.run('curl --fail --silent http://127.0.0.1:8080/')).toContain('html');
-  await web.write('/etc/rollcall.d/shop.yaml', documentedBlock('README.md', 'Write a check', 'yaml'));
+  await web.write(
+    '/etc/rollcall.d/shop.yaml',
+    documentedBlock('README.md', 'Set up a secure cluster', 'yaml'),
+  );
   await web.run('sudo rollcall reload', { user: 'admin' });
   await expect.poll(() => checksOf(server1, web.name)).toMatchObject({ 'service:shop': 'passing' });
 });
@@ -220,7 +223,7 @@ step(
     const guide = 'docs/how-to/back-up-and-restore.md';
     await waitUntilHealthy(servers, clients);
     await expect.poll(() => webhook.heard.at(-1)).toMatch(/^resolved/);
-    const scriptGuide = 'docs/how-to/run-a-script-for-every-failure.md';
+    const scriptGuide = 'docs/how-to/subscribe-to-failures.md#run-a-script-for-every-failure';
     const asAdmin = { user: 'admin' } as const;
     await server1.write('/home/admin/tickets.sh', documentedBlock(scriptGuide, 'Write the script', 'bash'));
     await server1.run(

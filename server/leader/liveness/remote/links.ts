@@ -1,7 +1,7 @@
 /**
  * Decides whether a silent remote host has failed alone, with its site, or with the link of the servers. The same rule applies to a host
  * that has not returned within its `remote.failed_after` after its link has recovered. The leader keeps nothing of this in memory, so an
- * election changes no verdict. See `docs/concepts/sites.md`.
+ * election changes no verdict. See `docs/reference/remote-agents.md`.
  */
 import { isRemoteHost, isSite, type RemoteRow } from '../../../../proto/schema/catalog.ts';
 import { isExpectedToAnswer } from '../../../state/catalog/site-counts.ts';

@@ -1,6 +1,6 @@
 /**
  * What the servers keep about sites besides their rows in the catalog. A site is a group of remote hosts that share one link to the
- * servers; see `docs/concepts/sites.md`.
+ * servers; see `docs/reference/remote-agents.md`.
  */
 import { z } from 'zod';
 import { isRemoteHost, type RemoteRow } from '../../../../proto/schema/catalog.ts';
