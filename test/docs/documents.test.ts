@@ -1,6 +1,6 @@
 /** Compares the names in all documents with the code. The tests in test/e2e and test/hosts run their commands. */
 
-import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import type { Command } from 'commander';
@@ -79,6 +79,19 @@ test('links lead to files and headings that exist', () =>
     const target = path ? join(dirname(document), path) : document;
     return existsSync(root + target) && (anchor === undefined || anchorsOf(read(target)).includes(anchor));
   }));
+
+test('the documents that messages, packages and comments name exist', () => {
+  const links = ['agent', 'server', 'checks', 'proto', 'examples']
+    .flatMap((name) => readdirSync(root + name, { recursive: true, withFileTypes: true }))
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => readFileSync(join(parentPath, name), 'utf8'))
+    .flatMap((text) => text.match(/\bdocs\/[\w/-]+\.md(#[\w-]+)?/g) ?? []);
+  expect(links.length).toBeGreaterThan(30);
+  for (const link of new Set(links)) {
+    const [path, anchor] = link.split('#');
+    expect.soft([undefined, ...anchorsOf(read(path!))], link).toContain(anchor);
+  }
+});
 
 test('the files and folders that documents name exist', () =>
   expectAll(
