@@ -48,9 +48,9 @@ test('a command that ignores SIGTERM is killed when its lock is lost', async () 
   expect(holder.lines).toEqual(['started', 'rollcall: b/.lock: stopping the command: the lock was lost']);
 });
 
-test('the command gets SIGTERM and SIGKILL when rollcall lock is killed', async () => {
+test.each(['env', 'setsid'])('a command under %s gets SIGTERM and SIGKILL when rollcall lock is killed', async (starter) => {
   const script = 'trap "echo stopping" TERM; (trap "" TERM; echo started; exec sleep 600) & wait; wait';
-  const holder = lock('c', script, '--stop-timeout', '1s');
+  const holder = lock(`c-${starter}`, `exec ${starter} sh -c '${script}'`, '--stop-timeout', '1s');
   await output(holder);
   await holder.kill();
   expect(holder.lines).toEqual(['started', 'stopping']);

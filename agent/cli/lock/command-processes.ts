@@ -26,6 +26,7 @@ import type { RunningCommand } from './supervise.ts';
  * - If `rollcall lock` is killed before it has sent the pid, the command may run already. The search finds it.
  * - A timer ends its `sleep` with SIGKILL, because a process that the shell has only just forked can lose a
  *   SIGTERM.
+ * - A process outside the group, such as one that `timeout` has started, gets its own SIGTERM.
  * - `kill_all` runs twice, to catch processes that were started during the first run.
  * - `kill_all` kills the known processes before it searches for others. The search reads the environment of
  *   every process on the host, which blocks if that process waits for a file system that hangs.
@@ -51,7 +52,8 @@ while read -r seconds next_group pids; do
   timer=$!
 done
 known=$(find_all)
-kill -TERM "-$group" || kill -TERM $known
+for pid in $known; do grep -qs ") . [0-9]* $group " /proc/"$pid"/stat || kill -TERM "$pid"; done
+kill -TERM "-$group"
 sleep "$stop_timeout"
 kill_all
 kill_all
