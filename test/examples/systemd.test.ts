@@ -34,6 +34,7 @@ test.each([
   ['--config missing', 'server: true', false],
   ['--data-dir data --config etc', 'node_name: a\nserver: true', true],
   ['-c etc/agent.yaml', '{"node_name":"a","server":true}', true],
+  ['--config=etc', 'server: true', true],
   ['--server', '', true],
 ])('the launcher script chooses the flags for `agent %s` with %j', async (options, config, isServer) => {
   const cwd = mkdtempSync(`${tmpdir()}/launcher-`);
