@@ -99,15 +99,10 @@ function parseNumber(text: string): number | null {
   const separators: readonly string[] = digits.match(/[.,]/g) ?? [];
   const last = separators.at(-1) ?? '.';
   const isDecimal = separators.indexOf(last) === separators.length - 1;
-  const [whole = '', fraction = ''] = isDecimal ? splitAtLast(digits, last) : [digits];
+  const [whole = '', fraction = ''] = isDecimal ? digits.split(last) : [digits];
   if (separators.length > 1 && !/^\d{1,3}(?:([.,])\d{3})(?:\1\d{3})*$/.test(whole)) return null;
   const number = Number(`${sign}${whole.replaceAll(/[.,]/g, '')}.${fraction}${exponent}`);
   return digits === '' || !Number.isFinite(number) ? null : number;
-}
-
-function splitAtLast(text: string, separator: string): string[] {
-  const at = text.lastIndexOf(separator);
-  return at === -1 ? [text] : [text.slice(0, at), text.slice(at + 1)];
 }
 
 /** Replaces decimal commas with dots in a Nagios threshold range, such as `@0,5:1,5`. */

@@ -15,13 +15,18 @@ import type { CheckResult, CheckTypes } from './types/check-type.ts';
 /** How often the next start of a cron check is recomputed, in case the wall clock has been changed. */
 const cronRefreshMs = 60_000;
 
-export interface RunLoopOptions {
-  readonly definition: CheckDefinition;
-  readonly schedule: CheckSchedule;
+/** What the loops of all checks share. */
+export interface RunLoopHost {
   readonly clock: Clock;
   readonly checkTypes: CheckTypes;
   readonly limiter: ConcurrencyLimiter;
   readonly timers: SharedTimers;
+}
+
+export interface RunLoopOptions {
+  readonly host: RunLoopHost;
+  readonly definition: CheckDefinition;
+  readonly schedule: CheckSchedule;
   readonly memory: CheckMemory;
   outputBytesMax(): number;
   /**
@@ -88,11 +93,12 @@ export class RunLoop {
   runNow(): Promise<CheckResult | null> {
     if (this.#stopping.aborted) return Promise.resolve(null);
     this.#timer?.cancel();
-    return (this.#run ?? this.#start(this.#options.clock.nowMs())).result;
+    return (this.#run ?? this.#start(this.#options.host.clock.nowMs())).result;
   }
 
   #schedule(atMs: number): void {
-    const { schedule, clock, timers } = this.#options;
+    const { schedule } = this.#options;
+    const { clock, timers } = this.#options.host;
     this.#timer?.cancel();
     this.#nextStartMs = atMs;
     if (this.#stopping.aborted || atMs === Number.POSITIVE_INFINITY) return;
@@ -112,8 +118,8 @@ export class RunLoop {
   }
 
   async #execute(run: Run, scheduledAtMs: number): Promise<CheckResult | null> {
-    const { definition, schedule, clock, checkTypes, limiter, memory, outputBytesMax, onResult } =
-      this.#options;
+    const { host, definition, schedule, memory, outputBytesMax, onResult } = this.#options;
+    const { clock, checkTypes, limiter } = host;
     const { signal } = run.abort;
     const runClass = checkTypes.classOf(definition.spec.type);
     let release = limiter.tryAcquire(runClass);
@@ -132,7 +138,7 @@ export class RunLoop {
     const startedAtMs = clock.nowMs();
     const result = signal.aborted
       ? null
-      : await runOnce(this.#options, definition, outputBytesMax(), run.abort, {
+      : await runOnce(host, definition, outputBytesMax(), run.abort, {
           memory,
           freeSlot,
           stopSignal: this.#stopping.signal,
@@ -150,7 +156,7 @@ export class RunLoop {
   }
 
   #now() {
-    const { clock } = this.#options;
+    const { clock } = this.#options.host;
     return { nowMs: clock.nowMs(), wallMs: clock.wallMs() };
   }
 }

@@ -1,14 +1,13 @@
 /** All checks of this agent: adds, replaces and removes them, and limits how many run at the same time. */
 
-import type { Clock } from '../proto/runtime/host.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
 import { ConcurrencyLimiter, type ConcurrencyLimits } from './concurrency-limiter.ts';
-import type { ChangeCause, CheckView, RunReport, StatusChange } from './reports.ts';
+import type { ChangeCause, CheckView, RunReport } from './reports.ts';
 import { fingerprintOf, type SavedCheck } from './saved-check.ts';
 import { type OutputLimits, ScheduledCheck, type ScheduledCheckHost } from './scheduled-check.ts';
 import { SharedTimers } from './shared-timers.ts';
 import type { ResultStatus } from './status-machine.ts';
-import type { CheckResult, CheckTypes } from './types/check-type.ts';
+import type { CheckResult } from './types/check-type.ts';
 
 /**
  * Default limits for concurrent check runs. The `host` class (disk, memory …) has a low limit, because these checks use
@@ -22,18 +21,9 @@ export const defaultConcurrencyLimits: ConcurrencyLimits = {
 /** Consul's default for `check_output_max_size`. */
 export const defaultOutputBytesMax = 4_096;
 
-export interface CheckRunnerOptions {
-  /** Name of this node. */
-  readonly node: string;
-  readonly clock: Clock;
-  readonly checkTypes: CheckTypes;
-  readonly onChange: (change: StatusChange) => void;
+export interface CheckRunnerOptions
+  extends Pick<ScheduledCheckHost, 'node' | 'clock' | 'checkTypes' | 'onChange' | 'skipsOwnFailures'> {
   readonly onRun?: (report: RunReport) => void;
-  /**
-   * Whether a run that this agent could not perform makes the check stale instead of failing. See
-   * `ScheduledCheckHost.skipsOwnFailures`. Default: false.
-   */
-  readonly skipsOwnFailures?: boolean;
   readonly limits?: ConcurrencyLimits;
   readonly outputBytesMax?: number;
   readonly discardOutput?: boolean;

@@ -4,18 +4,16 @@
  */
 
 import type { CheckMemory } from '../proto/runtime/check-host.ts';
-import type { Clock, Timer } from '../proto/runtime/host.ts';
+import type { Timer } from '../proto/runtime/host.ts';
 import { afterRunning } from '../proto/runtime/tasks/running-time.ts';
 import { withKeys } from '../proto/runtime/with-keys.ts';
 import { startPeriodDefaultMs } from '../proto/schema/constants.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
-import type { ConcurrencyLimiter } from './concurrency-limiter.ts';
 import { truncateOutput, truncateTtlOutput } from './output-buffer.ts';
 import type { ChangeCause, CheckView, RunReport, StatusChange } from './reports.ts';
-import { RunLoop } from './run-loop.ts';
+import { RunLoop, type RunLoopHost } from './run-loop.ts';
 import { fingerprintOf, recordOf, restoreState, type SavedCheck } from './saved-check.ts';
 import { type CheckSchedule, scheduleOf, staleAtMs } from './schedule.ts';
-import type { SharedTimers } from './shared-timers.ts';
 import {
   acceptsInconclusive,
   applyResult,
@@ -30,7 +28,7 @@ import {
   type StatusThresholds,
 } from './status-machine.ts';
 import { type SavedTtl, TtlDeadline } from './ttl-deadline.ts';
-import type { CheckResult, CheckTypes } from './types/check-type.ts';
+import type { CheckResult } from './types/check-type.ts';
 
 /**
  * Longest time between two runs of a check with a pattern while one of its mounts, units or containers fails in its start
@@ -52,16 +50,13 @@ export interface OutputLimits {
 }
 
 /** What all checks of a runner share. */
-export interface ScheduledCheckHost {
+export interface ScheduledCheckHost extends RunLoopHost {
+  /** Name of this node. */
   readonly node: string;
-  readonly clock: Clock;
-  readonly checkTypes: CheckTypes;
-  readonly limiter: ConcurrencyLimiter;
-  readonly timers: SharedTimers;
   /**
    * If true, a run that this agent could not perform (`CheckResult.cannotCheck`), for example because a
    * program is missing, makes the check stale instead of failing. Such runs do not count toward
-   * `failures_before_critical`.
+   * `failures_before_critical`. Default: false.
    */
   readonly skipsOwnFailures?: boolean;
   outputLimits(): OutputLimits;
@@ -110,10 +105,7 @@ export class ScheduledCheck {
       : new RunLoop({
           definition,
           schedule: this.#schedule,
-          clock: host.clock,
-          checkTypes: host.checkTypes,
-          limiter: host.limiter,
-          timers: host.timers,
+          host,
           memory: this.#memory,
           outputBytesMax: () => this.#outputBytesMax(),
           onResult: (report) => {
@@ -212,10 +204,7 @@ export class ScheduledCheck {
     this.#lastRun = report.result.items === undefined ? report : withoutItems(report);
     if (report.result.cannotCheck && this.#host.skipsOwnFailures) {
       this.#setState(markStale(this.#state, this.#now()), 'stale');
-      this.#host.onRun(report);
-      return;
-    }
-    if (isInconclusive && !acceptsInconclusive(this.#state)) {
+    } else if (isInconclusive && !acceptsInconclusive(this.#state)) {
       this.#state = renewResult(this.#state, this.#now());
     } else {
       this.#apply(

@@ -1,5 +1,6 @@
 /** What a server needs from the network and the data directory. */
 
+import { ExpectedError } from '../proto/errors.ts';
 import type { RaftMessage, ServerId } from '../proto/raft/raft.ts';
 import type { HandshakeHost } from '../proto/rpc/handshake/handshake.ts';
 import type { CallOptions, Rpc, RpcCalls, RpcHandlers, RpcPeer } from '../proto/rpc/rpc.ts';
@@ -73,4 +74,10 @@ export interface ServerFolder {
   part(name: 'raft' | 'events' | 'snapshots'): string;
   /** Changes fields of `meta.json`. The change is durable when the promise resolves. */
   update(change: Record<string, unknown>): Promise<void>;
+}
+
+/** Returns a part of the server that exists only once the server is in a cluster. Throws NO_LEADER while the part is null. */
+export function requireCluster<Part>(part: Part | null): Part {
+  if (part !== null) return part;
+  throw new ExpectedError('NO_LEADER', 'this server is still waiting for the other servers');
 }

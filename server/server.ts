@@ -30,7 +30,7 @@ import { PeerAddresses } from './api/rpc/peer-addresses.ts';
 import type { Authority } from './authority.ts';
 import { backfillEvents } from './events/backfill.ts';
 import { type GossipView, withShiftedTimes } from './gossip-view.ts';
-import type { ServerFolder, ServerTransport, TransportHost } from './host.ts';
+import { requireCluster, type ServerFolder, type ServerTransport, type TransportHost } from './host.ts';
 import { LeaderTasks, type LeaderTasksLimits } from './leader/leader-tasks.ts';
 import { ServerMonitor } from './leader/self-monitoring/server-monitor.ts';
 import type { NotifyPorts } from './notify/notify-task.ts';
@@ -410,11 +410,7 @@ export class Server {
     const { clock, config } = this.#ports;
     const { acl = null, datacenter } = config;
     if (acl === null) return null;
-    const state = () => {
-      if (this.#consensus === null)
-        throw new ExpectedError('NO_LEADER', 'this server is still waiting for the other servers');
-      return this.#consensus.fsm.state.acl;
-    };
+    const state = () => requireCluster(this.#consensus).fsm.state.acl;
     return new TokenAccess({ clock, datacenter, defaultPolicy: acl.defaultPolicy, state });
   }
 

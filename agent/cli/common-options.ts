@@ -48,15 +48,14 @@ export const connectionGroup = 'Connection options:';
 
 /** Adds the connection options: `--http-addr`, and those for ACL tokens and HTTPS. */
 export function withConnection(command: Command): Command {
-  const address = new Option(
-    '--http-addr <address>',
-    `address of the agent's HTTP API (default: ROLLCALL_HTTP_ADDR or ${defaultHttpAddress})`,
-  );
   // Do not use commander's `.env()` for ROLLCALL_HTTP_ADDR: it reads `process.env`, which would make tests depend on
   // the real environment. `apiOf` reads the variable instead.
   return command
     .optionsGroup(connectionGroup)
-    .addOption(address)
+    .option(
+      '--http-addr <address>',
+      `address of the agent's HTTP API (default: ROLLCALL_HTTP_ADDR or ${defaultHttpAddress})`,
+    )
     .addOption(
       new Option('--token <secret>', 'ACL token (default: ROLLCALL_HTTP_TOKEN)').conflicts('tokenFile'),
     )

@@ -17,7 +17,7 @@ import {
   sendRequest,
   takingTurns,
 } from './http-request.ts';
-import { defaultTls, tlsConnectOptions, tlsProblem } from './https.ts';
+import { type ConnectionProblem, defaultTls, tlsConnectOptions, tlsProblem } from './https.ts';
 import { withoutProgress } from './output/progress.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from './terminal.ts';
 
@@ -289,10 +289,7 @@ const reasons: Readonly<Record<string, string>> = {
 };
 
 /** Explains a connection error of the HTTP client. */
-export function problemOf(
-  error: unknown,
-  isTls: boolean,
-): { readonly reason: string; readonly advice: string } {
+export function problemOf(error: unknown, isTls: boolean): ConnectionProblem {
   const {
     code = '',
     errors,

@@ -37,6 +37,11 @@ export async function tlsConnectOptions(tls: TlsSettings, host: string): Promise
   }
 }
 
+export interface ConnectionProblem {
+  readonly reason: string;
+  readonly advice: string;
+}
+
 const notTrusted = {
   reason: 'its certificate is not signed by an authority that this host trusts',
   advice: 'name the CA certificate of the agent with --ca-file or ROLLCALL_CACERT',
@@ -46,7 +51,7 @@ const closed = {
   advice:
     'if it has tls.https.verify_incoming, it needs a certificate of its CA: set --client-cert and --client-key',
 };
-const problems: Readonly<Record<string, { readonly reason: string; readonly advice: string }>> = {
+const problems: Readonly<Record<string, ConnectionProblem>> = {
   DEPTH_ZERO_SELF_SIGNED_CERT: notTrusted,
   SELF_SIGNED_CERT_IN_CHAIN: notTrusted,
   UNABLE_TO_GET_ISSUER_CERT: notTrusted,
@@ -67,10 +72,7 @@ const problems: Readonly<Record<string, { readonly reason: string; readonly advi
 };
 
 /** Explains a failed connection to an https:// address. Returns null if TLS is not the cause. */
-export function tlsProblem(
-  code: string,
-  message: string,
-): { readonly reason: string; readonly advice: string } | null {
+export function tlsProblem(code: string, message: string): ConnectionProblem | null {
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
     return { reason: message, advice: 'use a name of the certificate, or set --tls-server-name' };
   }

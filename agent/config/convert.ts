@@ -12,7 +12,7 @@ import { readGatusFiles } from './gatus/files.ts';
 import { readTree } from './load.ts';
 import { type Problem, Problems } from './problems.ts';
 import { type ConfigFile, readConfigFiles } from './sources/files.ts';
-import { toPlain } from './sources/source-tree.ts';
+import { placeOfSource, toPlain } from './sources/source-tree.ts';
 import { yamlText } from './yaml-text.ts';
 
 export interface ConvertedFile {
@@ -46,8 +46,7 @@ export async function convertFiles(path: string): Promise<Conversion> {
   for (const [index, input] of inputs.entries()) {
     const name = yamlName(input);
     const conflict = index === 0 ? null : nameConflict(inputs[index - 1]!, name);
-    if (conflict !== null)
-      problems.error({ file: input.path, line: 0, column: 0 }, [], `${conflict}: rename one of them`);
+    if (conflict !== null) problems.error(placeOfSource(input.path), [], `${conflict}: rename one of them`);
     const text = convert(input, problems);
     if (text !== undefined) files.push({ name, text });
   }

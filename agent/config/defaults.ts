@@ -1,10 +1,10 @@
 /** Default settings, with the keys of a configuration file. Files override them, and flags override files. */
 import { allKeys } from './settings/index.ts';
 import { mergeLayers } from './sources/merge.ts';
-import { fromPlain, type Place, type SourceObject } from './sources/source-tree.ts';
+import { fromPlain, type Place, placeOfSource, type SourceObject } from './sources/source-tree.ts';
 
-export const defaultPlace = { file: 'default', line: 0, column: 0 } as const;
-const devPlace = { file: '--dev', line: 0, column: 0 } as const;
+export const defaultPlace = placeOfSource('default');
+const devPlace = placeOfSource('--dev');
 
 export function defaultLayer(): SourceObject {
   return layerOf('default', defaultPlace);

@@ -18,7 +18,15 @@ import { readConfigFiles } from './sources/files.ts';
 import { type AgentFlags, flagLayer, flagsIn } from './sources/flags.ts';
 import type { HostFacts } from './sources/host-addresses.ts';
 import { mergeLayers } from './sources/merge.ts';
-import { formatPlace, fromPlain, type SourceObject, toPlain, valueAt } from './sources/source-tree.ts';
+import {
+  formatPlace,
+  fromPlain,
+  placeOfSource,
+  plainAt,
+  type SourceObject,
+  toPlain,
+  valueAt,
+} from './sources/source-tree.ts';
 
 const ttlPath = ['enrollment', 'certificate_ttl'];
 export const defaultDataDir = '/var/lib/rollcall';
@@ -131,7 +139,7 @@ export async function planEnrollment(request: PlanRequest): Promise<EnrollmentPl
   const ofFlags = toPlain(flagLayer({ ...flags, node: config.nodeName })) as Settings;
   return {
     config: { ...config, dataDir },
-    certificateTtlMs: toMs(String(toPlain(valueAt(loaded.tree, ttlPath)!))),
+    certificateTtlMs: toMs(String(plainAt(loaded.tree, ttlPath))),
     exists: own !== undefined,
     wasRemote: urlsBefore !== undefined,
     allowedBefore: listIn(before?.applied_checks, 'allow') ?? [],
@@ -255,7 +263,7 @@ function profileLayer(
   { node_meta, applied_checks }: Settings,
   urls: readonly string[] | undefined,
 ): SourceObject {
-  const at = { file: enrollmentFileName, line: 0, column: 0 };
+  const at = placeOfSource(enrollmentFileName);
   return fromPlain(
     {
       node_meta: blockOf(node_meta),
@@ -302,7 +310,7 @@ function clusterSettings(
 }
 
 function ttlLayer(ttl: string): SourceObject {
-  const at = { file: '--certificate-ttl', line: 0, column: 0 };
+  const at = placeOfSource('--certificate-ttl');
   return fromPlain({ enrollment: { certificate_ttl: ttl } }, at) as SourceObject;
 }
 

@@ -39,26 +39,18 @@ export const keysRefusedOnRemote = Object.values(refusedKeys).flat();
 
 /** Reports the keys that contradict a remote agent, and the keys of a remote agent on any other agent. */
 export function checkRemote(tree: SourceObject, problems: Problems): void {
+  const refuse = (path: Path, message: string) => {
+    if (isSet(tree, path)) problems.error(placeOfKey(tree, path), path, message);
+  };
   if (!isRemoteAgent(tree)) {
     for (const key of ['proxy', 'failed_after', 'sleeps']) {
-      const path = ['remote', key];
-      if (isSet(tree, path))
-        problems.error(
-          placeOfKey(tree, path),
-          path,
-          'has no effect without remote.urls: only a remote agent uses it',
-        );
+      refuse(['remote', key], 'has no effect without remote.urls: only a remote agent uses it');
     }
     return;
   }
   for (const [reason, keys] of Object.entries(refusedKeys)) {
-    for (const path of keys.map((key) => key.split('.'))) {
-      if (isSet(tree, path))
-        problems.error(
-          placeOfKey(tree, path),
-          path,
-          `contradicts remote.urls, because a remote agent ${reason}: remove it`,
-        );
+    for (const key of keys) {
+      refuse(key.split('.'), `contradicts remote.urls, because a remote agent ${reason}: remove it`);
     }
   }
 }

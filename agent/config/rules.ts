@@ -18,8 +18,9 @@ import {
   fromPlain,
   map,
   type Path,
+  placeOfSource,
   placeOfValue,
-  type Scalar,
+  plainAt,
   type SourceObject,
   scalar,
   valueAt,
@@ -41,8 +42,7 @@ export interface RuleContext {
 export function hostLayer(host: HostFacts): SourceObject {
   const name = host.hostname.replaceAll(/[^A-Za-z0-9._-]/g, '-').slice(0, 128);
   if (name === '') return map([], defaultPlace);
-  const at = { file: 'host name', line: 0, column: 0 };
-  return fromPlain({ node_name: name }, at) as SourceObject;
+  return fromPlain({ node_name: name }, placeOfSource('host name')) as SourceObject;
 }
 
 /** Reports broken rules and returns the tree with derived settings. */
@@ -56,7 +56,7 @@ export function applyRules(merged: SourceObject, context: RuleContext, problems:
   if (context.complete) checkAcl(tree, openHost(tree), problems);
   checkWatches(tree, problems);
   if (context.complete) {
-    checkTls(tree, read(tree, ['server']) === true, problems);
+    checkTls(tree, plainAt(tree, ['server']) === true, problems);
     checkHttps(tree, problems);
     checkEnrollment(tree, problems);
     checkRemote(tree, problems);
@@ -70,9 +70,9 @@ export function applyRules(merged: SourceObject, context: RuleContext, problems:
 /** Converts `bootstrap: true`, which is Consul's older form, to `bootstrap_expect: 1`. */
 function deriveExpect(tree: SourceObject, problems: Problems): SourceObject {
   const bootstrap = valueAt(tree, ['bootstrap']);
-  if (read(tree, ['bootstrap']) !== true || !bootstrap) return tree;
+  if (plainAt(tree, ['bootstrap']) !== true || !bootstrap) return tree;
   const expect = valueAt(tree, ['bootstrap_expect'])!;
-  if (expect.at.file === bootstrap.at.file && read(tree, ['bootstrap_expect']) !== 1) {
+  if (expect.at.file === bootstrap.at.file && plainAt(tree, ['bootstrap_expect']) !== 1) {
     problems.error(
       bootstrap.at,
       ['bootstrap'],
@@ -83,9 +83,9 @@ function deriveExpect(tree: SourceObject, problems: Problems): SourceObject {
 }
 
 function checkServer(tree: SourceObject, context: RuleContext, problems: Problems): void {
-  const expect = Number(read(tree, ['bootstrap_expect']));
+  const expect = Number(plainAt(tree, ['bootstrap_expect']));
   const expectAt = placeOfValue(tree, ['bootstrap_expect']);
-  const server = read(tree, ['server']) === true;
+  const server = plainAt(tree, ['server']) === true;
   if (!server && expect > 0 && context.complete) {
     problems.error(
       expectAt,
@@ -97,7 +97,7 @@ function checkServer(tree: SourceObject, context: RuleContext, problems: Problem
     const message = `${expect} servers tolerate no more failed servers than ${expect - 1} do: use 3 or 5`;
     problems.warning(expectAt, ['bootstrap_expect'], message);
   }
-  const joins = [...items(tree, 'retry_join'), ...items(tree, 'start_join')];
+  const joins = ['retry_join', 'start_join'].flatMap((key) => plainAt(tree, [key]) ?? []);
   if (server && expect !== 1 && joins.length === 0 && context.complete) {
     const message =
       'this server has no members to join: set retry_join (--join), or bootstrap_expect: 1 to be alone';
@@ -111,13 +111,13 @@ function checkDataDir(tree: SourceObject, context: RuleContext, problems: Proble
     problems.warning(folder.at, ['data_dir'], 'has no effect with --dev, which stores nothing on disk');
   } else if (!context.dev && !folder && context.complete) {
     const message = 'is missing: set a data directory (--data-dir), or use --dev';
-    problems.error({ file: 'configuration', line: 0, column: 0 }, ['data_dir'], message);
+    problems.error(placeOfSource('configuration'), ['data_dir'], message);
   }
 }
 
 function checkRemotePort(tree: SourceObject, context: RuleContext, problems: Problems): void {
   const path = ['ports', 'remote'];
-  if (read(tree, path) === -1 || read(tree, ['server']) !== true) return;
+  if (plainAt(tree, path) === -1 || plainAt(tree, ['server']) !== true) return;
   if (!context.isEnrolling && valueAt(tree, ['enrollment', 'directory']) === undefined) {
     const message =
       'needs a cluster that was set up with `rollcall init`, because only certificates and ACLs protect this port';
@@ -138,10 +138,10 @@ function checkUnusedKeys(tree: SourceObject, problems: Problems): void {
     if (at !== undefined && at.file !== defaultPlace.file)
       problems.error(at, path, `has no effect ${reason}`);
   };
-  if (read(tree, ['server']) !== true) {
+  if (plainAt(tree, ['server']) !== true) {
     for (const key of ['max_events', 'max_age'])
       refuse(['event_log', key], 'on a client agent: set it on the servers');
-    if (read(tree, ['ports', 'remote']) !== -1)
+    if (plainAt(tree, ['ports', 'remote']) !== -1)
       refuse(['ports', 'remote'], 'on a client agent: set it on the servers');
   }
   for (const listener of ['read_only', 'status_page', 'remote']) {
@@ -155,21 +155,21 @@ function checkUnusedKeys(tree: SourceObject, problems: Problems): void {
 
 /** Reports an error if two TCP listeners of the agent would use the same port on the same address. */
 function checkHost(tree: SourceObject, problems: Problems): void {
-  const bind = [String(read(tree, ['bind_addr']))];
+  const bind = [String(plainAt(tree, ['bind_addr']))];
   const client = (listener: string) =>
     String(
-      read(tree, ['addresses', listener]) ??
-        read(tree, [listener === 'remote' ? 'bind_addr' : 'client_addr']),
+      plainAt(tree, ['addresses', listener]) ??
+        plainAt(tree, [listener === 'remote' ? 'bind_addr' : 'client_addr']),
     ).split(/\s+/);
   const listeners = [
     { key: 'serf_lan', hosts: bind, open: true },
-    { key: 'server', hosts: bind, open: read(tree, ['server']) === true },
+    { key: 'server', hosts: bind, open: plainAt(tree, ['server']) === true },
     ...['http', 'https', 'read_only', 'status_page', 'dns', 'remote'].map((key) => ({
       key,
       hosts: client(key),
       open: true,
     })),
-  ].map((listener) => ({ ...listener, port: Number(read(tree, ['ports', listener.key])) }));
+  ].map((listener) => ({ ...listener, port: Number(plainAt(tree, ['ports', listener.key])) }));
   for (const [index, later] of listeners.entries()) {
     const clash = listeners
       .slice(0, index)
@@ -202,7 +202,7 @@ function coversAll(wide: string, host: string): boolean {
 }
 
 function checkScripts(tree: SourceObject, problems: Problems): void {
-  if (read(tree, ['enable_script_checks']) !== true) return;
+  if (plainAt(tree, ['enable_script_checks']) !== true) return;
   const open = openHost(tree);
   const message =
     open === undefined
@@ -213,16 +213,6 @@ function checkScripts(tree: SourceObject, problems: Problems): void {
 
 /** An address of the HTTP API that other hosts can reach, if there is one. */
 function openHost(tree: SourceObject): string | undefined {
-  const hosts = String(read(tree, ['addresses', 'http']) ?? read(tree, ['client_addr'])).split(/\s+/);
+  const hosts = String(plainAt(tree, ['addresses', 'http']) ?? plainAt(tree, ['client_addr'])).split(/\s+/);
   return hosts.find((host) => !isLoopback(host));
-}
-
-function items(tree: SourceObject, key: string): readonly unknown[] {
-  const found = valueAt(tree, [key]);
-  return found?.kind === 'list' ? found.items : [];
-}
-
-function read(tree: SourceObject, path: Path): Scalar | undefined {
-  const found = valueAt(tree, path);
-  return found?.kind === 'scalar' ? found.value : undefined;
 }

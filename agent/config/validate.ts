@@ -97,12 +97,9 @@ export function describe(issue: z.core.$ZodIssue): string {
  * Returns a suffix such as ", not a number" for the type that was found. Zod reports that type only in its message
  * text.
  */
-function received(issue: z.core.$ZodIssue): string {
+function received(issue: z.core.$ZodIssueInvalidType): string {
   const found = /received (\w+)$/.exec(issue.message)?.[1];
   if (found === undefined) return '';
-  if (found === 'number' || found === 'boolean') {
-    const name = found === 'number' ? 'a number' : 'true or false';
-    return `, not ${name}${issue.code === 'invalid_type' && issue.expected === 'string' ? ' (put it in quotes)' : ''}`;
-  }
-  return `, not ${typeNames[found] ?? found}`;
+  const needsQuotes = issue.expected === 'string' && (found === 'number' || found === 'boolean');
+  return `, not ${typeNames[found] ?? found}${needsQuotes ? ' (put it in quotes)' : ''}`;
 }

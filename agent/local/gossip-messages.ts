@@ -23,14 +23,10 @@ const observedAddressesMax = 16;
  */
 const sourceLengthMax = 200;
 /**
- * Minimum time between two warnings that another member receives this agent's packets from an unexpected address.
- * Without encryption, anybody could flood the log with false addresses.
+ * Minimum time between two reports of one kind. Other hosts can cause these reports, and could otherwise flood the log
+ * with false addresses or dropped messages, and the event log with claims to this node's name.
  */
-const observedAddressLogMs = 60_000;
-/** Minimum time between two reports that gossip has this node's name at another address. Each report writes an event. */
-const nameClaimReportMs = 60_000;
-/** Minimum time between two log lines about messages that were dropped for the same reason. */
-const droppedLogMs = 60_000;
+const reportPauseMs = 60_000;
 
 /**
  * An address from which another member receives this agent's packets, although this agent advertises a different
@@ -53,9 +49,7 @@ export interface GossipThreadMessagesPorts extends NameConflictPorts {
 export class GossipThreadMessages {
   readonly #ports: GossipThreadMessagesPorts;
   readonly #observedAddresses = new Map<string, ObservedAddress>();
-  readonly #droppedLoggedMs = { error: Number.NEGATIVE_INFINITY, overload: Number.NEGATIVE_INFINITY };
-  #claimReportedMs = Number.NEGATIVE_INFINITY;
-  #addressLoggedMs = Number.NEGATIVE_INFINITY;
+  readonly #reportedMs = new Map<string, number>();
 
   constructor(ports: GossipThreadMessagesPorts) {
     this.#ports = ports;
@@ -112,13 +106,13 @@ export class GossipThreadMessages {
         return;
       }
       case 'error':
-        if (this.#mayLogDropped('error'))
+        if (this.#mayReport('error'))
           logger.error('dropped a gossip message because of a bug in rollcall; please report it', {
             stack: message.stack,
           });
         return;
       case 'overload':
-        if (this.#mayLogDropped('overload'))
+        if (this.#mayReport('overload'))
           logger.warn(
             'dropped gossip events, queries or reports that arrived faster than this agent can handle them',
           );
@@ -137,22 +131,20 @@ export class GossipThreadMessages {
     reportSecondAgent(this.#ports, other);
   }
 
-  #mayLogDropped(reason: 'error' | 'overload'): boolean {
+  #mayReport(kind: GossipThreadMessage['kind']): boolean {
     const nowMs = this.#ports.clock.nowMs();
-    if (nowMs - this.#droppedLoggedMs[reason] < droppedLogMs) return false;
-    this.#droppedLoggedMs[reason] = nowMs;
+    if (nowMs - (this.#reportedMs.get(kind) ?? Number.NEGATIVE_INFINITY) < reportPauseMs) return false;
+    this.#reportedMs.set(kind, nowMs);
     return true;
   }
 
   #onNameClaim(other: ConflictingNode): void {
-    const { clock, logger } = this.#ports;
-    if (clock.nowMs() - this.#claimReportedMs < nameClaimReportMs) return;
-    this.#claimReportedMs = clock.nowMs();
+    const { checks, logger } = this.#ports;
+    if (!this.#mayReport('name-conflict')) return;
     const text = `gossip says that an agent at ${other.address} also uses the node name ${other.name}. Any host with the gossip key can say that, so this agent keeps running. If that address is not a copy of this host, find the host that sends it, revoke that host, and run \`rollcall keyring rotate\``;
     logger.warn(text);
     // Gossip must not replace the report of a real copy.
-    if (!this.#ports.checks.hasSecondAgent())
-      reportNameConflict(this.#ports, other, text, { source: 'gossip' });
+    if (!checks.hasSecondAgent()) reportNameConflict(this.#ports, other, text, { source: 'gossip' });
   }
 
   /** Returns the addresses from which other members see this agent's packets, most recently reported last. */
@@ -167,8 +159,7 @@ export class GossipThreadMessages {
   #onObservedAddress(address: string, by: string): void {
     const { clock, logger } = this.#ports;
     const isKnown = this.#observedAddresses.delete(address);
-    if (!isKnown && clock.nowMs() - this.#addressLoggedMs >= observedAddressLogMs) {
-      this.#addressLoggedMs = clock.nowMs();
+    if (!isKnown && this.#mayReport('observed-address')) {
       logger.warn(
         `${by} receives gossip of this agent from ${address}, which is not the advertised address: this host is behind NAT, or advertise_addr is wrong`,
       );

@@ -72,7 +72,6 @@ interface Opened {
   readonly journal: Journal;
   /** Services and checks before the restart. */
   readonly found: PersistedRows;
-  readonly registrations: Registrations;
 }
 
 export class LocalRuntime {
@@ -92,8 +91,9 @@ export class LocalRuntime {
   #extraSave: Timer | null = null;
   #nextExtraSaveMs = 0;
 
-  constructor(ports: LocalRuntimePorts, { store, rows, journal, found, registrations }: Opened) {
+  constructor(ports: LocalRuntimePorts, { store, rows, journal, found }: Opened) {
     const { config, clock, checkTypes, logger } = ports;
+    const registrations = new Registrations(store.value<ApiRegistrations>('registrations'));
     this.store = store;
     this.journal = journal;
     this.#clock = clock;
@@ -162,14 +162,7 @@ export class LocalRuntime {
         `the journal was corrupt, so changes of services and checks that this agent had not yet sent to the servers are lost: ${journal.damage.reason}`,
       );
     }
-    const registrations = new Registrations(store.value<ApiRegistrations>('registrations'));
-    return new LocalRuntime(ports, {
-      store,
-      rows,
-      journal,
-      found: replay.rows(journal.id),
-      registrations,
-    });
+    return new LocalRuntime(ports, { store, rows, journal, found: replay.rows(journal.id) });
   }
 
   record(draft: JournalDraft): void {

@@ -7,7 +7,6 @@ import type { RunReport, StatusChange } from '../../checks/reports.ts';
 import type { CheckRunner } from '../../checks/runner.ts';
 import type { CheckResult } from '../../checks/types/check-type.ts';
 import { ExpectedError } from '../../proto/errors.ts';
-import type { Clock } from '../../proto/runtime/host.ts';
 import { isMaintenanceId, isReservedCheckId, reservedIdText } from '../../proto/schema/built-in-checks.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import { withLabels } from '../../proto/schema/check-labels.ts';
@@ -21,7 +20,6 @@ import { AliasAccess, type AliasAccessHost } from './alias-access.ts';
 import { LocalAliases } from './alias-checks.ts';
 import { FailureOutputs } from './failure-outputs.ts';
 import { ItemChecks } from './item-checks.ts';
-import type { LocalState } from './local-state.ts';
 import { Maintenance, type MaintenancePorts } from './maintenance.ts';
 import type { Registrations, Source } from './registrations.ts';
 import { ServiceRemovals } from './service-removals.ts';
@@ -42,8 +40,6 @@ export interface ClientRights {
 
 export interface LocalServicesPorts extends MaintenancePorts {
   readonly node: string;
-  readonly clock: Clock;
-  readonly state: LocalState;
   readonly registrations: Registrations;
   /** Called when the agent itself removes a check that an API client had registered. */
   onDropped(id: string, reason: string): void;
@@ -70,7 +66,7 @@ export interface LocalServicesPorts extends MaintenancePorts {
 
 export class LocalServices {
   readonly #ports: LocalServicesPorts;
-  readonly #runner: CheckRunner;
+  readonly runner: CheckRunner;
   /** Alias checks for services of this node. */
   readonly #aliases = new LocalAliases((id, result) => this.#receiveAliasResult(id, result));
   readonly #aliasAccess: AliasAccess | null;
@@ -99,7 +95,7 @@ export class LocalServices {
     const report = this.#setAliasStatus.bind(this);
     this.#aliasAccess = accessOf === undefined ? null : new AliasAccess({ node, clock, accessOf, report });
     this.values = new ValueHistory(ports.clock);
-    this.#runner = ports.makeRunner(
+    this.runner = ports.makeRunner(
       (change) => this.#receiveChange(change),
       (report) => {
         this.values.record(report);
@@ -107,10 +103,10 @@ export class LocalServices {
         failureOutputs.update(report.definition);
       },
     );
-    const failureOutputs = new FailureOutputs(ports.clock, ports.state, this.#runner);
+    const failureOutputs = new FailureOutputs(ports.clock, ports.state, this.runner);
     this.#items = new ItemChecks({
       state: ports.state,
-      runner: this.#runner,
+      runner: this.runner,
       putRow: (definition) => this.#putRow(definition),
       remove: (id) => this.#removeCheck(id),
     });
@@ -259,12 +255,8 @@ export class LocalServices {
     this.#removals.stop();
     this.#maintenance.stop();
     this.agentChecks.stop();
-    await this.#runner.stop();
+    await this.runner.stop();
     this.#aliasAccess?.stop();
-  }
-
-  get runner(): CheckRunner {
-    return this.#runner;
   }
 
   checks(): readonly LocalCheck[] {
@@ -273,7 +265,7 @@ export class LocalServices {
 
   /** Returns the metrics from the newest run of each check. Checks without metrics are left out. */
   measured(): readonly CheckMetrics[] {
-    return this.#runner.views().flatMap(({ definition, lastResult }) => {
+    return this.runner.views().flatMap(({ definition, lastResult }) => {
       const { metrics = [] } = lastResult ?? {};
       return metrics.length === 0 ? [] : [{ check: definition.id, service: definition.serviceId, metrics }];
     });
@@ -307,7 +299,7 @@ export class LocalServices {
    */
   deregisterCheck(id: string): boolean {
     if (isReservedCheckId(id)) throw new ExpectedError('BAD_REQUEST', reservedIdText('check', id));
-    const itemOf = this.#runner.view(id)?.definition.itemOf;
+    const itemOf = this.runner.view(id)?.definition.itemOf;
     if (itemOf !== undefined) {
       throw new ExpectedError(
         'BAD_REQUEST',
@@ -335,16 +327,16 @@ export class LocalServices {
 
   /** Runs the check now, or waits for the run in progress. For an item that a pattern found, runs the check with the pattern. */
   async runCheck(id: string): Promise<CheckRun | 'unknown' | 'not run'> {
-    const before = this.#runner.view(id);
+    const before = this.runner.view(id);
     if (before === undefined) return 'unknown';
     const runId = before.definition.itemOf ?? id;
-    const ofRun = await this.#runner.runNow(runId);
-    const after = this.#runner.view(runId);
+    const ofRun = await this.runner.runNow(runId);
+    const after = this.runner.view(runId);
     if (ofRun === null || after === undefined) return 'not run';
     const result = this.#items.find(runId, id, ofRun.items) ?? ofRun;
     // If the check no longer exists, it was the check of a mount, unit or container that has just passed.
     // Such checks are removed when they pass.
-    const to = this.#runner.view(id)?.status ?? 'passing';
+    const to = this.runner.view(id)?.status ?? 'passing';
     return { result, durationMs: after.durationMs ?? 0, from: before.status, to };
   }
 
@@ -353,9 +345,9 @@ export class LocalServices {
     const definition = this.#ports.registrations.check(id);
     if (definition === undefined) return 'unknown';
     if (definition.spec.type !== 'ttl') return 'not a TTL check';
-    const before = this.#runner.view(id);
+    const before = this.runner.view(id);
     const lastWallMs = (before?.restored ? null : before?.resultWallMs) ?? Number.NEGATIVE_INFINITY;
-    this.#runner.setStatus(id, status, output, 'ttl');
+    this.runner.setStatus(id, status, output, 'ttl');
     this.#ports.onTtlReport?.(Math.abs(this.#ports.clock.wallMs() - lastWallMs));
     return 'updated';
   }
@@ -368,7 +360,7 @@ export class LocalServices {
   takeCatalogStatus({ id, serviceId, status, output }: CatalogStatus): void {
     if (this.#ports.state.check(id)?.serviceId !== serviceId) return;
     if (status === 'passing' || status === 'warning' || status === 'critical')
-      this.#runner.correctSavedStatus(id, status, output);
+      this.runner.correctSavedStatus(id, status, output);
   }
 
   /**
@@ -489,14 +481,14 @@ export class LocalServices {
     // changes to or from that type, because the old status says nothing about the new check.
     const known = state.check(definition.id);
     if (known !== undefined && (known.type === 'refused') !== (spec.type === 'refused')) {
-      this.#runner.remove(definition.id);
+      this.runner.remove(definition.id);
       state.removeCheck(definition.id);
     }
     this.#aliasAccess?.cancel(definition.id);
     this.#aliases.define(definition.id, isLocalAlias ? spec : null);
     this.#putRow(definition);
-    this.#runner.put(definition);
-    this.#removals.update(definition, this.#runner.view(definition.id));
+    this.runner.put(definition);
+    this.#removals.update(definition, this.runner.view(definition.id));
     this.#aliases.update(definition.id);
   }
 
@@ -515,7 +507,7 @@ export class LocalServices {
 
   #stopCheck(id: string): void {
     this.#items.removeAllOf(id);
-    this.#runner.remove(id);
+    this.runner.remove(id);
     this.#aliases.define(id, null);
     this.#aliasAccess?.cancel(id);
     this.#removals.cancel(id);
@@ -529,7 +521,7 @@ export class LocalServices {
       this.#putRow(definition);
     }
     this.#ports.state.changeStatus(definition.id, to, output, cause, sinceRestartMs);
-    this.#removals.update(definition, this.#runner.view(definition.id));
+    this.#removals.update(definition, this.runner.view(definition.id));
   }
 
   #receiveAliasResult(id: string, result: CheckResult): void {
@@ -545,9 +537,9 @@ export class LocalServices {
   }
 
   #setAliasStatus(id: string, { status, output }: CheckResult): void {
-    const now = this.#runner.view(id);
+    const now = this.runner.view(id);
     if (now === undefined || (now.result === status && now.output === output)) return;
-    this.#runner.setStatus(id, status, output, 'check');
+    this.runner.setStatus(id, status, output, 'check');
   }
 
   /** Removes saved services and checks that are no longer defined. */
@@ -565,7 +557,7 @@ export class LocalServices {
   }
 
   #describe(row: OwnCheck): LocalCheck {
-    const view = this.#runner.view(row.id);
+    const view = this.runner.view(row.id);
     const service = this.#ports.state.service(row.serviceId);
     return {
       ...row,

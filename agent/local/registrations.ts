@@ -107,18 +107,12 @@ export class Registrations {
    * `files`.
    */
   missingFrom(files: ApiRegistrations): { readonly services: string[]; readonly checks: string[] } {
-    const services = new Set(files.services.map(({ id }) => id));
-    const checks = new Set(
-      [...files.checks, ...files.services.flatMap((service) => service.checks)].map(({ id }) => id),
-    );
-    return {
-      services: [...this.#services]
-        .filter(([id, { source }]) => source === 'file' && !services.has(id))
-        .map(([id]) => id),
-      checks: [...this.#checks]
-        .filter(([id, { source }]) => source === 'file' && !checks.has(id))
-        .map(([id]) => id),
+    const missing = (known: ReadonlyMap<string, Registered<unknown>>, loaded: readonly { id: string }[]) => {
+      const ids = new Set(loaded.map(({ id }) => id));
+      return [...known].filter(([id, { source }]) => source === 'file' && !ids.has(id)).map(([id]) => id);
     };
+    const checks = [...files.checks, ...files.services.flatMap((service) => service.checks)];
+    return { services: missing(this.#services, files.services), checks: missing(this.#checks, checks) };
   }
 
   /** Resolves when all definitions of API clients are on disk. */

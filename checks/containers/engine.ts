@@ -7,6 +7,7 @@ import {
 } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
+import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import { textOf } from '../output-buffer.ts';
 import type { RunContext } from '../types/check-type.ts';
 import {
@@ -395,13 +396,10 @@ function jsonOf<Body>({ status, body }: HttpResponse): Body {
 }
 
 function parse<Body>(text: string): Body {
-  try {
-    const value: unknown = JSON.parse(text);
-    if (typeof value === 'object' && value !== null) return value as Body;
-  } catch {
-    // Do not pass on the error of JSON.parse. It quotes the response, which may come from any program behind
-    // the socket and must not appear in the check's output.
-  }
+  const value = tryParseJson(text);
+  if (typeof value === 'object' && value !== null) return value as Body;
+  // Do not pass on the error of JSON.parse. It quotes the response, which may come from any program behind
+  // the socket and must not appear in the check's output.
   throw notTheApi();
 }
 

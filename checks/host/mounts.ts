@@ -8,21 +8,11 @@ import { unlessOutOfFiles } from '../open-file-limits.ts';
 import { readKernelFile } from './read-kernel-file.ts';
 
 /** One mounted file system, as a line of /proc/PID/mountinfo describes it. */
-export interface Mount {
+export interface Mount extends Omit<HostMount, 'isImage' | 'isReadOnly' | 'isReadOnlyAfterError'> {
   /** A number that no other current mount has. */
   readonly id: string;
-  /** Device number as `MAJOR:MINOR`. All mounts of one file system share it. */
-  readonly device: string;
-  /** Folder within the file system that is mounted. */
-  readonly root: string;
-  /** The mount point. */
-  readonly path: string;
   /** Options of this mount, such as `rw`. */
   readonly options: readonly string[];
-  readonly type: string;
-  readonly source: string;
-  /** Options of the file system itself, which all of its mounts share. */
-  readonly fileSystemOptions: readonly string[];
 }
 
 /** File system types that are always read-only. */

@@ -4,6 +4,7 @@ import { ownValue } from '../../proto/encoding/type-guards.ts';
 import type { HttpResponse } from '../../proto/runtime/check-host.ts';
 import type { HttpAssertion, JsonExpectation } from '../../proto/schema/definitions.ts';
 import { matchesStars } from '../../proto/text/glob.ts';
+import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import { daysLeft, validityText } from './certificate-expiry.ts';
 import { bodyText, headerText } from './http-text.ts';
 
@@ -118,12 +119,8 @@ function alternatives(values: readonly unknown[]): string {
 function jsonFailures({ json }: HttpAssertion, response: HttpResponse): Failure[] {
   if (json.length === 0) return [];
   if (response.body.length > bodyAssertedBytesMax) return [failure(tooLong)];
-  let root: unknown;
-  try {
-    root = JSON.parse(bodyText(response));
-  } catch {
-    return [failure('body is not JSON')];
-  }
+  const root = tryParseJson(bodyText(response));
+  if (root === undefined) return [failure('body is not JSON')];
   return json.flatMap((expected) => {
     const value = valueAt(root, expected.path);
     const difference = value === undefined ? compareMissing(expected) : compareJson(expected, value);

@@ -69,11 +69,17 @@ export function compileEventFilter(
   if (filter.expression === '') return hasNames;
   const effort = shared ?? new RegexEffort();
   const expression = parseFilter(filter.expression, eventFields, effort);
-  const matches = passWhenTooLong((event) => {
-    // Plain comparisons count too, because hundreds of them can be repeated for thousands of services.
-    effort.addSteps(filter.expression.length / 4);
-    return expression.matches(event);
-  });
+  const matches = (event: HealthEvent) => {
+    try {
+      // Plain comparisons count too, because hundreds of them can be repeated for thousands of services.
+      effort.addSteps(filter.expression.length / 4);
+      return expression.matches(event);
+    } catch (error) {
+      // The text is too long for the regular expressions. Delivering an unwanted event is better than dropping a wanted one.
+      if (isExpected(error, 'BAD_REQUEST')) return true;
+      throw error;
+    }
+  };
   // The alert of a host also stands for the services on that host.
   const matchesService = (event: HealthEvent) =>
     problemEvidenceOf(event)?.Services?.some((ServiceName) => matches({ ...event, ServiceName })) ?? false;
@@ -99,13 +105,15 @@ export function compileNameFilter(
   labelsOf: LabelLookup,
 ): (event: EventNames) => boolean {
   const tests: Array<(event: EventNames) => boolean> = [];
-  if (filter.kinds.length > 0) {
-    const kinds = new Set<string>(filter.kinds.flatMap(kindsOf));
-    tests.push((event) => kinds.has(event.Kind));
-  }
-  addNames(tests, filter.nodes, (event) => event.Node);
-  addNames(tests, filter.checks, (event) => event.Check);
-  addNames(tests, filter.statuses, (event) => event.To);
+  const addNames = (names: readonly string[], nameOf: (event: EventNames) => string) => {
+    const wanted = new Set(names);
+    if (wanted.size > 0) tests.push((event) => wanted.has(nameOf(event)));
+  };
+  const kinds = filter.kinds.flatMap(kindsOf);
+  addNames(kinds, (event) => event.Kind);
+  addNames(filter.nodes, (event) => event.Node);
+  addNames(filter.checks, (event) => event.Check);
+  addNames(filter.statuses, (event) => event.To);
   if (filter.services.length > 0) {
     const services = new Set(filter.services);
     tests.push((event) =>
@@ -128,31 +136,6 @@ export function compileNameFilter(
     );
   }
   return (event) => tests.every((test) => test(event));
-}
-
-/**
- * Wraps `test` so that an event matches if its text is too long for the filter's regular expressions. Delivering an
- * unwanted event is better than dropping a wanted one.
- */
-function passWhenTooLong(test: (event: HealthEvent) => boolean): (event: HealthEvent) => boolean {
-  return (event) => {
-    try {
-      return test(event);
-    } catch (error) {
-      if (isExpected(error, 'BAD_REQUEST')) return true;
-      throw error;
-    }
-  };
-}
-
-function addNames(
-  tests: Array<(event: EventNames) => boolean>,
-  names: readonly string[],
-  nameOf: (event: EventNames) => string,
-): void {
-  if (names.length === 0) return;
-  const wanted = new Set(names);
-  tests.push((event) => wanted.has(nameOf(event)));
 }
 
 function parseLabel(text: string): readonly [name: string, value: string] {

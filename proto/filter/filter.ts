@@ -12,7 +12,7 @@ import { compileCondition } from './conditions.ts';
 import type { Fields, Operator } from './fields.ts';
 import { findField } from './fields.ts';
 import { RegexEffort } from './regex.ts';
-import { refuse, TokenReader } from './tokens.ts';
+import { refuse, type Token, TokenReader } from './tokens.ts';
 
 export type { Filter } from './conditions.ts';
 export type { Field, Fields } from './fields.ts';
@@ -88,7 +88,6 @@ class Parser {
   }
 
   either(depth: number): Expression {
-    if (depth > depthMax) this.#reader.fail('the filter is nested too deeply');
     const parts = [this.#both(depth)];
     while (this.#reader.takeAll('or')) parts.push(this.#both(depth));
     if (parts.length === 1) return parts[0]!;
@@ -120,8 +119,8 @@ class Parser {
   #comparison(): Expression {
     const reader = this.#reader;
     const subject = reader.take('a selector or a value');
-    const isNegated = reader.peekWord('not');
-    if (reader.takeAll(...(isNegated ? ['not', 'in'] : ['in']))) {
+    const isNegated = reader.takeAll('not', 'in');
+    if (isNegated || reader.takeAll('in')) {
       if (subject.kind === 'sign') reader.failAt(subject, `"${subject.text}" is not a value`);
       return this.#condition(reader.take('a selector'), 'in', isNegated, subject);
     }
@@ -132,12 +131,7 @@ class Parser {
     );
   }
 
-  #condition(
-    selector: ReturnType<TokenReader['take']>,
-    operator: Operator,
-    isNegated: boolean,
-    given: ReturnType<TokenReader['take']> | null,
-  ): Expression {
+  #condition(selector: Token, operator: Operator, isNegated: boolean, given: Token | null): Expression {
     const reader = this.#reader;
     if (selector.kind !== 'word') return reader.failAt(selector, `"${selector.text}" is not a selector`);
     const found = findField(this.#fields, selector.path);

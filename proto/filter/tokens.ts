@@ -35,11 +35,6 @@ export class TokenReader {
     return this.#tokens[this.#at]!;
   }
 
-  peekWord(text: string): boolean {
-    const token = this.peek();
-    return token.kind === 'word' && token.text === text;
-  }
-
   take(expected: string): Token {
     const token = this.peek();
     if (token.kind === 'end') this.fail(`expected ${expected}`);

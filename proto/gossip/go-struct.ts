@@ -5,7 +5,7 @@
  */
 import { assert } from '../assert.ts';
 import { encodeText } from './lossless-text.ts';
-import type { MsgpackReader, MsgpackWriter } from './msgpack.ts';
+import { type MsgpackReader, MsgpackWriter } from './msgpack.ts';
 
 /** Reads and writes one type of value. `read` is not called for nil. */
 export interface Codec<V> {
@@ -176,6 +176,14 @@ export function struct<const F extends Fields>(fields: F, fixed: object = {}): C
       return record as StructOf<F>;
     },
   };
+}
+
+/** Encodes a value after the byte that says what kind of value follows. */
+export function encodeWithType<V>(type: number, codec: Codec<V>, value: V): Uint8Array {
+  const writer = new MsgpackWriter();
+  writer.byte(type);
+  codec.write(writer, value);
+  return writer.bytes;
 }
 
 export function readOrZero<V>(reader: MsgpackReader, codec: Codec<V>): V {

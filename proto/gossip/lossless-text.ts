@@ -65,15 +65,9 @@ function encodeInvalid(text: string): Uint8Array {
 function sequenceLength(bytes: Uint8Array, position: number, end: number): number {
   const lead = bytes[position]!;
   if (lead < 0x80) return 1;
-  const length =
-    lead >= 0xc2 && lead <= 0xdf
-      ? 2
-      : lead >= 0xe0 && lead <= 0xef
-        ? 3
-        : lead >= 0xf0 && lead <= 0xf4
-          ? 4
-          : 0;
-  if (length === 0 || position + length > end) return 0;
+  if (lead < 0xc2 || lead > 0xf4) return 0;
+  const length = lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : 2;
+  if (position + length > end) return 0;
   for (let i = 1; i < length; i++) if ((bytes[position + i]! & 0xc0) !== 0x80) return 0;
   const second = bytes[position + 1]!;
   if (lead === 0xe0 && second < 0xa0) return 0;

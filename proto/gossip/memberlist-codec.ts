@@ -4,7 +4,7 @@
  */
 import { assert } from '../assert.ts';
 import { type Decoded, DecodeError, decodeOrError } from './decode-error.ts';
-import { bool, bytes, type Codec, integer, readOrZero, struct, u64 } from './go-struct.ts';
+import { bool, bytes, type Codec, encodeWithType, integer, readOrZero, struct, u64 } from './go-struct.ts';
 import { checkMessageSize } from './message-limits.ts';
 import {
   memberlistStructs,
@@ -108,10 +108,8 @@ export function decodeStruct(type: number, reader: MsgpackReader): StructMessage
 }
 
 function encodeStruct(message: StructMessage): Uint8Array {
-  const writer = new MsgpackWriter();
-  writer.byte(messageType[message.type]);
-  (memberlistStructs[message.type] as Codec<StructMessage>).write(writer, message);
-  return writer.bytes;
+  const codec = memberlistStructs[message.type] as Codec<StructMessage>;
+  return encodeWithType(messageType[message.type], codec, message);
 }
 
 function encodePushPull(message: PushPull): Uint8Array {

@@ -303,15 +303,11 @@ export class MsgpackReader {
 
   #count(small: number, wide: number, bytesEach: number): number {
     const head = this.#bytes[this.#take(1)]!;
-    const count =
-      (head & 0xf0) === small
-        ? head & 0x0f
-        : head === wide
-          ? this.#view.getUint16(this.#take(2))
-          : head === wide + 1
-            ? this.#view.getUint32(this.#take(4))
-            : -1;
-    if (count < 0) throw new DecodeError('bad-type');
+    let count: number;
+    if ((head & 0xf0) === small) count = head & 0x0f;
+    else if (head === wide) count = this.#view.getUint16(this.#take(2));
+    else if (head === wide + 1) count = this.#view.getUint32(this.#take(4));
+    else throw new DecodeError('bad-type');
     if (count * bytesEach > this.#bytes.length - this.#position) throw new DecodeError('truncated');
     this.#elementsLeft -= count;
     if (this.#elementsLeft < 0) throw new DecodeError('too-many');

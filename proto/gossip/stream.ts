@@ -11,10 +11,11 @@ import { DecodeError, type DecodeErrorReason } from './decode-error.ts';
 import { open, type Seal, seal, sealedLength } from './encryption.ts';
 import { GrowingBuffer } from './growing-buffer.ts';
 import { skipLabel, withLabel } from './label.ts';
+import { plainBytes } from './lossless-text.ts';
 import { encodeStreamMessage, messageType } from './memberlist-codec.ts';
 import type { Err, StreamMessage } from './messages.ts';
 import { ValueScanner } from './msgpack-scan.ts';
-import { type DecryptOptions, decodeCompressed, encodeCompressed } from './packet.ts';
+import { type DecryptOptions, decodeCompressed, encodeCompressed, type PacketOptions } from './packet.ts';
 import { BodyReader, type StreamLimits, streamLimits } from './stream-body.ts';
 
 const sealHeaderBytes = 5;
@@ -22,18 +23,14 @@ const messageTypes: ReadonlySet<number> = new Set(Object.values(messageType));
 
 export type StreamSide = 'client' | 'server';
 
-export interface StreamOptions {
+export interface StreamOptions extends Pick<PacketOptions, 'label' | 'seal' | 'lzwInitialClear'> {
   /**
    * Which side of the connection sends this message. Only the client sends the label. The server's response does not
    * contain the label, but its encryption uses the label as additional authenticated data.
    */
   readonly sender: StreamSide;
-  readonly label: Uint8Array;
   /** Whether to compress. As in memberlist, the compressed form is sent even if it is larger. */
   readonly compress: boolean;
-  readonly seal: Seal | null;
-  /** Whether compressed data begins with an LZW clear code (see `compress` in `lzw.ts`). Default: true. */
-  readonly lzwInitialClear?: boolean;
 }
 
 export function encodeStream(message: StreamMessage, options: StreamOptions): Uint8Array {
@@ -144,7 +141,7 @@ export class StreamDecoder {
     if (length > this.#limits.bytesMax) throw new DecodeError('too-large');
     const end = sealHeaderBytes + length;
     if (framed.length < end) return incomplete;
-    const aad = concat(framed.subarray(0, sealHeaderBytes), this.#options.label);
+    const aad = Buffer.concat([framed.subarray(0, sealHeaderBytes), this.#options.label]);
     const plain = open(framed.subarray(sealHeaderBytes, end), this.#options.keys, aad);
     const message =
       plain[0] === messageType.compress ? this.#completeCompressed(plain) : this.#complete(plain);
@@ -183,13 +180,5 @@ function sealed(body: Uint8Array, how: Seal, label: Uint8Array): Uint8Array {
   const header = new Uint8Array(sealHeaderBytes);
   header[0] = messageType.encrypt;
   new DataView(header.buffer).setUint32(1, length);
-  return concat(header, seal(body, how, concat(header, label)));
-}
-
-function concat(first: Uint8Array, second: Uint8Array): Uint8Array {
-  if (second.length === 0) return first;
-  const joined = new Uint8Array(first.length + second.length);
-  joined.set(first);
-  joined.set(second, first.length);
-  return joined;
+  return plainBytes(Buffer.concat([header, seal(body, how, Buffer.concat([header, label]))]));
 }

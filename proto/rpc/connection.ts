@@ -19,9 +19,9 @@
 import { decode, encode } from '../encoding/codec.ts';
 import { ExpectedError } from '../errors.ts';
 import { pingMsMax } from '../remote/ping.ts';
-import type { Clock, Endpoint } from '../runtime/host.ts';
+import type { Endpoint } from '../runtime/host.ts';
 import type { ByteStream } from './byte-stream.ts';
-import { Dispatcher, type DispatcherHost, type Handlers } from './dispatcher.ts';
+import { Dispatcher, type DispatcherHost } from './dispatcher.ts';
 import { decodeError } from './error-codec.ts';
 import { answerWindowBytes, ReceiveWindow, windowBytes } from './flow-control.ts';
 import {
@@ -42,7 +42,7 @@ import {
   type Side,
   sameCluster,
 } from './handshake/handshake.ts';
-import { decodeObject, HandshakeError, toHandshakeError } from './handshake/handshake-error.ts';
+import { decodeObject, HandshakeError, invalidInput, toHandshakeError } from './handshake/handshake-error.ts';
 import { checkFrame } from './input-limits.ts';
 import { Keepalive } from './keepalive.ts';
 import { answerTooLarge, EncodedPiece, joinPieces, LargeAnswer } from './large-answer.ts';
@@ -60,21 +60,16 @@ import type {
 } from './rpc.ts';
 import { WriteBuffer } from './write-buffer.ts';
 
-export interface ConnectionHost extends Pick<HandshakeHost, 'checkCertificate' | 'identity'> {
-  readonly clock: Clock;
-  readonly handlers: Handlers;
+export interface ConnectionHost
+  extends DispatcherHost,
+    Pick<HandshakeHost, 'checkCertificate' | 'identity' | 'seenNonces'> {
   /** Runs a function after the current event was handled: `process.nextTick`, or `queueMicrotask` in virtual time. */
   readonly defer: (run: () => void) => void;
-  /** Called when a handler throws an error that is not an `ExpectedError`. */
-  readonly onBug: (error: unknown, method: string) => void;
   /**
    * Returns the secret of the ACL token for calls that do not specify one. Servers need no token, because they trust
    * each other.
    */
   readonly ownToken?: () => string | undefined;
-  /** The nonces received in handshakes that are still in progress; see `HandshakeHost`. */
-  readonly seenNonces: Set<string>;
-  readonly client?: DispatcherHost['client'];
 }
 
 export class RpcConnection implements Rpc {
@@ -340,7 +335,7 @@ export class RpcConnection implements Rpc {
       case 'piece':
         // Reject empty `piece` frames. Flow control counts only their bytes, so the other side could send an unlimited
         // number of them.
-        if (body.length === 0) throw new HandshakeError('invalid', 'PROTOCOL', 'empty piece frame');
+        if (body.length === 0) throw invalidInput('empty piece frame');
         this.#streams.get(id)?.push(new EncodedPiece(body), body.length);
         return;
       case 'end':
@@ -372,7 +367,7 @@ export class RpcConnection implements Rpc {
       case 'hello':
       case 'proof':
       case 'rejection':
-        throw new HandshakeError('invalid', 'PROTOCOL', `unexpected ${kind} frame after the handshake`);
+        throw invalidInput(`unexpected ${kind} frame after the handshake`);
     }
   }
 
@@ -425,8 +420,7 @@ export class RpcConnection implements Rpc {
   }
 
   #updateCluster(theirs: unknown): void {
-    if (!isShortText(theirs))
-      throw new HandshakeError('invalid', 'PROTOCOL', 'invalid cluster id: expected a string');
+    if (!isShortText(theirs)) throw invalidInput('invalid cluster id: expected a string');
     if (!sameCluster(this.#peer.clusterId, theirs)) throw foreignCluster(this.#peer.clusterId, theirs);
     this.#peer = { ...this.#peer, clusterId: theirs };
   }

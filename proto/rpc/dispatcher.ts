@@ -4,13 +4,14 @@
  */
 
 import { beyondLimit, decode, encode, type InputLimit, isWithin } from '../encoding/codec.ts';
+import { isIntegerIn } from '../encoding/type-guards.ts';
 import { ExpectedError, isExpected } from '../errors.ts';
 import type { Clock } from '../runtime/host.ts';
 import { freeBuffer } from '../runtime/listeners/free-buffer.ts';
 import { encodeError } from './error-codec.ts';
 import { answerWindowBytes, SendWindow } from './flow-control.ts';
 import { encodeFrame, type Frame, headerBytes, ownBufferBytesMin } from './frames.ts';
-import { HandshakeError } from './handshake/handshake-error.ts';
+import { invalidInput } from './handshake/handshake-error.ts';
 import { inputLimits, readRequestHead } from './input-limits.ts';
 import { callsWaitingMax } from './pending-calls.ts';
 import { ResultSender } from './result-sender.ts';
@@ -47,6 +48,7 @@ interface ClientHost {
 export interface DispatcherHost {
   readonly clock: Clock;
   readonly handlers: Handlers;
+  /** Called when a handler throws an error that is not an `ExpectedError`. */
   readonly onBug: (error: unknown, method: string) => void;
   /** Present if the other side is a client host. All connections with the same `hostKey` share their limits. */
   readonly client?: ClientHost | undefined;
@@ -274,7 +276,7 @@ interface Request {
 function decodeRequest(frame: Frame): Request {
   const body = decode(frame.body);
   if (!Array.isArray(body) || typeof body[0] !== 'string') {
-    throw new HandshakeError('invalid', 'PROTOCOL', `${frame.kind} frame without a method name`);
+    throw invalidInput(`${frame.kind} frame without a method name`);
   }
   const [method, params, credit, token, relayHost] = body as [string, ...unknown[]];
   const bytes = frame.body.length;
@@ -306,8 +308,6 @@ function mayHaveBytes(value: unknown, depth: number): boolean {
 }
 
 function decodeCredit(value: unknown): number {
-  if (!Number.isSafeInteger(value) || (value as number) < 0) {
-    throw new HandshakeError('invalid', 'PROTOCOL', 'invalid credit: expected a number of bytes');
-  }
-  return value as number;
+  if (isIntegerIn(value, 0)) return value;
+  throw invalidInput('invalid credit: expected a number of bytes');
 }

@@ -99,7 +99,7 @@ export class FrameReader {
    * chunks.
    */
   freesChunks = false;
-  #bytesMax: number;
+  bytesMax: number;
   /**
    * Emptied, but never replaced. Between two frames, V8 may move the array to the old generation. A discarded array there would keep its
    * chunks alive until the next full collection, and the smallest chunk can be part of a buffer of 64 KiB.
@@ -113,16 +113,12 @@ export class FrameReader {
   #wanted = headerBytes;
 
   constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
+    this.bytesMax = bytesMax;
   }
 
   /** Number of received bytes that have not been returned in a frame yet. */
   get pendingBytes(): number {
     return this.#bytes;
-  }
-
-  set bytesMax(bytesMax: number) {
-    this.#bytesMax = bytesMax;
   }
 
   push(chunk: Uint8Array): void {
@@ -174,10 +170,10 @@ export class FrameReader {
   #checkedLength(bytes: Buffer): number {
     const length = bytes.readUInt32BE(0);
     if (length < kindAndIdBytes) throw new ExpectedError('PROTOCOL', `invalid frame length ${length}`);
-    if (length + lengthBytes > this.#bytesMax) {
+    if (length + lengthBytes > this.bytesMax) {
       throw new ExpectedError(
         'TOO_LARGE',
-        `a frame of ${length} bytes is larger than the limit of ${this.#bytesMax}`,
+        `a frame of ${length} bytes is larger than the limit of ${this.bytesMax}`,
       );
     }
     return length;

@@ -89,7 +89,7 @@ export interface RpcPeer {
   readonly kind: 'agent' | 'server';
   /** The cluster ID of the other side, or '' if it does not know its cluster yet. */
   readonly clusterId: string;
-  /** Earlier IDs of the cluster (see `ClusterIdentity`). Only servers send them. */
+  /** Earlier IDs of the cluster, which gets a new ID when it is recovered (see `ClusterIdentity`). Only servers send them. */
   readonly formerly?: readonly string[];
   /** True if the caller is the server's own agent, in the same process. */
   readonly inProcess?: boolean;

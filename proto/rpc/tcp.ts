@@ -29,16 +29,24 @@ export const tcp: StreamNetwork = {
 
 /** Opens a TCP connection. On failure, rejects with CONNECTION_LOST and the system's error message. */
 export function dialTcp(to: Endpoint, signal?: AbortSignal): Promise<net.Socket> {
+  return whenConnected(connectTo(to).setNoDelay(), 'connect', `dial tcp ${to.host}:${to.port}`, signal);
+}
+
+/** Resolves with the socket after `event`. Rejects with CONNECTION_LOST and a message that names `step`. */
+export function whenConnected(
+  socket: net.Socket,
+  event: 'connect' | 'secureConnect',
+  step: string,
+  signal?: AbortSignal,
+): Promise<net.Socket> {
   return new Promise((resolve, reject) => {
-    const socket = connectTo(to).setNoDelay();
     const giveUp = () => socket.destroy(new Error('cancelled'));
     const onFailure = (error: Error) => {
       signal?.removeEventListener('abort', giveUp);
-      const message = `rpc error: dial tcp ${to.host}:${to.port}: ${error.message}`;
-      reject(new ExpectedError('CONNECTION_LOST', message, { cause: error }));
+      reject(new ExpectedError('CONNECTION_LOST', `rpc error: ${step}: ${error.message}`, { cause: error }));
     };
     socket.once('error', onFailure);
-    socket.once('connect', () => {
+    socket.once(event, () => {
       socket.off('error', onFailure);
       signal?.removeEventListener('abort', giveUp);
       resolve(socket);

@@ -9,12 +9,10 @@ import { X509Certificate } from 'node:crypto';
 import type net from 'node:net';
 import tls from 'node:tls';
 import { backdateMs, enrollmentByte } from '../enrollment/exchange.ts';
-import { ExpectedError } from '../errors.ts';
-import type { Endpoint } from '../runtime/host.ts';
 import { type BudgetedConnection, connectionKey } from '../runtime/listeners/connection-budget.ts';
 import type { ByteStream, OnRejected, PeerCertificate, StreamNetwork } from './byte-stream.ts';
 import { HandshakeError } from './handshake/handshake-error.ts';
-import { dialTcp, listenTcp, type OnSocket, SocketStream } from './tcp.ts';
+import { dialTcp, listenTcp, type OnSocket, SocketStream, whenConnected } from './tcp.ts';
 
 /** First byte of a TLS handshake; plain RPC starts with `R`. */
 export const tlsHandshakeByte = 0x16;
@@ -169,7 +167,9 @@ export function tlsNetwork(material: () => TlsMaterial | null): StreamNetwork {
       const rules = material();
       const socket = await dialTcp(to, signal);
       if (rules === null || !rules.verifyOutgoing) return streamOf(socket, 'outgoing');
-      return streamOf(await secure(socket, to, rules, signal), 'outgoing');
+      const secured = connectTls(socket, rules);
+      await whenConnected(secured, 'secureConnect', `TLS with ${to.host}:${to.port}`, signal);
+      return streamOf(secured, 'outgoing');
     },
     listen(at, onStream, onRejected = () => {}, onEnrollment) {
       const onSocket: OnSocket = (socket, budgeted) => onStream(streamOf(socket, 'incoming', budgeted));
@@ -188,36 +188,16 @@ export function tlsNetwork(material: () => TlsMaterial | null): StreamNetwork {
   };
 }
 
-function secure(
-  socket: net.Socket,
-  to: Endpoint,
-  rules: TlsMaterial,
-  signal: AbortSignal | undefined,
-): Promise<tls.TLSSocket> {
-  return new Promise((resolve, reject) => {
-    const secured = tls.connect({
-      socket,
-      ca: rules.ca,
-      ...(rules.cert === '' ? {} : { cert: rules.cert, key: rules.key }),
-      servername: rules.serverNames[0],
-      ...versionsOf(rules),
-      // Without `verifyServerHostname` any certificate of our CA is accepted, because addresses change often.
-      checkServerIdentity: (_, certificate) =>
-        rules.verifyServerHostname ? checkServerNames(rules.serverNames, certificate) : undefined,
-    });
-    const cancel = () => secured.destroy(new Error('cancelled'));
-    signal?.addEventListener('abort', cancel, { once: true });
-    const onFailure = (error: Error) => {
-      signal?.removeEventListener('abort', cancel);
-      const message = `rpc error: TLS with ${to.host}:${to.port}: ${error.message}`;
-      reject(new ExpectedError('CONNECTION_LOST', message, { cause: error }));
-    };
-    secured.once('error', onFailure);
-    secured.once('secureConnect', () => {
-      secured.off('error', onFailure);
-      signal?.removeEventListener('abort', cancel);
-      resolve(secured);
-    });
+function connectTls(socket: net.Socket, rules: TlsMaterial): tls.TLSSocket {
+  return tls.connect({
+    socket,
+    ca: rules.ca,
+    ...(rules.cert === '' ? {} : { cert: rules.cert, key: rules.key }),
+    servername: rules.serverNames[0],
+    ...versionsOf(rules),
+    // Without `verifyServerHostname` any certificate of our CA is accepted, because addresses change often.
+    checkServerIdentity: (_, certificate) =>
+      rules.verifyServerHostname ? checkServerNames(rules.serverNames, certificate) : undefined,
   });
 }
 

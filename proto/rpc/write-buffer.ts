@@ -61,7 +61,7 @@ export class WriteBuffer {
       for (const part of parts) this.#stream.write(part);
     }
     // Wake the waiting senders here, because there is no drain event if the kernel accepts everything at once.
-    if (this.waitingBytes <= highWaterMark) this.#wakeAll();
+    if (this.waitingBytes <= highWaterMark) this.onDrain();
   }
 
   /** Resolves when the buffer has room again or the connection is closed. */
@@ -73,19 +73,16 @@ export class WriteBuffer {
     }
   }
 
-  onDrain(): void {
-    this.#wakeAll();
-  }
-
   /** Discards the buffered frames. Nothing is sent after this call. */
   close(): void {
     this.#closed = true;
     this.#parts.length = 0;
     this.#bytes = 0;
-    this.#wakeAll();
+    this.onDrain();
   }
 
-  #wakeAll(): void {
+  /** Lets the waiting senders check again whether the buffer has room. */
+  onDrain(): void {
     for (const wake of this.#waiters.splice(0)) wake();
   }
 }

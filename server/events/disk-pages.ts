@@ -2,6 +2,8 @@
  * Limits the memory of the pages that subscribers read from disk. Without a limit, each of thousands of subscribers that
  * ask for old events and then stop reading would retain its own page.
  */
+
+import { Semaphore } from '../../proto/runtime/disk/semaphore.ts';
 import { StoredEvent } from './event-cache.ts';
 
 export const pagesHeldMax = 256;
@@ -11,18 +13,15 @@ export const diskReadsMax = 8;
 export class DiskPages {
   /** The pages in use, oldest first. */
   readonly #held = new Set<StoredEvent[]>();
-  /** The reads that wait for their start; each subscriber has at most one. */
-  readonly #waiting: Array<() => void> = [];
-  #running = 0;
+  /** Each subscriber has at most one read that waits here. */
+  readonly #reads = new Semaphore(diskReadsMax);
 
   /**
    * Calls `read` when another read may start, and returns the page. If too many pages are in use, the oldest is
    * emptied, and its subscriber must read the remaining events again.
    */
-  async read(read: () => Promise<readonly StoredEvent[]>): Promise<readonly StoredEvent[]> {
-    if (this.#running < diskReadsMax) this.#running += 1;
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    try {
+  read(read: () => Promise<readonly StoredEvent[]>): Promise<readonly StoredEvent[]> {
+    return this.#reads.run(async () => {
       // Copy the bytes, because a view would keep the whole page in memory for the one event that is being sent.
       const page = (await read()).map(({ offset, json }) => new StoredEvent(offset, Buffer.from(json)));
       this.#held.add(page);
@@ -32,11 +31,7 @@ export class DiskPages {
         this.release(oldest!);
       }
       return page;
-    } finally {
-      const startNext = this.#waiting.shift();
-      if (startNext !== undefined) startNext();
-      else this.#running -= 1;
-    }
+    });
   }
 
   /** Call this method when a page is no longer used. Pages that did not come from `read` are ignored. */

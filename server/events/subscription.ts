@@ -10,29 +10,16 @@ import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { RpcCalls } from '../../proto/rpc/rpc.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import { runPromptly } from '../../proto/runtime/slices/scheduler.ts';
-import type { WakeQueue } from '../../proto/runtime/slices/wake-queue.ts';
 import { sleep } from '../../proto/runtime/tasks/notifier.ts';
 import type { HealthEvent, StreamNotice } from '../../proto/schema/event.ts';
-import type { Gap } from '../state/fsm/offset-gaps.ts';
-import type { DiskPages } from './disk-pages.ts';
 import { type PageLimits, StoredEvent } from './event-cache.ts';
+import type { EventLog } from './event-log.ts';
 
 /** The part of `EventLog` that subscriptions use. */
-export interface EventSource {
-  readonly logId: string;
-  /** First offset from which this server has all events. */
-  readonly first: number;
-  readonly last: number;
-  readonly diskPages: DiskPages;
-  /**
-   * Returns the gap (a range of skipped offsets) that contains this offset, or undefined. Subscribers are told about
-   * such gaps.
-   */
-  gapAt(offset: number): Gap | undefined;
-  read(after: number, limits: PageLimits): Promise<readonly StoredEvent[]>;
-  readRecent(after: number, limits: PageLimits): readonly StoredEvent[] | undefined;
-  readonly subscribers: WakeQueue;
-}
+export type EventSource = Pick<
+  EventLog,
+  'logId' | 'first' | 'last' | 'diskPages' | 'gapAt' | 'read' | 'readRecent' | 'subscribers'
+>;
 
 export interface SubscriptionPorts {
   readonly source: EventSource;

@@ -6,14 +6,12 @@
 
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Membership, ServerId } from '../../proto/raft/raft.ts';
-import type { ClusterIdentity, Rpc } from '../../proto/rpc/rpc.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
-import type { Logger } from '../../proto/runtime/logger.ts';
 import { every, onAbort } from '../../proto/runtime/tasks/tasks.ts';
 import type { AutopilotConfig } from '../../proto/schema/command.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import { formatAddress } from '../../proto/text/address.ts';
-import { type GossipMember, type GossipView, memberWithId } from '../gossip-view.ts';
+import { type GossipMember, memberWithId } from '../gossip-view.ts';
 import { sameIds } from '../raft/core/membership.ts';
 import type { MembershipTarget } from '../raft/core/raft.ts';
 import type { RaftStatus } from '../raft/core/ready.ts';
@@ -21,12 +19,9 @@ import type { KnownServer } from '../state/fsm/core-state.ts';
 import { JoinCandidates, type JoinCandidatesPorts } from './join-candidates.ts';
 import { type HealthLimits, isHealthy, quorumError } from './server-health.ts';
 
-export interface AutopilotPorts extends Pick<JoinCandidatesPorts, 'enrollment' | 'isConnected'> {
+export interface AutopilotPorts extends JoinCandidatesPorts {
   readonly id: ServerId;
-  readonly identity: ClusterIdentity;
-  readonly gossip: GossipView;
   readonly clock: Clock;
-  readonly logger: Logger;
   readonly raftNode: AutopilotRaft;
   /** The servers of the committed Raft configuration. */
   servers(): ReadonlyMap<ServerId, KnownServer>;
@@ -34,13 +29,8 @@ export interface AutopilotPorts extends Pick<JoinCandidatesPorts, 'enrollment' |
   catalogName(id: ServerId): string | undefined;
   /** See `Liveness.ensureNode`. */
   ensureNode(identity: { node: string; nodeId: string; address: string }): Promise<void>;
-  /** Servers that an operator removed; they are not added again. */
-  bannedServers(): ReadonlySet<ServerId>;
   /** Returns the autopilot settings that an operator has stored; null if there are none. */
   config(): AutopilotConfig | null;
-  /** Returns the cluster's command level, the version number that determines which Raft commands may be used. */
-  commandLevel(): number;
-  rpc(server: ServerId): Rpc;
 }
 
 /** The part of `RaftNode` that autopilot uses. */
@@ -62,10 +52,6 @@ export interface AutopilotLimits extends HealthLimits {
    * restart takes.
    */
   readonly deadMs: number;
-  /** Number of entries that a healthy server may be behind. Default 250. */
-  readonly lagMax: number;
-  /** Number of Raft ticks without contact after which a server is unhealthy. Default 5. */
-  readonly lastContactTicksMax: number;
 }
 
 export interface ServerHealth {

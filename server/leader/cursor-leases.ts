@@ -10,17 +10,12 @@ import { ExpectedError } from '../../proto/errors.ts';
 import type { CursorStatus } from '../../proto/rpc/rpc.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import { onAbort } from '../../proto/runtime/tasks/tasks.ts';
-import type { CommandBody } from '../state/fsm/command.ts';
 import { countEvents } from '../state/fsm/offset-gaps.ts';
-import type { State } from '../state/fsm/state.ts';
 import { movesCursor } from '../state/fsm/tables/cursors.ts';
+import type { LeaderContext } from './context.ts';
 import { CursorProgress } from './cursor-progress.ts';
 
-export interface CursorLeasesPorts {
-  readonly clock: Clock;
-  state(): Readonly<State>;
-  propose(body: CommandBody): Promise<unknown>;
-}
+type CursorLeasesPorts = Pick<LeaderContext, 'clock' | 'state' | 'propose'>;
 
 /**
  * How long a subscriber may go without accepting or acknowledging pending events. After that, a waiting subscriber can

@@ -2,25 +2,21 @@
 
 import { type ErrorCode, ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Membership, ServerId } from '../../proto/raft/raft.ts';
-import type { BootstrapStatus, ClusterIdentity, Rpc } from '../../proto/rpc/rpc.ts';
-import type { Logger } from '../../proto/runtime/logger.ts';
+import type { BootstrapStatus, ClusterIdentity } from '../../proto/rpc/rpc.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
 import { programVersion } from '../../proto/version.ts';
-import type { GossipMember, GossipView } from '../gossip-view.ts';
+import type { GossipMember } from '../gossip-view.ts';
 import type { LeaderContext } from './context.ts';
 
-export interface JoinCandidatesPorts extends Pick<LeaderContext, 'enrollment'> {
+export interface JoinCandidatesPorts extends Pick<LeaderContext, 'enrollment' | 'gossip' | 'logger' | 'rpc'> {
   isConnected(server: ServerId): boolean;
   readonly identity: ClusterIdentity;
-  readonly gossip: GossipView;
-  readonly logger: Logger;
-  /** Servers that an operator removed. */
+  /** Servers that an operator removed; they are not added again. */
   bannedServers(): ReadonlySet<ServerId>;
   /**
    * Returns the cluster's command level (the version of its set of Raft commands), which a joining server must support.
    */
   commandLevel(): number;
-  rpc(server: ServerId): Rpc;
 }
 
 const callTimeoutMs = 2_000;

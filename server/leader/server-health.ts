@@ -3,9 +3,9 @@ import type { ServerId } from '../../proto/raft/raft.ts';
 import type { PeerStatus, RaftStatus } from '../raft/core/ready.ts';
 
 export interface HealthLimits {
-  /** Number of entries that a healthy server may be behind. */
+  /** Number of entries that a healthy server may be behind. Default 250. */
   readonly lagMax: number;
-  /** Number of Raft ticks without contact after which a server is unhealthy. */
+  /** Number of Raft ticks without contact after which a server is unhealthy. Default 5. */
   readonly lastContactTicksMax: number;
 }
 

@@ -1,12 +1,12 @@
 /** Orders the alerts that share a notification or an incident, and limits their size. */
 
+import { groupBy } from '../../proto/runtime/group-by.ts';
 import type { Problem } from '../../proto/schema/rpc/problems.ts';
 import { dataSize } from '../state/catalog/data-size.ts';
 import { inFairOrder } from '../state/fsm/fair-order.ts';
 import { fittingLabels } from '../state/fsm/problems/subject.ts';
 import type { Member } from '../state/fsm/tables/notify.ts';
 import type { Alert } from './notification.ts';
-import { groupBy } from './reconcile/multi-map.ts';
 
 /** How many alerts with the same host and status a notification lists before those of the next host. The shortest form of a message has five alerts. */
 export const alertsPerHost = 3;

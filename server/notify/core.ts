@@ -10,13 +10,13 @@
  */
 
 import type { ReceiverStatus } from '../../proto/rpc/rpc.ts';
+import { groupBy } from '../../proto/runtime/group-by.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import { ChangeFeed, noChanges } from '../state/fsm/problems/change-feed.ts';
 import { type Incident, type RecordBatch, recordsOf } from '../state/fsm/tables/notify.ts';
 import { Deliveries, type DeliveriesOptions } from './deliveries.ts';
 import { alertsMax } from './notification.ts';
 import { type Now, never } from './now.ts';
-import { groupBy } from './reconcile/multi-map.ts';
 import { Reconciler } from './reconcile/reconcile.ts';
 import type { Steps } from './reconcile/steps.ts';
 import { notifiedOf, type ReceiverInput, type Reconciled, type ReconcileInput } from './reconcile/types.ts';

@@ -47,7 +47,7 @@ export async function requestLines(
       throw new RequestError(response.status, (await response.text()) || `HTTP status ${response.status}`);
     }
     clearTimeout(timer);
-    return { headers: response.headers, lines: readUntilClosed(response.body, close) };
+    return { headers: response.headers, lines: readLines(response.body, idleTimeoutMs, close) };
   } catch (error) {
     close();
     if (error instanceof RequestError) throw error;
@@ -55,16 +55,5 @@ export async function requestLines(
     if (connection.signal.aborted && !signal?.aborted)
       throw new ConnectionError(`no response within ${headersTimeoutMs / 1000} s; ${bufferingHint}`);
     throw new ConnectionError(reasonOf(error), { cause: error });
-  }
-}
-
-async function* readUntilClosed(
-  body: ReadableStream<Uint8Array>,
-  close: () => void,
-): AsyncGenerator<string, void, undefined> {
-  try {
-    yield* readLines(body, idleTimeoutMs);
-  } finally {
-    close();
   }
 }

@@ -1,7 +1,7 @@
 /** Reads what DNS answers need from the catalog. */
 import { isExpected } from '../../../proto/errors.ts';
 import type { CatalogRows } from '../../../proto/rpc/rpc.ts';
-import type { CheckRow } from '../../../proto/schema/catalog.ts';
+import { groupBy } from '../../../proto/runtime/group-by.ts';
 import { discoveryStatus, type PendingStatus } from '../../../proto/schema/consul-status.ts';
 import { QueryRate } from './query-rate.ts';
 import { itemsMax, type Lease, type Read, ResultCache, type ResultCacheOptions } from './result-cache.ts';
@@ -116,12 +116,7 @@ export class CatalogReader {
 
 function instancesOf({ nodes, services, checks }: CatalogRows, pending: PendingStatus): Instance[] {
   const nodeByName = new Map(nodes.map((node) => [node.name, node]));
-  const checksByNode = new Map<string, CheckRow[]>();
-  for (const check of checks) {
-    const others = checksByNode.get(check.node);
-    if (others === undefined) checksByNode.set(check.node, [check]);
-    else others.push(check);
-  }
+  const checksByNode = groupBy(checks, ({ node }) => node);
   return services.flatMap((service) => {
     const node = nodeByName.get(service.node);
     const statuses = (checksByNode.get(service.node) ?? [])

@@ -4,15 +4,10 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { decode, encode, type Question } from 'dns-packet';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
+import type { AgentConfig } from '../../config/agent-config.ts';
 import { udpSocketFor } from '../../gossip/runtime/udp-socket.ts';
 import type { DnsRecord, Transport } from './message.ts';
 import { MessageReader, withLength } from './tcp-messages.ts';
-
-export interface RecursorSettings {
-  readonly servers: readonly Endpoint[];
-  /** How long to wait for each server. */
-  readonly timeoutMs: number;
-}
 
 /** Maximum number of queries that are forwarded at the same time, because each needs its own socket. */
 const queriesMax = 128;
@@ -20,15 +15,15 @@ const idMax = 65_536;
 const responseFlag = 0x80;
 
 export class Recursor {
-  readonly #settings: () => RecursorSettings;
+  readonly #config: () => AgentConfig;
   #queries = 0;
 
-  constructor(settings: () => RecursorSettings) {
-    this.#settings = settings;
+  constructor(config: () => AgentConfig) {
+    this.#config = config;
   }
 
   get isUsed(): boolean {
-    return this.#settings().servers.length > 0;
+    return this.#config().recursors.length > 0;
   }
 
   /**
@@ -36,7 +31,7 @@ export class Recursor {
    * the id of `packet`. Returns null if no server answers, or if too many queries are in progress.
    */
   async forward(packet: Uint8Array, transport: Transport): Promise<Uint8Array | null> {
-    const { servers, timeoutMs } = this.#settings();
+    const { recursors, dns } = this.#config();
     if (this.#queries >= queriesMax) return null;
     this.#queries++;
     try {
@@ -44,8 +39,8 @@ export class Recursor {
       const query = Buffer.from(packet);
       query.writeUInt16BE(randomInt(idMax), 0);
       const ask = transport === 'udp' ? askByUdp : askByTcp;
-      for (const server of servers) {
-        const signal = AbortSignal.timeout(timeoutMs);
+      for (const server of recursors) {
+        const signal = AbortSignal.timeout(dns.recursorTimeoutMs);
         const response = await ask(server, query, signal).catch(() => null);
         if (response !== null) return response;
       }

@@ -113,10 +113,7 @@ export class Responder {
       settings: () => config().dns,
       pendingStatus: () => config().pendingStatus,
     });
-    this.#recursor = new Recursor(() => ({
-      servers: config().recursors,
-      timeoutMs: config().dns.recursorTimeoutMs,
-    }));
+    this.#recursor = new Recursor(config);
   }
 
   /** Returns the response to a query packet, or null if the packet must not be answered. Never rejects. */

@@ -165,18 +165,13 @@ export class RequestHandler {
         result = await this.#responseTo(error, target);
       }
       discardBody(request, response);
+      const send = (answer: ApiResponse<unknown>) =>
+        sendResponse(request, response, answer, this.#headers, pretty, this.#context.clock);
       try {
-        await sendResponse(request, response, result, this.#headers, pretty, this.#context.clock);
+        await send(result);
       } catch (error) {
         if (!isExpected(error) || response.headersSent) throw error;
-        await sendResponse(
-          request,
-          response,
-          errorResponse(error),
-          this.#headers,
-          pretty,
-          this.#context.clock,
-        );
+        await send(errorResponse(error));
       }
       if (budgeted !== undefined && !response.writableFinished)
         holdUntilSent(budgeted, response, response.writableLength);

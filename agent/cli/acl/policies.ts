@@ -1,6 +1,6 @@
 /** `rollcall acl policy …` */
 import { readFile } from 'node:fs/promises';
-import { Command, Option } from 'commander';
+import { type Command, Option } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
 import type { Policy } from '../../api/http/consul/acl-schemas.ts';
 import { apiOf, collect, printJson, type SharedOptions, withAgent } from '../common-options.ts';
@@ -18,11 +18,8 @@ interface PolicyOptions extends SharedOptions {
 }
 
 export function addPolicyCommands(policies: Command, io: Io): void {
-  const add = (name: string, description: string) => {
-    const command = withAgent(new Command(name)).description(description);
-    policies.addCommand(command);
-    return command;
-  };
+  const add = (name: string, description: string) =>
+    withAgent(policies.command(name)).description(description);
   const withContent = (command: Command) =>
     command
       .option('--description <text>', 'description of the policy')

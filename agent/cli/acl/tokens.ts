@@ -1,6 +1,6 @@
 /** `rollcall acl token …` */
 
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import { anonymousId } from '../../../proto/acl/access.ts';
 import { onCallPolicyName } from '../../../proto/acl/on-call.ts';
 import { spellingAdvice } from '../../../proto/text/suggest.ts';
@@ -34,11 +34,7 @@ interface IdOptions extends SharedOptions {
 }
 
 export function addTokenCommands(tokens: Command, io: Io): void {
-  const add = (name: string, description: string) => {
-    const command = withAgent(new Command(name)).description(description);
-    tokens.addCommand(command);
-    return command;
-  };
+  const add = (name: string, description: string) => withAgent(tokens.command(name)).description(description);
   const withRights = (command: Command) =>
     command
       .option('--description <text>', 'description of the token')

@@ -11,16 +11,14 @@ import { Exit, exitUsage, type Io } from '../terminal.ts';
 
 export function command(io: Io): Command {
   const acl = new Command().usage('<bootstrap|token|policy> [options]');
-  acl.addCommand(
-    withAgent(new Command('bootstrap'))
-      .description('Create the first management token.')
-      .argument('[file]', 'file with the secret of the token, a UUID; default: a random one')
-      .addHelpText(
-        'after',
-        '\nWith a file, the command may be repeated. The servers can also do it: see acl.tokens.initial_management.',
-      )
-      .action(async (file: string | undefined, options: SharedOptions) => bootstrap(file, options, io)),
-  );
+  withAgent(acl.command('bootstrap'))
+    .description('Create the first management token.')
+    .argument('[file]', 'file with the secret of the token, a UUID; default: a random one')
+    .addHelpText(
+      'after',
+      '\nWith a file, the command may be repeated. The servers can also do it: see acl.tokens.initial_management.',
+    )
+    .action(async (file: string | undefined, options: SharedOptions) => bootstrap(file, options, io));
   addTokenCommands(acl.command('token').description('Manage tokens.'), io);
   addPolicyCommands(acl.command('policy').description('Manage policies.'), io);
   return acl;

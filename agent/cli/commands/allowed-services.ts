@@ -11,22 +11,18 @@ import { type Io, stripControlChars } from '../terminal.ts';
 
 export function command(io: Io): Command {
   const allowed = new Command();
-  allowed.addCommand(
-    withAgent(new Command('list'))
-      .description('List the enrolled client hosts with the services that they may register.')
-      .action((options: SharedOptions) => list(options, io)),
-  );
-  allowed.addCommand(
-    withAgent(new Command('set'))
-      .description('Replace the list of a host. Its other services leave the catalog and DNS at once.')
-      .argument('<node>', 'an enrolled client host')
-      .argument(
-        '<service...>',
-        "names or patterns, such as 'web-*' or '!db'; '*' allows all, and '!*' none",
-        collectServices('shop blog'),
-      )
-      .action((node: string, services: string[], options: SharedOptions) => set(node, services, options, io)),
-  );
+  withAgent(allowed.command('list'))
+    .description('List the enrolled client hosts with the services that they may register.')
+    .action((options: SharedOptions) => list(options, io));
+  withAgent(allowed.command('set'))
+    .description('Replace the list of a host. Its other services leave the catalog and DNS at once.')
+    .argument('<node>', 'an enrolled client host')
+    .argument(
+      '<service...>',
+      "names or patterns, such as 'web-*' or '!db'; '*' allows all, and '!*' none",
+      collectServices('shop blog'),
+    )
+    .action((node: string, services: string[], options: SharedOptions) => set(node, services, options, io));
   return allowed;
 }
 

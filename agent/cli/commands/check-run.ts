@@ -39,15 +39,12 @@ async function* runAll(api: Api, name: string): AsyncGenerator<ApiCheckRun> {
     const body = await api.put(`/v1/agent/check/run/${pathSegment(id)}`, {}, '', noTimeout);
     return parseJson<ApiCheckRun>(body, api.base);
   };
-  let first: ApiCheckRun;
   try {
-    first = await run(name);
+    yield await run(name);
   } catch (error) {
     if (!(error instanceof HttpError) || error.status !== 404) throw error;
     for (const id of await checksOfService(api, name, error)) yield await run(id);
-    return;
   }
-  yield first;
 }
 
 /**

@@ -29,17 +29,15 @@ const repeatMax = 10_000;
 export function command(io: Io): Command {
   const check = new Command().usage('test|run …');
   check.addCommand(runCommand(io));
-  check.addCommand(
-    withFormat(new Command('test'))
-      .description('Run a check from a configuration file, without an agent.')
-      .argument('<file[#id]>', 'file or directory, with the id of the check if it has several')
-      .option('--repeat <n>', 'number of runs, one after the other', repeatCount, 1)
-      .addHelpText(
-        'after',
-        '\nScripts are executed. For a pattern, each item that it finds is listed.\nThe exit code is 0 if the last result and its items are passing, otherwise 1.\nThe check runs as you, without the restrictions of the systemd service.\n`rollcall check run ID` runs it in the agent.',
-      )
-      .action((target: string, options: Options) => test(target, options, io)),
-  );
+  withFormat(check.command('test'))
+    .description('Run a check from a configuration file, without an agent.')
+    .argument('<file[#id]>', 'file or directory, with the id of the check if it has several')
+    .option('--repeat <n>', 'number of runs, one after the other', repeatCount, 1)
+    .addHelpText(
+      'after',
+      '\nScripts are executed. For a pattern, each item that it finds is listed.\nThe exit code is 0 if the last result and its items are passing, otherwise 1.\nThe check runs as you, without the restrictions of the systemd service.\n`rollcall check run ID` runs it in the agent.',
+    )
+    .action((target: string, options: Options) => test(target, options, io));
   return check;
 }
 

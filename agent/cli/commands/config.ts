@@ -19,40 +19,37 @@ interface Options extends SharedOptions, AgentFlags {
 
 export function command(io: Io): Command {
   const config = new Command().usage('explain|convert [options]');
-  config.addCommand(
-    withFormat(withAgentFlags(new Command('explain')))
-      .description('Print the effective value of each configuration key and the file and line that set it.')
-      .action(async ({ format, ...flags }: Options) => {
-        const { problems, tree } = await loadConfig(requestOf(flags));
-        const rows = explain(tree);
-        if (format === 'json')
-          await printJson(
-            io,
-            rows.map(({ key, value, from }) => ({ Key: key, Value: value, From: from })),
-          );
-        else {
-          const cells = rows.map(({ key, value, from }) => [key, JSON.stringify(value), from]);
-          await printTable(io, ['Key', 'Value', 'From'], cells);
-        }
-        await reportProblems(problems, io);
-      }),
-  );
-  config.addCommand(
-    new Command('convert')
-      .description(
-        'Convert configuration files, also those of Consul in HCL and JSON, to YAML, and those of Gatus to targets.',
-      )
-      .argument('<path>', 'configuration file, or directory of them')
-      .option('-o, --output <directory>', 'write NAME.yaml for each file; default: print the only file')
-      .action(async (path: string, { output }: { readonly output?: string }) => {
-        const { files, problems, summary = [] } = await convertFiles(path);
-        await reportProblems(problems, io);
-        for (const sentence of summary) await io.printError(`${sentence}\n`);
-        if (output !== undefined) await writeFiles(files, output);
-        else if (files.length === 1) await io.print(files[0]!.text);
-        else throw new Exit(exitUsage, `${path} has ${files.length} files: set --output DIRECTORY`);
-      }),
-  );
+  withFormat(withAgentFlags(config.command('explain')))
+    .description('Print the effective value of each configuration key and the file and line that set it.')
+    .action(async ({ format, ...flags }: Options) => {
+      const { problems, tree } = await loadConfig(requestOf(flags));
+      const rows = explain(tree);
+      if (format === 'json')
+        await printJson(
+          io,
+          rows.map(({ key, value, from }) => ({ Key: key, Value: value, From: from })),
+        );
+      else {
+        const cells = rows.map(({ key, value, from }) => [key, JSON.stringify(value), from]);
+        await printTable(io, ['Key', 'Value', 'From'], cells);
+      }
+      await reportProblems(problems, io);
+    });
+  config
+    .command('convert')
+    .description(
+      'Convert configuration files, also those of Consul in HCL and JSON, to YAML, and those of Gatus to targets.',
+    )
+    .argument('<path>', 'configuration file, or directory of them')
+    .option('-o, --output <directory>', 'write NAME.yaml for each file; default: print the only file')
+    .action(async (path: string, { output }: { readonly output?: string }) => {
+      const { files, problems, summary = [] } = await convertFiles(path);
+      await reportProblems(problems, io);
+      for (const sentence of summary) await io.printError(`${sentence}\n`);
+      if (output !== undefined) await writeFiles(files, output);
+      else if (files.length === 1) await io.print(files[0]!.text);
+      else throw new Exit(exitUsage, `${path} has ${files.length} files: set --output DIRECTORY`);
+    });
   return config;
 }
 

@@ -45,43 +45,37 @@ const shownHostsMax = 5;
 
 export function command(io: Io): Command {
   const joinToken = new Command();
-  joinToken.addCommand(
-    withAgent(new Command('create'))
-      .description('Create a token. Only the token goes to standard output, and it is shown only once.')
-      .addOption(
-        new Option(
-          '--role <role>',
-          'what its hosts become; a remote agent only dials out, and works behind NAT',
-        )
-          .choices(roles)
-          .default('client'),
+  withAgent(joinToken.command('create'))
+    .description('Create a token. Only the token goes to standard output, and it is shown only once.')
+    .addOption(
+      new Option(
+        '--role <role>',
+        'what its hosts become; a remote agent only dials out, and works behind NAT',
       )
-      .option(
-        '--site <name>',
-        'for the role remote: the group of hosts that share one link, such as a branch office',
-      )
-      .option('--ttl <time>', 'time until it expires, such as 30m or 7d', inHours, '24h')
-      .option('--uses <number>', 'number of hosts that can use it (default: any number)', wholeNumber)
-      .option(
-        '--service <name>',
-        'a service that its hosts may register, or a pattern such as web-*; can be repeated (default: any, or none for the role remote)',
-        collectServices('--service shop --service blog'),
-      )
-      .option('--description <text>', 'shown in the list')
-      .action((options: CreateOptions) => create(options, io)),
-  );
-  joinToken.addCommand(
-    withAgent(new Command('list'))
-      .description('List the tokens and the hosts that are enrolled with them, without secrets.')
-      .action((options: SharedOptions) => list(options, io)),
-  );
-  joinToken.addCommand(
-    withAgent(new Command('revoke'))
-      .description('Make a token unusable. Without --hosts, the hosts that have enrolled with it stay.')
-      .argument('<id>', 'as in the list, or the token itself')
-      .option('--hosts', 'also remove all hosts that have enrolled with it, as `force-leave --revoke` does')
-      .action((given: string, options: RevokeOptions) => revoke(given, options, io)),
-  );
+        .choices(roles)
+        .default('client'),
+    )
+    .option(
+      '--site <name>',
+      'for the role remote: the group of hosts that share one link, such as a branch office',
+    )
+    .option('--ttl <time>', 'time until it expires, such as 30m or 7d', inHours, '24h')
+    .option('--uses <number>', 'number of hosts that can use it (default: any number)', wholeNumber)
+    .option(
+      '--service <name>',
+      'a service that its hosts may register, or a pattern such as web-*; can be repeated (default: any, or none for the role remote)',
+      collectServices('--service shop --service blog'),
+    )
+    .option('--description <text>', 'shown in the list')
+    .action((options: CreateOptions) => create(options, io));
+  withAgent(joinToken.command('list'))
+    .description('List the tokens and the hosts that are enrolled with them, without secrets.')
+    .action((options: SharedOptions) => list(options, io));
+  withAgent(joinToken.command('revoke'))
+    .description('Make a token unusable. Without --hosts, the hosts that have enrolled with it stay.')
+    .argument('<id>', 'as in the list, or the token itself')
+    .option('--hosts', 'also remove all hosts that have enrolled with it, as `force-leave --revoke` does')
+    .action((given: string, options: RevokeOptions) => revoke(given, options, io));
   return joinToken;
 }
 

@@ -19,11 +19,8 @@ const rotationPath = '/v1/agent/key-rotation';
 
 export function command(io: Io): Command {
   const keyring = new Command().usage('<list|install|use|remove|rotate> [options]');
-  const add = (name: string, description: string) => {
-    const inner = withAgent(new Command(name)).description(description);
-    keyring.addCommand(inner);
-    return inner;
-  };
+  const add = (name: string, description: string) =>
+    withAgent(keyring.command(name)).description(description);
   add('list', 'List the keys and how many members have them installed.').action(
     async (options: SharedOptions) => list(options, io),
   );

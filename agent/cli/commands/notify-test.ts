@@ -15,7 +15,7 @@ import type { Templates } from '../../../server/notify/text/templates.ts';
 import { loadConfig } from '../../config/load.ts';
 import { formatProblem, type Problem } from '../../config/problems.ts';
 import { collectSecrets } from '../../config/sources/env-and-file-refs.ts';
-import { toPlain, valueAt } from '../../config/sources/source-tree.ts';
+import { plainAt } from '../../config/sources/source-tree.ts';
 import { realReceiverHost } from '../../run/daemon/receiver-host.ts';
 import { apiOf, collect, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
 import { defaultConfigDir } from '../enrollment/local-tokens.ts';
@@ -140,8 +140,7 @@ async function findReceiver(
   const errors = problems.filter(({ key, level }) => level === 'error' && /^(notify|$)/.test(key));
   // A warning about the same key often has the reason for an error, such as a variable that is not replaced.
   await printAll(problems.filter((each) => errors.some(({ key }) => key === each.key)));
-  const found = valueAt(tree, ['notify']);
-  const settings = (found === undefined ? {} : toPlain(found)) as NotifySettings;
+  const settings = (plainAt(tree, ['notify']) ?? {}) as NotifySettings;
   const { receivers = [] } = settings;
   const index = receivers.findIndex((each) => each.name === name);
   const receiver = receivers[index];

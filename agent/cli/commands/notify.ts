@@ -17,19 +17,15 @@ interface FailedOptions extends SharedOptions {
 
 export function command(io: Io): Command {
   const notify = new Command();
-  notify.addCommand(
-    withWatch(withAgent(new Command('status')))
-      .description('Show the receivers and the last notifications.')
-      .action((options: SharedOptions & WatchOptions) =>
-        watch(options, io, (screen) => status(options, screen)),
-      ),
-  );
-  notify.addCommand(
-    withAgent(new Command('failed'))
-      .description('List notifications that could not be delivered.')
-      .option('--retry', 'send them again')
-      .action((options: FailedOptions) => failed(options, io)),
-  );
+  withWatch(withAgent(notify.command('status')))
+    .description('Show the receivers and the last notifications.')
+    .action((options: SharedOptions & WatchOptions) =>
+      watch(options, io, (screen) => status(options, screen)),
+    );
+  withAgent(notify.command('failed'))
+    .description('List notifications that could not be delivered.')
+    .option('--retry', 'send them again')
+    .action((options: FailedOptions) => failed(options, io));
   notify.addCommand(explainCommand(io));
   notify.addCommand(testCommand(io));
   return notify;

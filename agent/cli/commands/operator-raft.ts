@@ -1,6 +1,6 @@
 /** `rollcall operator raft …`. The servers reject changes that would lose the quorum. */
 
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import { suggest } from '../../../proto/text/suggest.ts';
 import type { RaftServer } from '../../api/http/consul/operator-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
@@ -13,49 +13,41 @@ interface ListOptions extends SharedOptions, WatchOptions {
 }
 
 export function addRaftCommands(raft: Command, io: Io): void {
-  raft.addCommand(
-    withWatch(withAgent(new Command('list-peers')))
-      .description('List the servers in the Raft configuration.')
-      .option('--stale', 'read from any server, also without a leader')
-      .action((options: ListOptions) => watch(options, io, (screen) => list(options, screen))),
-  );
-  raft.addCommand(
-    withAgent(new Command('remove-peer'))
-      .description('Remove a dead server from the Raft configuration.')
-      .argument('<server>', 'name, id or address of the server')
-      .addHelpText('after', '\nA running server would join again: use `rollcall leave` on its host instead.')
-      .action(async (server: string, options: SharedOptions) => {
-        const { ID, Node } = await find(server, options, io);
-        await apiOf(options, io).delete('/v1/operator/raft/peer', { id: ID });
-        await done(options, io, { Removed: ID }, `Removed ${Node} from the Raft configuration.`);
-      }),
-  );
-  raft.addCommand(
-    withAgent(new Command('add-voter'))
-      .description('Promote a learner to voter now, not after 10 stable seconds.')
-      .argument('<server>', 'name, id or address of the server')
-      .action(async (server: string, options: SharedOptions) => {
-        const { ID, Node } = await find(server, options, io);
-        await apiOf(options, io).put('/v1/operator/raft/voter', { id: ID });
-        await done(options, io, { Voter: ID }, `Promoted ${Node} to voter.`);
-      }),
-  );
-  raft.addCommand(
-    withAgent(new Command('transfer-leader'))
-      .description('Transfer leadership to another server.')
-      .argument('[server]', 'name, id or address; default: the most up-to-date voter')
-      .action(async (server: string | undefined, options: SharedOptions) => {
-        const id = server === undefined ? undefined : (await find(server, options, io)).ID;
-        await apiOf(options, io).put('/v1/operator/raft/transfer-leader', { id });
-        const leader = (await servers(options, io)).find((each) => each.Leader);
-        await done(
-          options,
-          io,
-          { Leader: leader?.ID ?? '' },
-          `${leader?.Node ?? 'Another server'} is the leader.`,
-        );
-      }),
-  );
+  withWatch(withAgent(raft.command('list-peers')))
+    .description('List the servers in the Raft configuration.')
+    .option('--stale', 'read from any server, also without a leader')
+    .action((options: ListOptions) => watch(options, io, (screen) => list(options, screen)));
+  withAgent(raft.command('remove-peer'))
+    .description('Remove a dead server from the Raft configuration.')
+    .argument('<server>', 'name, id or address of the server')
+    .addHelpText('after', '\nA running server would join again: use `rollcall leave` on its host instead.')
+    .action(async (server: string, options: SharedOptions) => {
+      const { ID, Node } = await find(server, options, io);
+      await apiOf(options, io).delete('/v1/operator/raft/peer', { id: ID });
+      await done(options, io, { Removed: ID }, `Removed ${Node} from the Raft configuration.`);
+    });
+  withAgent(raft.command('add-voter'))
+    .description('Promote a learner to voter now, not after 10 stable seconds.')
+    .argument('<server>', 'name, id or address of the server')
+    .action(async (server: string, options: SharedOptions) => {
+      const { ID, Node } = await find(server, options, io);
+      await apiOf(options, io).put('/v1/operator/raft/voter', { id: ID });
+      await done(options, io, { Voter: ID }, `Promoted ${Node} to voter.`);
+    });
+  withAgent(raft.command('transfer-leader'))
+    .description('Transfer leadership to another server.')
+    .argument('[server]', 'name, id or address; default: the most up-to-date voter')
+    .action(async (server: string | undefined, options: SharedOptions) => {
+      const id = server === undefined ? undefined : (await find(server, options, io)).ID;
+      await apiOf(options, io).put('/v1/operator/raft/transfer-leader', { id });
+      const leader = (await servers(options, io)).find((each) => each.Leader);
+      await done(
+        options,
+        io,
+        { Leader: leader?.ID ?? '' },
+        `${leader?.Node ?? 'Another server'} is the leader.`,
+      );
+    });
 }
 
 async function list(options: ListOptions, io: Io): Promise<void> {
@@ -95,17 +87,11 @@ async function find(server: string, options: SharedOptions, io: Io): Promise<Raf
   const all = await servers(options, io);
   const found = all.filter(({ ID, Node, Address }) => [ID, Node, Address].includes(server));
   if (found.length === 1) return found[0]!;
-  const names = all.map(({ Node }) => Node).join(', ');
+  const names = all.map(({ Node }) => Node);
   const reason = found.length === 0 ? 'is not a server' : 'matches several servers: give the id';
-  const near =
-    found.length === 0
-      ? suggest(
-          server,
-          all.map(({ Node }) => Node),
-        )
-      : undefined;
+  const near = found.length === 0 ? suggest(server, names) : undefined;
   const hint = near === undefined ? '' : `: did you mean "${near}"?`;
-  throw new Exit(exitFailed, stripControlChars(`${server} ${reason} (servers: ${names})${hint}`));
+  throw new Exit(exitFailed, stripControlChars(`${server} ${reason} (servers: ${names.join(', ')})${hint}`));
 }
 
 async function done(options: SharedOptions, io: Io, value: unknown, sentence: string): Promise<void> {

@@ -7,6 +7,7 @@ import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
 import { MemoryDisk } from '../../../proto/runtime/disk/memory-disk.ts';
 import type { Disk } from '../../../proto/runtime/host.ts';
 import { hostRandom } from '../../../proto/runtime/host-random.ts';
+import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
 import {
   type DiskReport,
@@ -67,14 +68,10 @@ async function run(options: Options, io: Io): Promise<void> {
     ];
     await io.print(`${sentences.join('\n')}\n`);
   } catch (error) {
-    fail(error);
+    throw error instanceof Exit ? error : new Exit(exitFailed, messageOf(error));
   } finally {
     await folder.release();
   }
-}
-
-function fail(error: unknown): never {
-  throw error instanceof Exit ? error : new Exit(exitFailed, messageOf(error));
 }
 
 const peers = z
@@ -97,7 +94,7 @@ async function readPeers(file: string | undefined, nodeId: string): Promise<Rema
   const text = await readFile(file, 'utf8').catch((error: unknown) => {
     throw new Exit(exitUsage, `--peers: ${messageOf(error)}`);
   });
-  const parsed = peers.safeParse(jsonOf(text));
+  const parsed = peers.safeParse(tryParseJson(text) ?? null);
   if (!parsed.success) {
     throw new Exit(
       exitUsage,
@@ -124,14 +121,6 @@ async function readPeers(file: string | undefined, nodeId: string): Promise<Rema
     address: own.address,
     learners: Object.fromEntries(others.map(({ id, address }) => [id, address])),
   };
-}
-
-function jsonOf(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
 }
 
 /**

@@ -38,43 +38,37 @@ interface AddOptions extends SharedOptions, Selection<readonly string[]> {
 
 export function command(io: Io): Command {
   const silence = new Command();
-  silence.addCommand(
-    withAgent(new Command('add'))
-      .description(
-        'Silence the notifications of what matches all patterns (* and ? are wildcards). A repeated option adds one silence for each value.',
-      )
-      .option('--node <pattern>', 'nodes, and the checks on them; repeatable', collect)
-      .option('--service <pattern>', 'checks of services with this id or name; repeatable', collect)
-      .option('--check <pattern>', 'checks with this id or name; repeatable', collect)
-      .option('--tag <pattern>', 'checks of services with this tag; repeatable', collect)
-      .option('--label <name=pattern>', 'checks with this label; repeatable', collectLabel)
-      .requiredOption('--for <time>', 'length, such as 2h', checkedDuration)
-      .requiredOption('--reason <text>', 'reason, shown to others')
-      .option('--by <name>', 'who wants it (default: your user name)')
-      .option('--start <time>', 'start, such as 2026-12-24T22:00:00Z (default: now)')
-      .option('--cron <expression>', 'start again at these times, such as "0 3 * * 0"')
-      .option('--timezone <name>', 'time zone of --cron, such as Europe/Berlin (default: UTC)')
-      .option('--end <time>', 'with --cron: no more silences after this time')
-      .action((options: AddOptions) => add(options, io)),
-  );
-  silence.addCommand(
-    withWatch(withAgent(new Command('list')))
-      .description('List silences.')
-      .option('--all', 'also those that are over')
-      .action((options: SharedOptions & WatchOptions & { all?: boolean }) =>
-        watch(options, io, (screen) => list(options, screen)),
-      ),
-  );
-  silence.addCommand(
-    withAgent(new Command('remove'))
-      .description('End a silence now.')
-      .argument('<id>', 'as in the list')
-      .action(async (id: string, options: SharedOptions) => {
-        await apiOf(options, io).delete(`/v1/silences/${pathSegment(id)}`);
-        if (options.format === 'json') return printJson(io, { ID: id });
-        await io.print(`Removed silence ${stripControlChars(id)}.\n`);
-      }),
-  );
+  withAgent(silence.command('add'))
+    .description(
+      'Silence the notifications of what matches all patterns (* and ? are wildcards). A repeated option adds one silence for each value.',
+    )
+    .option('--node <pattern>', 'nodes, and the checks on them; repeatable', collect)
+    .option('--service <pattern>', 'checks of services with this id or name; repeatable', collect)
+    .option('--check <pattern>', 'checks with this id or name; repeatable', collect)
+    .option('--tag <pattern>', 'checks of services with this tag; repeatable', collect)
+    .option('--label <name=pattern>', 'checks with this label; repeatable', collectLabel)
+    .requiredOption('--for <time>', 'length, such as 2h', checkedDuration)
+    .requiredOption('--reason <text>', 'reason, shown to others')
+    .option('--by <name>', 'who wants it (default: your user name)')
+    .option('--start <time>', 'start, such as 2026-12-24T22:00:00Z (default: now)')
+    .option('--cron <expression>', 'start again at these times, such as "0 3 * * 0"')
+    .option('--timezone <name>', 'time zone of --cron, such as Europe/Berlin (default: UTC)')
+    .option('--end <time>', 'with --cron: no more silences after this time')
+    .action((options: AddOptions) => add(options, io));
+  withWatch(withAgent(silence.command('list')))
+    .description('List silences.')
+    .option('--all', 'also those that are over')
+    .action((options: SharedOptions & WatchOptions & { all?: boolean }) =>
+      watch(options, io, (screen) => list(options, screen)),
+    );
+  withAgent(silence.command('remove'))
+    .description('End a silence now.')
+    .argument('<id>', 'as in the list')
+    .action(async (id: string, options: SharedOptions) => {
+      await apiOf(options, io).delete(`/v1/silences/${pathSegment(id)}`);
+      if (options.format === 'json') return printJson(io, { ID: id });
+      await io.print(`Removed silence ${stripControlChars(id)}.\n`);
+    });
   return silence;
 }
 

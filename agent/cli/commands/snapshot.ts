@@ -32,31 +32,25 @@ import { Exit, exitFailed, type Io } from '../terminal.ts';
 
 export function command(io: Io): Command {
   const snapshot = new Command();
-  snapshot.addCommand(
-    withAgent(new Command('save'))
-      .description('Save a snapshot of the server state to a file.')
-      .argument('<file>', 'new file; an existing one is replaced')
-      .option('--stale', 'read from any server, also without a leader')
-      .action((file: string, options: SharedOptions & { stale?: boolean }) => save(file, options, io)),
-  );
-  snapshot.addCommand(
-    withFormat(new Command('inspect'))
-      .description('Verify a snapshot and show its metadata.')
-      .argument('<file>', 'saved snapshot, or a file in data_dir/snapshots')
-      .action(async (file: string, options: Pick<SharedOptions, 'format'>) => {
-        await show(factsOf(await load(file, io)), options, io);
-      }),
-  );
-  snapshot.addCommand(
-    withAgent(withConfirmation(new Command('restore')))
-      .description('Restore a snapshot (replaces tokens, cron jobs, keys and locks).')
-      .addHelpText(
-        'after',
-        '\nIt first lists what returns and disappears. In a terminal it then asks; in a script it goes on, as in Consul.',
-      )
-      .argument('<file>', 'saved snapshot, or a file in data_dir/snapshots')
-      .action((file: string, options: ConfirmOptions) => restore(file, options, io)),
-  );
+  withAgent(snapshot.command('save'))
+    .description('Save a snapshot of the server state to a file.')
+    .argument('<file>', 'new file; an existing one is replaced')
+    .option('--stale', 'read from any server, also without a leader')
+    .action((file: string, options: SharedOptions & { stale?: boolean }) => save(file, options, io));
+  withFormat(snapshot.command('inspect'))
+    .description('Verify a snapshot and show its metadata.')
+    .argument('<file>', 'saved snapshot, or a file in data_dir/snapshots')
+    .action(async (file: string, options: Pick<SharedOptions, 'format'>) => {
+      await show(factsOf(await load(file, io)), options, io);
+    });
+  withAgent(withConfirmation(snapshot.command('restore')))
+    .description('Restore a snapshot (replaces tokens, cron jobs, keys and locks).')
+    .addHelpText(
+      'after',
+      '\nIt first lists what returns and disappears. In a terminal it then asks; in a script it goes on, as in Consul.',
+    )
+    .argument('<file>', 'saved snapshot, or a file in data_dir/snapshots')
+    .action((file: string, options: ConfirmOptions) => restore(file, options, io));
   return snapshot;
 }
 

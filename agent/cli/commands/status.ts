@@ -36,6 +36,7 @@ async function show(options: SharedOptions, io: Io): Promise<void> {
   const api = apiOf(options, io);
   const cluster = await api.json('/v1/status/cluster');
   const { Agent, Datacenter, Leader, Servers } = cluster;
+  const ofCluster = { Agent, Datacenter, Leader, Servers };
   const print = (label: string, text: string) => {
     const lines = wrap(stripControlChars(text), io.display.columns - labelWidth);
     return io.print(`${label.padEnd(labelWidth)}${lines.join(`\n${' '.repeat(labelWidth)}`)}\n`);
@@ -46,7 +47,7 @@ async function show(options: SharedOptions, io: Io): Promise<void> {
     await print('Servers', serversText(cluster));
   }
   if (Leader === '') {
-    if (isJson) await printJson(io, { Agent, Datacenter, Leader, Servers });
+    if (isJson) await printJson(io, ofCluster);
     // The counts of a server without a leader are left out, because they would show dead hosts as passing.
     const reason =
       cluster.Error === '' ? 'the servers have no leader' : `no server responds (${cluster.Error})`;
@@ -59,16 +60,7 @@ async function show(options: SharedOptions, io: Io): Promise<void> {
   }
   const { open, away, ...counts } = await readOverview(api);
   if (counts.Hosts.Total === 0) await warnIfHidden(api, io);
-  if (isJson)
-    return printJson(io, {
-      Agent,
-      Datacenter,
-      Leader,
-      Servers,
-      ...counts,
-      ExpectedBack: away.Rows,
-      Problems: open,
-    });
+  if (isJson) return printJson(io, { ...ofCluster, ...counts, ExpectedBack: away.Rows, Problems: open });
   await print('Hosts', countsText(counts.Hosts));
   if (counts.RemoteHosts.Total > 0) await print('  remote', countsText(counts.RemoteHosts));
   if (counts.Sites.Total > 0) await print('Sites', countsText(counts.Sites));

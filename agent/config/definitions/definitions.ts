@@ -22,22 +22,17 @@ import {
   pathInFile,
   placeOfKey,
   placeOfValue,
+  plainAt,
   type SourceNode,
   type SourceObject,
   toPlain,
   valueAt,
 } from '../sources/source-tree.ts';
-import { reportDependencies } from './dependencies.ts';
+import { type Placed, reportDependencies } from './dependencies.ts';
 
 export interface Definitions {
   readonly checks: readonly CheckDefinition[];
   readonly services: readonly ServiceDefinition[];
-}
-
-interface Placed<Definition> {
-  readonly definition: Definition;
-  readonly tree: SourceNode;
-  readonly path: Path;
 }
 
 export interface DefinitionOptions {
@@ -203,10 +198,9 @@ function reportForbiddenScripts(
   options: DefinitionOptions,
   problems: Problems,
 ): void {
-  const allowed = ['enable_script_checks', 'enable_local_script_checks'].some((key) => {
-    const found = valueAt(tree, [key]);
-    return found?.kind === 'scalar' && found.value === true;
-  });
+  const allowed = ['enable_script_checks', 'enable_local_script_checks'].some(
+    (key) => plainAt(tree, [key]) === true,
+  );
   if (allowed) return;
   for (const { definition, tree, path } of checks) {
     if (!runsPrograms(definition.spec.type)) continue;

@@ -6,8 +6,9 @@ import { suggest } from '../../../proto/text/suggest.ts';
 import type { Problems } from '../problems.ts';
 import { type Path, placeOfValue, type SourceNode } from '../sources/source-tree.ts';
 
-interface PlacedCheck {
-  readonly definition: CheckDefinition;
+/** A definition with its source, for error messages. */
+export interface Placed<Definition> {
+  readonly definition: Definition;
   readonly tree: SourceNode;
   readonly path: Path;
 }
@@ -17,7 +18,7 @@ interface PlacedCheck {
  * true, which means that no other file can define them.
  */
 export function reportDependencies(
-  checks: readonly PlacedCheck[],
+  checks: readonly Placed<CheckDefinition>[],
   services: readonly ServiceDefinition[],
   complete: boolean,
   problems: Problems,
@@ -47,9 +48,7 @@ export function reportDependencies(
   );
 }
 
-export interface PlacedFleetDefinition extends Omit<PlacedCheck, 'definition'> {
-  readonly definition: FleetCheck | Target | CronJob;
-}
+export type PlacedFleetDefinition = Placed<FleetCheck | Target | CronJob>;
 
 /** Warns about a dependency cycle among the fleet checks, or among the targets and cron jobs, of one `rollcall apply`. */
 export function reportFleetCycle(all: readonly PlacedFleetDefinition[], problems: Problems): void {
@@ -86,7 +85,10 @@ const serviceKey = (name: string) => `service ${name}`;
  * Maps each check and service to what it depends on. A service depends on its checks, because it is down when one of
  * them is critical.
  */
-function dependencyGraph(checks: readonly PlacedCheck[], services: readonly ServiceDefinition[]): Graph {
+function dependencyGraph(
+  checks: readonly Placed<CheckDefinition>[],
+  services: readonly ServiceDefinition[],
+): Graph {
   const graph = new Map<string, string[]>();
   const nameOf = new Map(services.map(({ id, name }) => [id, name]));
   for (const { name } of services) graph.set(serviceKey(name), []);

@@ -8,6 +8,7 @@ import type { Problems } from '../problems.ts';
 import {
   list,
   map,
+  mapValues,
   type Path,
   pathInFile,
   type Scalar,
@@ -102,10 +103,7 @@ class Expansion {
     for (const [name, located] of parts) {
       if (located.kind === 'scalar') values.set(name, located.value);
       else if (located.kind === 'map') {
-        for (const [key, entry] of located.entries) {
-          if (entry.value.kind === 'scalar') values.set(`${name}.${key}`, entry.value.value);
-          else this.#problems.error(entry.value.at, [...path, key], 'must be a single value');
-        }
+        for (const [key, value] of this.#values(located, path)) values.set(`${name}.${key}`, value);
       } else this.#problems.error(located.at, path, 'must be a single value or a map of them');
     }
     return values;
@@ -136,11 +134,8 @@ class Expansion {
       this.#problems.error(use.value.at, [...path, 'use'], message, template ? '' : suggest(name, names));
       return rest;
     }
-    const defaults = this.#values(valueAt(this.#tree, ['templates', name, 'parameters']), [
-      'templates',
-      name,
-      'parameters',
-    ]);
+    const defaultsPath = ['templates', name, 'parameters'];
+    const defaults = this.#values(valueAt(this.#tree, defaultsPath), defaultsPath);
     const given = this.#values(own.entries.get('with')?.value, [...path, 'with']);
     const wanted = new Set([...namesIn(body), ...defaults.keys()]);
     for (const key of given.keys()) {
@@ -199,16 +194,11 @@ class Expansion {
    * without an agent).
    */
   #withChecks(service: SourceObject, path: Path): SourceObject {
-    const entries = new Map(service.entries);
-    for (const [key, entry] of service.entries) {
-      const inner = [...path, key];
-      if (normalizeKey(key) === 'checks') {
-        entries.set(key, { ...entry, value: this.list(entry.value, 'check', inner) });
-      } else if (normalizeKey(key) === 'check' && entry.value.kind === 'map') {
-        entries.set(key, { ...entry, value: this.#definition(entry.value, 'check', inner) });
-      }
-    }
-    return map(entries, service.at);
+    return mapValues(service, (value, key) => {
+      if (normalizeKey(key) === 'checks') return this.list(value, 'check', [...path, key]);
+      if (normalizeKey(key) !== 'check' || value.kind !== 'map') return value;
+      return this.#definition(value, 'check', [...path, key]);
+    });
   }
 }
 
@@ -224,8 +214,5 @@ function unusedDefaults(own: ReadonlySet<string>): readonly string[] {
 }
 
 function withoutKeys(located: SourceObject, keys: readonly string[]): SourceObject {
-  return map(
-    [...located.entries].filter(([key]) => !keys.includes(key)),
-    located.at,
-  );
+  return mapValues(located, (value, key) => (keys.includes(key) ? null : value));
 }

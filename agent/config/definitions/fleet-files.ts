@@ -14,10 +14,12 @@ import { mergeLayers } from '../sources/merge.ts';
 import { parseConfigText } from '../sources/parse.ts';
 import {
   formatPlace,
-  list,
   map,
+  mapItems,
+  mapValues,
   type Place,
   pathInFile,
+  placeOfSource,
   placeOfValue,
   type SourceNode,
   type SourceObject,
@@ -71,12 +73,12 @@ export async function readFleetFiles(paths: readonly string[], { prune = false }
     return tree === undefined ? [] : [withValidKeys(tree, problems)];
   });
   for (const { path, message } of omissions.slice(0, omissionsMax)) {
-    const at = { file: path, line: 0, column: 0 };
+    const at = placeOfSource(path);
     if (prune) problems.error(at, [], `${message}. --prune would remove the definitions that are missing`);
     else problems.warning(at, [], message);
   }
   if (omissions.length > omissionsMax) {
-    const at = { file: paths[0]!, line: 0, column: 0 };
+    const at = placeOfSource(paths[0]!);
     problems.warning(at, [], `${omissions.length - omissionsMax} more files are skipped or empty`);
   }
   const definitions: FleetFiles['definitions'] =
@@ -95,10 +97,7 @@ export async function readFleetFiles(paths: readonly string[], { prune = false }
 /** Keeps only the valid top-level keys of one file. */
 function withValidKeys(tree: SourceObject, problems: Problems): SourceObject {
   reportForeignVariables(tree, problems);
-  const shared = map(
-    [...tree.entries].filter(([key]) => sharedKeys.includes(key)),
-    tree.at,
-  );
+  const shared = mapValues(tree, (value, key) => (sharedKeys.includes(key) ? value : null));
   const entries = new Map(validateSettings(shared, problems).entries);
   for (const [key, { keyAt, value }] of tree.entries) {
     if (sharedKeys.includes(key)) continue;
@@ -117,8 +116,7 @@ function withValidKeys(tree: SourceObject, problems: Problems): SourceObject {
       problems.error(keyAt, [key], message, suggestion);
     } else if (value.kind !== 'list') problems.error(value.at, [key], 'must be a list; write [] for none');
     else {
-      const items = value.items.map((item, index) => withPath(item, [key, index]));
-      entries.set(key, { keyAt, value: list(items, value.at) });
+      entries.set(key, { keyAt, value: mapItems(value, (item, index) => withPath(item, [key, index])) });
     }
   }
   return map(entries, tree.at);

@@ -6,6 +6,8 @@ import type { Problems } from '../problems.ts';
 import {
   list,
   map,
+  mapItems,
+  mapValues,
   type Path,
   pathInFile,
   type SourceNode,
@@ -18,21 +20,14 @@ import {
  * a warning for each converted check.
  */
 export function withoutScriptKeys(file: SourceObject, problems: Problems): SourceObject {
-  return map(
-    [...file.entries].map(([key, entry]) => {
-      if (key !== 'checks' && key !== 'services') return [key, entry] as const;
-      return [key, { ...entry, value: convert(entry.value, [key], key === 'checks') }] as const;
-    }),
-    file.at,
+  return mapValues(file, (value, key) =>
+    key === 'checks' || key === 'services' ? convert(value, [key], key === 'checks') : value,
   );
 
   function convert(node: SourceNode, path: Path, isCheck: boolean): SourceNode {
     if (node.kind === 'scalar') return node;
     if (node.kind === 'list') {
-      const items = node.items.map((item, index) => {
-        return convert(item, pathInFile(item, [...path, index]), isCheck);
-      });
-      return list(items, node.at);
+      return mapItems(node, (item, index) => convert(item, pathInFile(item, [...path, index]), isCheck));
     }
     const find = (name: string) => [...node.entries].find(([key]) => key.toLowerCase() === name)?.[1].value;
     const entries = [...node.entries].map(([key, entry]) => {

@@ -6,8 +6,8 @@
 import { suggest } from '../../../proto/text/suggest.ts';
 import type { Problems } from '../problems.ts';
 import {
-  list,
   map,
+  mapItems,
   type Path,
   type Place,
   type Scalar,
@@ -43,10 +43,7 @@ export function substituteMap(
   function visit(here: SourceNode, where: Path): SourceNode {
     if (here.kind === 'map') return visitMap(here, where);
     if (here.kind === 'list') {
-      return list(
-        here.items.map((item, index) => visit(item, [...where, index])),
-        here.at,
-      );
+      return mapItems(here, (item, index) => visit(item, [...where, index]));
     }
     return typeof here.value === 'string' ? scalar(fill(here.value, here.at, where), here.at) : here;
   }

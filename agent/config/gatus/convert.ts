@@ -6,7 +6,14 @@
 import { Document, isScalar, visit, type YAMLSeq } from 'yaml';
 import { replaceControlChars } from '../../../proto/text/control-chars.ts';
 import type { Problems } from '../problems.ts';
-import { type Place, placeOfKey, type SourceNode, toPlain, valueAt } from '../sources/source-tree.ts';
+import {
+  type Place,
+  placeOfKey,
+  placeOfSource,
+  type SourceNode,
+  toPlain,
+  valueAt,
+} from '../sources/source-tree.ts';
 import { yamlText } from '../yaml-text.ts';
 import type { DefaultAlerts } from './alerts.ts';
 import { type Translation, translateEndpoint, translateExternalEndpoint } from './endpoint.ts';
@@ -61,11 +68,7 @@ export function convertGatus(files: readonly GatusFile[], problems: Problems): G
   const kept = items.filter(({ keys }) => keys !== null);
   // An empty result is an error, because `apply --prune` with that file would remove all definitions.
   if (kept.length === 0 && !problems.failed) {
-    problems.error(
-      { file: files[0]!.path, line: 0, column: 0 },
-      [],
-      'there is no endpoint that can be translated',
-    );
+    problems.error(placeOfSource(files[0]!.path), [], 'there is no endpoint that can be translated');
   }
   const summary = summaryOf(items);
   const leftOut = items.flatMap((item) =>

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Problems } from '../problems.ts';
 import { type ConfigFile, isConfigName, readConfigFiles } from '../sources/files.ts';
 import { parseConfigText } from '../sources/parse.ts';
-import type { SourceObject } from '../sources/source-tree.ts';
+import { placeOfSource, type SourceObject } from '../sources/source-tree.ts';
 
 /** Top-level keys that identify a Gatus file. Neither Consul nor rollcall uses them. */
 const gatusKeys = ['endpoints', 'external-endpoints', 'suites', 'alerting'];
@@ -36,7 +36,7 @@ export async function readGatusFiles(
   problems.addAll(found);
   return all.flatMap(({ path, text, isInFolder }) => {
     if (isInFolder && !/\.ya?ml$/.test(path)) {
-      problems.warning({ file: path, line: 0, column: 0 }, [], 'is skipped: Gatus reads only YAML files');
+      problems.warning(placeOfSource(path), [], 'is skipped: Gatus reads only YAML files');
       return [];
     }
     // Keep the spelling of numbers, as Gatus does where it needs a string. Otherwise the header `X-Version:
@@ -62,8 +62,7 @@ function isGatusFile({ path, text }: ConfigFile): boolean {
  */
 async function filesBelow(path: string, problems: Problems): Promise<string[]> {
   const entries = await readdir(path, { withFileTypes: true }).catch(({ code }: NodeJS.ErrnoException) => {
-    if (code !== 'ENOTDIR')
-      problems.error({ file: path, line: 0, column: 0 }, [], `cannot be read (${code})`);
+    if (code !== 'ENOTDIR') problems.error(placeOfSource(path), [], `cannot be read (${code})`);
     return [];
   });
   const files: string[] = [];

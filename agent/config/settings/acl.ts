@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { Problems } from '../problems.ts';
 import { block, combined, value } from '../setting.ts';
-import { placeOfKey, type SourceObject, toPlain, valueAt } from '../sources/source-tree.ts';
+import { placeOfKey, plainAt, type SourceObject, valueAt } from '../sources/source-tree.ts';
 import { duration, toMs } from './value-types.ts';
 
 const token = {
@@ -116,11 +116,11 @@ export const aclSettings = block('acl', 'Access control with tokens and policies
  * `openHost` is an address of the HTTP API that other hosts can reach, if any.
  */
 export function checkAcl(tree: SourceObject, openHost: string | undefined, problems: Problems): void {
-  const isOn = valueAt(tree, ['acl', 'enabled'])?.kind === 'scalar' && read(tree, 'enabled') === true;
+  const isOn = plainAt(tree, ['acl', 'enabled']) === true;
   const path = ['acl'];
-  const hasToken = Object.values(read(tree, 'tokens') ?? {}).some((secret) => secret !== '');
-  const isAsked = read(tree, 'default_policy') === 'deny' || hasToken;
-  if (!isOn && isAsked && read(tree, 'enabled') === undefined) {
+  const hasToken = Object.values(plainAt(tree, ['acl', 'tokens']) ?? {}).some((secret) => secret !== '');
+  const isAsked = plainAt(tree, ['acl', 'default_policy']) === 'deny' || hasToken;
+  if (isAsked && plainAt(tree, ['acl', 'enabled']) === undefined) {
     problems.error(
       placeOfKey(tree, path),
       path,
@@ -134,9 +134,4 @@ export function checkAcl(tree: SourceObject, openHost: string | undefined, probl
     key,
     `every client that can connect to ${openHost} can read and change everything: set acl.enabled, or use a loopback address`,
   );
-}
-
-function read(tree: SourceObject, key: string): unknown {
-  const found = valueAt(tree, ['acl', key]);
-  return found === undefined ? undefined : toPlain(found);
 }

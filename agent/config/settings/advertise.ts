@@ -14,11 +14,11 @@ import { readSavedAddress } from '../address/saved-address.ts';
 import { defaultPlace } from '../defaults.ts';
 import type { Problems } from '../problems.ts';
 import {
+  placeOfSource,
   placeOfValue,
+  plainAt,
   type SourceObject,
   scalar,
-  toPlain,
-  valueAt,
   withKey,
 } from '../sources/source-tree.ts';
 
@@ -45,12 +45,9 @@ export async function deriveAdvertise(
   { network, folder, servers }: AdvertiseContext,
   problems: Problems,
 ): Promise<Advertised> {
-  const read = (key: string) => {
-    const found = valueAt(tree, [key]);
-    return found && toPlain(found);
-  };
+  const read = (key: string) => plainAt(tree, [key]);
   const derived = (from: SourceObject, key: string, value: string, file: string) =>
-    withKey(from, key, scalar(value, { file, line: 0, column: 0 }));
+    withKey(from, key, scalar(value, placeOfSource(file)));
   const bind = String(read('bind_addr'));
   const isBindDefault = placeOfValue(tree, ['bind_addr']).file === defaultPlace.file;
   const listeningFor = (address: string) =>
@@ -70,7 +67,7 @@ export async function deriveAdvertise(
   const families: Family[] = isBindDefault ? [4, 6] : isIPv6(bind) ? [6, 4] : [4];
   const saved = typeof dataDir === 'string' ? await readSavedAddress(resolve(folder, dataDir)) : null;
   const choice = await chooseAddress({ servers: serverHostsOf(servers ?? joins), families, saved }, network);
-  const at = { file: 'network', line: 0, column: 0 };
+  const at = placeOfSource('network');
   if (choice === null) {
     const kind = families.includes(6) ? 'address' : 'IPv4 address';
     const message = `this host has no ${kind} that other hosts could reach (loopback, link-local and container bridge addresses do not count): connect it to the network, or ${howToChooseAnother}`;

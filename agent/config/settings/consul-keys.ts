@@ -8,9 +8,11 @@ import type { Problems } from '../problems.ts';
 import {
   formatPath,
   map,
+  mapValues,
   type Path,
   pathInFile,
   placeOfKey,
+  plainAt,
   type SourceNode,
   type SourceObject,
   toPlain,
@@ -149,15 +151,11 @@ const always: ReadonlyArray<readonly [key: string, value: unknown]> = [
 /** Returns the part of one file's settings that consists of keys that only Consul has. */
 export function consulPart(settings: SourceObject): SourceObject {
   const visit = (tree: SourceObject, path: Path): SourceObject =>
-    map(
-      [...tree.entries].flatMap(([key, entry]) => {
-        if (isConsulKey(formatPath(path), key))
-          return [[key, { ...entry, value: lowered(entry.value) }] as const];
-        if (entry.value.kind !== 'map' || !known.has(formatPath([...path, key]))) return [];
-        return [[key, { ...entry, value: visit(entry.value, [...path, key]) }] as const];
-      }),
-      tree.at,
-    );
+    mapValues(tree, (value, key) => {
+      if (isConsulKey(formatPath(path), key)) return lowered(value);
+      if (value.kind !== 'map' || !known.has(formatPath([...path, key]))) return null;
+      return visit(value, [...path, key]);
+    });
   return visit(settings, []);
 }
 
@@ -202,7 +200,7 @@ function holdsAnyway(path: Path, value: SourceNode): boolean {
  */
 function reportOldAclKeys(part: SourceObject, problems: Problems, reported: Set<string>): void {
   for (const key of part.entries.keys()) {
-    const value = toPlain(valueAt(part, [key])!);
+    const value = plainAt(part, [key]);
     if (
       !/^(acl_.*|token)$/.test(key) ||
       (key !== 'acl_ignored' && [false, '', 'allow'].includes(value as string))

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { parseDuration } from '../../../proto/text/duration.ts';
 import type { Problems } from '../problems.ts';
 import { block, combined, value } from '../setting.ts';
-import { placeOfKey, type SourceObject, toPlain, valueAt } from '../sources/source-tree.ts';
+import { placeOfKey, plainAt, type SourceObject, valueAt } from '../sources/source-tree.ts';
 import { resolveTls } from './tls.ts';
 import { duration, toMs } from './value-types.ts';
 
@@ -67,11 +67,10 @@ export function checkEnrollment(tree: SourceObject, problems: Problems): void {
   const path = ['enrollment', 'directory'];
   if (valueAt(tree, path) === undefined) return;
   const tls = resolveTls(tree, '/');
-  const acl = valueAt(tree, ['acl', 'enabled']);
   const needs = {
     // A remote agent never gets the gossip key.
     encrypt: (valueAt(tree, ['encrypt']) ?? valueAt(tree, ['remote', 'urls'])) !== undefined,
-    'acl.enabled': acl !== undefined && toPlain(acl) === true,
+    'acl.enabled': plainAt(tree, ['acl', 'enabled']) === true,
     'tls.internal_rpc with cert_file, verify_incoming and verify_server_hostname':
       tls !== null && tls.certFile !== '' && tls.verifyIncoming && tls.verifyServerHostname,
   };

@@ -4,8 +4,8 @@ import { formatDuration } from '../../../proto/text/duration.ts';
 import { type GossipConfig, type GossipProfileName, gossipProfiles } from '../../gossip/core/config.ts';
 import type { Problems } from '../problems.ts';
 import { setting } from '../setting.ts';
-import { placeOfValue, type SourceObject, toPlain, valueAt } from '../sources/source-tree.ts';
-import { duration, toMs } from './value-types.ts';
+import { placeOfValue, plainAt, type SourceObject, valueAt } from '../sources/source-tree.ts';
+import { duration, integer, toMs } from './value-types.ts';
 
 const block = 'gossip_lan';
 
@@ -26,12 +26,7 @@ export const gossipTimingSetting = setting({
     'The timing of gossip. Each key overrides one value of the preset that `gossip_profile` selects. Use the same values on all members.',
   schema: z
     .strictObject({
-      gossip_nodes: z
-        .number()
-        .int()
-        .min(1)
-        .max(32)
-        .describe('Number of members that each gossip message is sent to.'),
+      gossip_nodes: integer(1, 32).describe('Number of members that each gossip message is sent to.'),
       gossip_interval: duration(10, '10ms').describe('Time between gossip messages.'),
       probe_interval: duration(100, '100ms').describe(
         'Time between two probes, in each of which the agent pings one other member.',
@@ -39,22 +34,12 @@ export const gossipTimingSetting = setting({
       probe_timeout: duration(10, '10ms').describe(
         'How long the agent waits for the answer to a ping before it asks other members to try. It must be shorter than `probe_interval`.',
       ),
-      suspicion_mult: z
-        .number()
-        .int()
-        .min(1)
-        .max(32)
-        .describe(
-          'Factor for the time that a suspected member has to show that it is alive. A higher value causes fewer false failures, but detects real failures later.',
-        ),
-      retransmit_mult: z
-        .number()
-        .int()
-        .min(1)
-        .max(32)
-        .describe(
-          'Factor for how often each member passes on a gossip message. With a higher value, a message is more likely to reach every member, but causes more traffic.',
-        ),
+      suspicion_mult: integer(1, 32).describe(
+        'Factor for the time that a suspected member has to show that it is alive. A higher value causes fewer false failures, but detects real failures later.',
+      ),
+      retransmit_mult: integer(1, 32).describe(
+        'Factor for how often each member passes on a gossip message. With a higher value, a message is more likely to reach every member, but causes more traffic.',
+      ),
     })
     .partial(),
   convert: (_, { tree }) => gossipTiming(tree),
@@ -65,8 +50,8 @@ export const gossipTimingSetting = setting({
 export function gossipTiming(tree: SourceObject): GossipTiming {
   return Object.fromEntries(
     Object.entries(names).flatMap(([key, name]) => {
-      const value = valueAt(tree, [block, key]);
-      return value === undefined ? [] : [[name, toNumber(toPlain(value))]];
+      const value = plainAt(tree, [block, key]);
+      return value === undefined ? [] : [[name, toNumber(value)]];
     }),
   );
 }
@@ -87,7 +72,7 @@ export function timingOfProfile(profile: GossipProfileName, key: string): string
  * timeout, and need the rest of the interval.
  */
 export function checkGossipTiming(tree: SourceObject, problems: Problems): void {
-  const profile = toPlain(valueAt(tree, ['gossip_profile'])!) as GossipProfileName;
+  const profile = plainAt(tree, ['gossip_profile']) as GossipProfileName;
   const { probeIntervalMs, probeTimeoutMs } = { ...gossipProfiles[profile], ...gossipTiming(tree) };
   if (probeTimeoutMs < probeIntervalMs) return;
   const key = valueAt(tree, [block, 'probe_timeout']) === undefined ? 'probe_interval' : 'probe_timeout';

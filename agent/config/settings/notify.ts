@@ -17,9 +17,9 @@ import {
   type Path,
   pathInFile,
   placeOfValue,
-  type SourceNode,
+  plainAt,
   type SourceObject,
-  toPlain,
+  scalarsIn,
   valueAt,
 } from '../sources/source-tree.ts';
 import { clusterSettings } from './cluster.ts';
@@ -42,7 +42,7 @@ export const notifySettings = {
     convert: (_, { tree }): readonly string[] => {
       const block = valueAt(tree, ['notify']);
       const rules = block?.kind === 'map' ? [...block.entries].filter(([key]) => key !== 'page_url') : [];
-      return [...new Set(rules.flatMap(([, { value }]) => filesOf(value)))].sort();
+      return [...new Set(rules.flatMap(([, { value }]) => scalarsIn(value).map(({ at }) => at.file)))].sort();
     },
     reload: 'live',
   }),
@@ -58,13 +58,6 @@ export const notifySettings = {
   }),
 };
 
-function filesOf(node: SourceNode): string[] {
-  if (node.kind === 'scalar') return [node.at.file];
-  return (node.kind === 'list' ? node.items : [...node.entries.values()].map(({ value }) => value)).flatMap(
-    filesOf,
-  );
-}
-
 interface Context {
   /** False if only some files are validated. Receivers may then be defined in other files. */
   readonly complete: boolean;
@@ -79,7 +72,7 @@ export function checkNotify(tree: SourceObject, { complete }: Context, problems:
     problems[level](placeOfValue(tree, fullPath), pathInFile(found, fullPath), message, suggestion);
   };
   const isForServers = Object.keys(settings).some((key) => key !== 'page_url');
-  if (complete && isForServers && read(tree, 'server') !== true) {
+  if (complete && isForServers && plainAt(tree, ['server']) !== true) {
     const except = settings.page_url === undefined ? '' : ', except for page_url';
     // Only a warning, because operators often copy one configuration folder to all hosts.
     report(
@@ -88,7 +81,7 @@ export function checkNotify(tree: SourceObject, { complete }: Context, problems:
       `has no effect on this agent${except}: the servers send the notifications, so store it with \`rollcall apply\``,
     );
   }
-  reportNotifyMistakes(settings, { complete, datacenter: String(read(tree, 'datacenter')) }, report);
+  reportNotifyMistakes(settings, { complete, datacenter: String(plainAt(tree, ['datacenter'])) }, report);
 }
 
 /** Converts the `notify` block of a validated tree. Returns null if there is no such block. */
@@ -99,11 +92,6 @@ function resolveNotify(tree: SourceObject): NotifyConfig | null {
 
 /** Returns the `notify` block, or null if it is missing or invalid. Its errors have already been reported. */
 function settingsOf(tree: SourceObject): NotifySettings | null {
-  const found = valueAt(tree, ['notify']);
-  return found === undefined ? null : (notifySchema.safeParse(toPlain(found)).data ?? null);
-}
-
-function read(tree: SourceObject, key: string): unknown {
-  const found = valueAt(tree, [key]);
-  return found === undefined ? undefined : toPlain(found);
+  const found = plainAt(tree, ['notify']);
+  return found === undefined ? null : (notifySchema.safeParse(found).data ?? null);
 }

@@ -5,10 +5,12 @@
 import {
   formatPath,
   map,
+  mapValues,
   type Path,
   type SourceEntry,
   type SourceNode,
   type SourceObject,
+  withKey,
   withPath,
 } from '../sources/source-tree.ts';
 
@@ -38,10 +40,7 @@ export function withoutOldTlsKeys(file: SourceObject): SourceObject {
   return oldTlsKeys.reduce((moved, key) => {
     const entry = moved.entries.get(key);
     if (entry === undefined) return moved;
-    const rest = map(
-      [...moved.entries].filter(([name]) => name !== key),
-      moved.at,
-    );
+    const rest = mapValues(moved, (value, name) => (name === key ? null : value));
     return withDefault(rest, ['tls', ...newPaths[key]!], {
       ...entry,
       value: withPath(entry.value, [key]),
@@ -56,15 +55,8 @@ export function withoutOldTlsKeys(file: SourceObject): SourceObject {
 function withDefault(tree: SourceObject, path: Path, entry: SourceEntry): SourceObject {
   const [key, ...rest] = path as readonly string[];
   const found = tree.entries.get(key!);
-  if (rest.length === 0) return found === undefined ? withEntry(tree, key!, entry) : tree;
+  if (rest.length === 0) return found === undefined ? withKey(tree, key!, entry.value, entry.keyAt) : tree;
   const inner: SourceNode = found?.value ?? map([], entry.keyAt);
   if (inner.kind !== 'map') return tree;
-  return withEntry(tree, key!, {
-    keyAt: found?.keyAt ?? entry.keyAt,
-    value: withDefault(inner, rest, entry),
-  });
-}
-
-function withEntry(tree: SourceObject, key: string, entry: SourceEntry): SourceObject {
-  return map(new Map([...tree.entries, [key, entry]]), tree.at);
+  return withKey(tree, key!, withDefault(inner, rest, entry), found?.keyAt ?? entry.keyAt);
 }

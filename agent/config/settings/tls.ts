@@ -11,8 +11,8 @@ import {
   type Path,
   pathInFile,
   placeOfValue,
+  plainAt,
   type SourceObject,
-  toPlain,
   valueAt,
 } from '../sources/source-tree.ts';
 import { listenerSettings } from './listeners.ts';
@@ -112,14 +112,14 @@ type Block = 'internal_rpc' | 'https';
 /** Returns the TLS settings for server RPC, or null if no certificates are configured. */
 export function resolveTls(tree: SourceObject, folder: string): TlsConfig | null {
   const isOn = (key: Key) => value(tree, 'internal_rpc', key) === true;
-  const domain = valueAt(tree, ['domain']);
+  const domain = plainAt(tree, ['domain']);
   const config: TlsConfig = {
     ...certificates(tree, 'internal_rpc', folder),
     verifyIncoming: isOn('verify_incoming'),
     // Checking the host name requires checking the certificate.
     verifyOutgoing: isOn('verify_server_hostname') || isOn('verify_outgoing'),
     verifyServerHostname: isOn('verify_server_hostname'),
-    domain: domain === undefined ? 'consul' : String(toPlain(domain)).toLowerCase().replace(/\.$/, ''),
+    domain: domain === undefined ? 'consul' : String(domain).toLowerCase().replace(/\.$/, ''),
     ...(valueAt(tree, ['remote', 'urls']) && { mayBeExpired: true }),
   };
   return config.caFile === '' && config.caPath === '' && config.certFile === '' ? null : config;
@@ -173,7 +173,7 @@ export function checkHttps(tree: SourceObject, problems: Problems): void {
   const { has, needs } = rulesOf(tree, 'https', problems);
   const port = ['ports', 'https'];
   const own = valueAt(tree, ['tls', 'https']);
-  if (toPlain(valueAt(tree, port)!) === -1) {
+  if (plainAt(tree, port) === -1) {
     if (own === undefined) return;
     const message = 'has no effect without an HTTPS port: set ports.https (Consul uses 8501)';
     problems.warning(own.at, pathInFile(own, ['tls', 'https']), message);
@@ -203,8 +203,7 @@ function rulesOf(tree: SourceObject, block: Block, problems: Problems) {
 }
 
 function value(tree: SourceObject, block: Block, key: Key): unknown {
-  const found = valueAt(tree, pathOf(tree, block, key));
-  return found === undefined ? undefined : toPlain(found);
+  return plainAt(tree, pathOf(tree, block, key));
 }
 
 function pathOf(tree: SourceObject, block: Block, key: Key): Path {

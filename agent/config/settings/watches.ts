@@ -4,12 +4,14 @@
  */
 
 import { z } from 'zod';
+import { isOneOf } from '../../../proto/encoding/type-guards.ts';
 import { fitsUrl, urlRule, withoutLeadingSlash } from '../../../proto/schema/kv.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
 import { credentialsIn } from '../../../proto/text/secrets.ts';
 import type { Problems } from '../problems.ts';
 import { setting } from '../setting.ts';
 import { type SourceObject, toPlain, valueAt } from '../sources/source-tree.ts';
+import { toMs } from './value-types.ts';
 
 /** A handler that runs when the response of an API path has changed. */
 export interface WatchConfig {
@@ -153,19 +155,15 @@ export function checkWatches(tree: SourceObject, problems: Problems): void {
   if (watches?.kind !== 'list') return;
   for (const [index, item] of watches.items.entries()) {
     const { type } = toPlain(item) as Watch;
-    if (!isUnsupported(type)) continue;
+    if (!isOneOf(type, unsupported)) continue;
     const message = `rollcall has no watches of type ${type}; it has no effect`;
     problems.warning(item.at, ['watches', index], message);
   }
 }
 
-function isUnsupported(type: string): boolean {
-  return (unsupported as readonly string[]).includes(type);
-}
-
 function resolveWatches(watches: readonly Watch[]): readonly WatchConfig[] {
   return watches
-    .filter(({ type }) => !isUnsupported(type))
+    .filter(({ type }) => !isOneOf(type, unsupported))
     .map((watch) => ({
       type: watch.type,
       path: pathOf(watch),
@@ -206,13 +204,12 @@ function handlerOf({ handler_type: type, http_handler_config: http, args, handle
   if (type !== 'http' || http === undefined) {
     return { type: 'script', args: args ?? ['/bin/sh', '-c', handler ?? ''] };
   }
-  const timeout = parseDuration(http.timeout ?? '10s');
   return {
     type: 'http',
     url: http.path,
     method: http.method ?? 'POST',
     headers: http.header ?? {},
-    timeoutMs: timeout.ok ? timeout.ms : 0,
+    timeoutMs: toMs(http.timeout ?? '10s'),
     tlsSkipVerify: http.tls_skip_verify ?? false,
   };
 }

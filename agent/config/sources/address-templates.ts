@@ -8,7 +8,7 @@ import { compileRegex } from '../../../proto/filter/regex.ts';
 import { isPrivateIPv4 } from '../../../proto/text/address.ts';
 import type { Problems } from '../problems.ts';
 import type { HostAddress, HostFacts } from './host-addresses.ts';
-import { list, map, type Path, type SourceNode, type SourceObject, scalar } from './source-tree.ts';
+import { list, mapValues, type Path, type SourceNode, type SourceObject, scalar } from './source-tree.ts';
 
 export interface TemplateOptions {
   readonly host: HostFacts;
@@ -24,11 +24,7 @@ export function resolveAddressTemplates(
   problems: Problems,
 ): SourceObject {
   function visit(tree: SourceObject, path: Path): SourceObject {
-    const entries = [...tree.entries].flatMap(([key, entry]) => {
-      const value = resolve(entry.value, [...path, key]);
-      return value === null ? [] : [[key, { ...entry, value }] as const];
-    });
-    return map(entries, tree.at);
+    return mapValues(tree, (value, key) => resolve(value, [...path, key]));
   }
   /** Resolves the templates in one value. Returns null if a template cannot be resolved. */
   function resolve(node: SourceNode, path: Path): SourceNode | null {

@@ -10,6 +10,8 @@ import { withoutOldTlsKeys } from '../settings/old-tls-keys.ts';
 import {
   list,
   map,
+  mapItems,
+  mapValues,
   type Place,
   type SourceEntry,
   type SourceNode,
@@ -73,33 +75,24 @@ function lowered(file: SourceObject, known: ReadonlySet<string>, problems: Probl
 }
 
 function withoutNulls(tree: SourceObject): SourceObject {
-  const kept: [string, SourceEntry][] = [];
-  for (const [key, entry] of tree.entries) {
-    if (entry.value.kind === 'scalar' && entry.value.value === null) continue;
-    const value = entry.value.kind === 'map' ? withoutNulls(entry.value) : entry.value;
-    kept.push([key, { ...entry, value }]);
-  }
-  return map(kept, tree.at);
+  return mapValues(tree, (value) => {
+    if (value.kind === 'scalar' && value.value === null) return null;
+    return value.kind === 'map' ? withoutNulls(value) : value;
+  });
 }
 
 function unwrapped(file: SourceObject): SourceObject {
   function visitMap(tree: SourceObject, inBlock: boolean): SourceObject {
-    return map(
-      [...tree.entries].map(([key, entry]) => {
-        const isBlock = inBlock || blocks.has(key.toLowerCase());
-        return [key, { ...entry, value: visit(isBlock ? single(entry.value) : entry.value, key) }] as const;
-      }),
-      tree.at,
-    );
+    return mapValues(tree, (value, key) => {
+      const isBlock = inBlock || blocks.has(key.toLowerCase());
+      return visit(isBlock ? single(value) : value, key);
+    });
   }
   function visit(value: SourceNode, key: string): SourceNode {
     // Keys below `tagged_addresses`, such as `lan`, are blocks too.
     if (value.kind === 'map') return visitMap(value, /^tagged_?addresses$/i.test(key));
     if (value.kind !== 'list') return value;
-    return list(
-      value.items.map((item) => visit(item, key)),
-      value.at,
-    );
+    return mapItems(value, (item) => visit(item, key));
   }
   return visitMap(file, false);
 }

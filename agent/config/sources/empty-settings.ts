@@ -1,5 +1,5 @@
 /** Treats "" as "not set" for some keys, because generated Consul files often write unused settings that way. */
-import { type Path, type SourceObject, valueAt, without } from './source-tree.ts';
+import { type Path, plainAt, type SourceObject, without } from './source-tree.ts';
 
 const tlsFileKeys = ['ca_file', 'ca_path', 'cert_file', 'key_file'];
 const optional: readonly Path[] = [
@@ -12,9 +12,6 @@ const optional: readonly Path[] = [
  * Otherwise an empty variable or file in `encrypt` would count as "not set" and turn encryption off.
  */
 export function withoutEmptySettings(settings: SourceObject): SourceObject {
-  const empty = optional.filter((path) => {
-    const found = valueAt(settings, path);
-    return found?.kind === 'scalar' && found.value === '';
-  });
+  const empty = optional.filter((path) => plainAt(settings, path) === '');
   return empty.length === 0 ? settings : without(settings, empty);
 }

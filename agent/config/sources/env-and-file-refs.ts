@@ -15,6 +15,7 @@ import {
   type SourceNode,
   type SourceObject,
   scalar,
+  scalarsIn,
 } from './source-tree.ts';
 
 /** Matches each reference. The groups are its kind, and the name of its variable or file. */
@@ -119,8 +120,5 @@ export function hasUnresolvedRef(located: SourceNode | undefined): boolean {
  * output.
  */
 export function collectSecrets(located: SourceNode): readonly string[] {
-  if (located.kind === 'list') return located.items.flatMap(collectSecrets);
-  if (located.kind === 'map')
-    return [...located.entries.values()].flatMap(({ value }) => collectSecrets(value));
-  return located.secrets ?? [];
+  return scalarsIn(located).flatMap(({ secrets = [] }) => secrets);
 }

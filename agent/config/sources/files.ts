@@ -2,7 +2,7 @@
 import { readdir, readFile, readlink, stat } from 'node:fs/promises';
 import { extname, join } from 'node:path';
 import { Problems } from '../problems.ts';
-import type { Place } from './source-tree.ts';
+import { placeOfSource } from './source-tree.ts';
 
 export const configExtensions = ['.yaml', '.yml', '.json', '.hcl'];
 /** Maximum size of a configuration file. A larger file is refused without being read. */
@@ -96,11 +96,11 @@ async function filesOf(path: string, problems: Problems): Promise<string[]> {
       if (isConfigName(name) && !(await isFolder(file))) found.push(file);
     }
     if (found.length === 0) {
-      problems.warning(top(path), [], `the folder holds no ${configExtensions.join(', ')} file`);
+      problems.warning(placeOfSource(path), [], `the folder holds no ${configExtensions.join(', ')} file`);
     }
     return found;
   } catch (error) {
-    problems.error(top(path), [], `cannot be read: ${reason(error)}`);
+    problems.error(placeOfSource(path), [], `cannot be read: ${reason(error)}`);
     return [];
   }
 }
@@ -116,7 +116,7 @@ export function isFolder(path: string): Promise<boolean> {
 async function readConfigText(path: string, problems: Problems): Promise<string | undefined> {
   try {
     if ((await stat(path)).size > fileBytesMax) {
-      problems.error(top(path), [], `is larger than ${fileBytesMax / 1024 / 1024} MiB`);
+      problems.error(placeOfSource(path), [], `is larger than ${fileBytesMax / 1024 / 1024} MiB`);
       return undefined;
     }
     const bytes = await readFile(path);
@@ -125,13 +125,9 @@ async function readConfigText(path: string, problems: Problems): Promise<string 
     const undecodable = error instanceof TypeError;
     const target = undecodable ? '' : await readlink(path).catch(() => '');
     const why = target === '' ? reason(error) : `it is a link to ${target}: ${reason(error)}`;
-    problems.error(top(path), [], undecodable ? 'is not UTF-8 text' : `cannot be read: ${why}`);
+    problems.error(placeOfSource(path), [], undecodable ? 'is not UTF-8 text' : `cannot be read: ${why}`);
     return undefined;
   }
-}
-
-function top(path: string): Place {
-  return { file: path, line: 0, column: 0 };
 }
 
 const reasons: Readonly<Record<string, string>> = {

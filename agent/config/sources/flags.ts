@@ -2,11 +2,10 @@
 import {
   fromPlain,
   map,
-  type Place,
+  placeOfSource,
+  plainAt,
   type SourceEntry,
   type SourceObject,
-  toPlain,
-  valueAt,
 } from './source-tree.ts';
 
 /** Flags given on the command line. */
@@ -55,20 +54,20 @@ const keys: ReadonlyArray<readonly [keyof AgentFlags, string, string]> = [
 export function flagsIn(file: SourceObject): AgentFlags {
   const ofHost = keys.filter(([, , key]) => /^(node_name|datacenter|data_dir|\w+_addr|ports\..*)$/.test(key));
   const entries = ofHost.flatMap(([flag, , key]) => {
-    const found = valueAt(file, key.split('.'));
-    return found === undefined ? [] : [[flag, toPlain(found)]];
+    const found = plainAt(file, key.split('.'));
+    return found === undefined ? [] : [[flag, found]];
   });
   return Object.fromEntries(entries);
 }
 
 export function flagLayer(flags: AgentFlags): SourceObject {
-  const commandLine: Place = { file: 'command line', line: 0, column: 0 };
+  const commandLine = placeOfSource('command line');
   const top = new Map<string, SourceEntry>();
   const ports = new Map<string, SourceEntry>();
   for (const [flag, spelling, key] of keys) {
     const value = flags[flag];
     if (value === undefined) continue;
-    const at: Place = { file: spelling, line: 0, column: 0 };
+    const at = placeOfSource(spelling);
     const entry = { keyAt: at, value: fromPlain(value, at) };
     if (key.startsWith('ports.')) ports.set(key.slice('ports.'.length), entry);
     else top.set(key, entry);

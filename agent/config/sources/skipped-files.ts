@@ -6,6 +6,7 @@ import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { Problems } from '../problems.ts';
 import { type ConfigFile, configExtensions, isConfigName, isFolder } from './files.ts';
+import { placeOfSource } from './source-tree.ts';
 
 /** File names that cause no warning: tokens, keys, programs, documents, and files that were switched off on purpose. */
 export const notConfiguration =
@@ -76,18 +77,10 @@ export async function reportSkippedFiles(
     for (const name of names) {
       const reason = await reasonFor(folder, name, names);
       if (reason !== null && ++count <= warningsMax)
-        problems.warning(
-          { file: join(folder, name), line: 0, column: 0 },
-          [],
-          `is skipped, because ${reason}`,
-        );
+        problems.warning(placeOfSource(join(folder, name)), [], `is skipped, because ${reason}`);
     }
     if (count > warningsMax)
-      problems.warning(
-        { file: folder, line: 0, column: 0 },
-        [],
-        `${count - warningsMax} more files are skipped`,
-      );
+      problems.warning(placeOfSource(folder), [], `${count - warningsMax} more files are skipped`);
   }
 }
 

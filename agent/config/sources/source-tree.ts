@@ -21,6 +21,11 @@ export interface Place {
   readonly path?: Path;
 }
 
+/** The position of a whole file, or of a source without lines, such as a flag. */
+export function placeOfSource(file: string): Place {
+  return { file, line: 0, column: 0 };
+}
+
 export type Scalar = string | number | boolean | null;
 
 export interface SourceScalar {
@@ -60,6 +65,28 @@ export function list(items: readonly SourceNode[], at: Place): SourceList {
 
 export function map(entries: Iterable<readonly [string, SourceEntry]>, at: Place): SourceObject {
   return { kind: 'map', at, entries: new Map(entries) };
+}
+
+/** Returns a copy of the list in which `change` has replaced each item. */
+export function mapItems(node: SourceList, change: (item: SourceNode, index: number) => SourceNode) {
+  return list(node.items.map(change), node.at);
+}
+
+/** Returns a copy of the map in which `change` has replaced each value. A key is left out if `change` returns null. */
+export function mapValues(node: SourceObject, change: (value: SourceNode, key: string) => SourceNode | null) {
+  const entries = new Map<string, SourceEntry>();
+  for (const [key, { keyAt, value: before }] of node.entries) {
+    const value = change(before, key);
+    if (value !== null) entries.set(key, { keyAt, value });
+  }
+  return map(entries, node.at);
+}
+
+/** Returns all scalars in a tree, at any depth. */
+export function scalarsIn(node: SourceNode): SourceScalar[] {
+  if (node.kind === 'scalar') return [node];
+  if (node.kind === 'list') return node.items.flatMap(scalarsIn);
+  return [...node.entries.values()].flatMap(({ value }) => scalarsIn(value));
 }
 
 /** Converts a tree to a plain value without positions. `__proto__` is treated as an ordinary key. */
@@ -102,12 +129,18 @@ export function valueAt(root: SourceNode, path: Path): SourceNode | undefined {
   return here;
 }
 
+/** The value at a path without its positions, or undefined. */
+export function plainAt(root: SourceNode, path: Path): unknown {
+  const found = valueAt(root, path);
+  return found && toPlain(found);
+}
+
 /**
  * Returns the file position of the value at `path`. If that value does not exist, returns the position of its nearest
  * existing parent.
  */
 export function placeOfValue(root: SourceNode, path: Path): Place {
-  return deepest(root, path).at;
+  return valueAt(root, path)?.at ?? placeOfValue(root, path.slice(0, -1));
 }
 
 /**
@@ -148,20 +181,9 @@ export function without(root: SourceObject, paths: readonly Path[]): SourceObjec
     return copyMap(here, path);
   }
   function copyMap(here: SourceObject, path: Path): SourceObject {
-    const entries = [...here.entries].flatMap(([key, entry]) =>
-      stays([...path, key]) ? [[key, { ...entry, value: copy(entry.value, [...path, key]) }] as const] : [],
-    );
-    return map(entries, here.at);
+    return mapValues(here, (value, key) => (stays([...path, key]) ? copy(value, [...path, key]) : null));
   }
   return copyMap(root, []);
-}
-
-function deepest(root: SourceNode, path: Path): SourceNode {
-  for (let length = path.length; length > 0; length--) {
-    const found = valueAt(root, path.slice(0, length));
-    if (found) return found;
-  }
-  return root;
 }
 
 /** Formats a position like `web.yaml:3:7`, or as only the source's name if it has no lines. */
@@ -170,6 +192,6 @@ export function formatPlace(place: Place): string {
 }
 
 /** A copy of the tree in which a top-level key has this value. */
-export function withKey(tree: SourceObject, key: string, value: SourceNode): SourceObject {
-  return map(new Map([...tree.entries, [key, { keyAt: value.at, value }]]), tree.at);
+export function withKey(tree: SourceObject, key: string, value: SourceNode, keyAt = value.at): SourceObject {
+  return map([...tree.entries, [key, { keyAt, value }]], tree.at);
 }

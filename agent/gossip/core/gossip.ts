@@ -47,15 +47,14 @@ export class Gossip {
 
   /** Stops all sending and all events. Open queries end with the responses received so far. */
   stop(): void {
-    const { failureConfirmation, gossipLoop, memberUpdates, probeLoop, pushPulls } = this.#parts;
+    const { failureConfirmation, gossipLoop, memberUpdates, probeLoop } = this.#parts;
     this.#stopped = true;
     probeLoop.stop();
     failureConfirmation.stop();
-    pushPulls.stop();
     gossipLoop.stop();
-    this.#parts.rejectedPackets.stop();
     this.#parts.serf.stop();
     memberUpdates.stop();
+    // This cancels the timers of all parts.
     this.#parts.timers.stop();
   }
 

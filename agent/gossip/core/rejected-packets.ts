@@ -54,10 +54,6 @@ export class RejectedPackets {
     this.#timer ??= timers.after(waitMs, () => this.#report());
   }
 
-  stop(): void {
-    this.#timer?.cancel();
-  }
-
   #report(): void {
     const { onReport, timers } = this.#options;
     this.#timer = null;

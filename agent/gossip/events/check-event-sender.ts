@@ -46,7 +46,7 @@ export class CheckEventSender {
     if (change.from === 'pending' && change.to === 'passing') return;
     const { id } = change.check;
     const isFull = this.#queue.size >= queueMax;
-    if (this.#queue.has(id) || isFull) this.#countOmitted(1);
+    if (this.#queue.has(id) || isFull) this.#countOmitted();
     if (isFull && !this.#queue.has(id)) this.#queue.delete(this.#queue.keys().next().value!);
     this.#queue.set(id, change);
     this.#sendDue();
@@ -91,7 +91,7 @@ export class CheckEventSender {
       omitted: this.#omittedSinceEvent,
     });
     if (payload === undefined) {
-      this.#countOmitted(1);
+      this.#countOmitted();
       return;
     }
     this.#ports.fire(checkEventName, payload);
@@ -99,8 +99,8 @@ export class CheckEventSender {
     this.#omittedSinceEvent = 0;
   }
 
-  #countOmitted(count: number): void {
-    this.#omitted += count;
-    this.#omittedSinceEvent += count;
+  #countOmitted(): void {
+    this.#omitted += 1;
+    this.#omittedSinceEvent += 1;
   }
 }

@@ -5,33 +5,21 @@
 
 import { Worker } from 'node:worker_threads';
 import { ExpectedError } from '../../../proto/errors.ts';
-import type { KeyReport, KeyringOperation } from '../../../proto/gossip/keyring-operations.ts';
 import type { Coordinate } from '../../../proto/gossip/serf/coordinate.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import { lazyImport } from '../../../proto/runtime/lazy-import.ts';
-import type { PingResult } from '../../../proto/schema/member-report.ts';
 import { programFiles, runsFromSources } from '../../program-files.ts';
-import type {
-  JoinResult,
-  Member,
-  Membership,
-  MembershipChange,
-  QueryRequest,
-  QueryResult,
-  UserEvent,
-} from '../core/membership.ts';
+import type { Member, Membership, MembershipChange, UserEvent } from '../core/membership.ts';
 import { acknowledgingListener } from './flow-control.ts';
 import type { GossipHostPorts } from './gossip-host.ts';
 import { startHeartbeat } from './main-thread-watchdog.ts';
 import {
-  type CallName,
   deserializeError,
   type FromThread,
   type GossipCalls,
   type GossipSettings,
   type GossipThreadMessage,
-  type KeyringChange,
   type KeyringCopy,
   reportingGuard,
   type ThreadChannel,
@@ -52,32 +40,14 @@ export interface GossipStart extends Partial<GossipSettings> {
 /** Returns the response to a gossip query, or null for an unknown query. */
 export type QueryListener = (query: { name: string; payload: Uint8Array; from: string }) => Uint8Array | null;
 
-export interface GossipMembership extends Membership {
+export interface GossipMembership extends Membership, GossipCalls {
   /** The address that gossip listens on. */
   readonly local: Endpoint;
   onMessage(listener: (message: GossipThreadMessage) => void): () => void;
   onQuery(listener: QueryListener): () => void;
   onSuspect(listener: (member: Member) => void): () => void;
-  /** Pings a member directly, see `Gossip.ping`. Port 0 stands for the default gossip port. */
-  ping(name: string, address: Endpoint): Promise<PingResult>;
-  /** Probes a member at once to find out whether its process has ended, see `Gossip.probe`. */
-  probe(name: string): Promise<void>;
-  /** See `Gossip.limitMembers`. */
-  limitMembers(max: number): Promise<void>;
   /** The current keyring, the primary key first. */
   ring(): KeyringCopy;
-  /** Changes the keyring of this agent only, and stores it. Rejects with BAD_REQUEST. */
-  changeKeyring(change: KeyringChange): Promise<void>;
-  /**
-   * Replaces the whole keyring of this agent only, and stores it. `keys` are in base64, starting with the primary key.
-   * Rejects with BAD_REQUEST.
-   */
-  replaceKeyring(keys: readonly string[], version: number, server: string): Promise<void>;
-  /**
-   * Runs a key operation on all members with a gossip query. Hosts that were enrolled with a join token refuse such
-   * queries, because they get their keys from the servers. `key` is in base64, or '' for `list`.
-   */
-  keys(operation: KeyringOperation, key: string): Promise<KeyReport>;
 }
 
 /** Imported lazily, because the main thread does not need the gossip core when gossip runs in its own thread. */
@@ -259,65 +229,27 @@ class GossipClient implements GossipMembership {
     return subscribe(this.#suspectListeners, listener);
   }
 
-  ping(name: string, address: Endpoint): Promise<PingResult> {
-    return this.#call('ping', { name, address });
-  }
-
-  async limitMembers(max: number): Promise<void> {
-    await this.#call('limitMembers', { max });
-  }
-
-  async probe(name: string): Promise<void> {
-    await this.#call('probe', { name });
-  }
-
-  join(addresses: readonly string[]): Promise<JoinResult> {
-    return this.#call('join', { addresses });
-  }
-
-  async leave({ forGood }: { forGood: boolean }): Promise<void> {
-    await this.#call('leave', { forGood });
-  }
-
-  forceLeave(name: string, { prune }: { prune: boolean }): Promise<boolean> {
-    return this.#call('forceLeave', { name, prune });
-  }
-
-  async setTags(tags: Readonly<Record<string, string>>): Promise<void> {
-    await this.#call('setTags', { tags });
-  }
-
-  async fireEvent(event: { name: string; payload: Uint8Array; coalesce: boolean }): Promise<void> {
-    await this.#call('fireEvent', event);
-  }
-
-  query(request: QueryRequest): Promise<QueryResult> {
-    return this.#call('query', request);
-  }
-
-  keys(operation: KeyringOperation, key: string): Promise<KeyReport> {
-    return this.#call('keys', { operation, key });
-  }
-
-  async changeKeyring(change: KeyringChange): Promise<void> {
-    await this.#call('changeKeyring', change);
-  }
-
-  async replaceKeyring(keys: readonly string[], version: number, server: string): Promise<void> {
-    await this.#call('replaceKeyring', { keys, version, server });
-  }
+  readonly ping = this.#inThread('ping');
+  readonly limitMembers = this.#inThread('limitMembers');
+  readonly probe = this.#inThread('probe');
+  readonly join = this.#inThread('join');
+  readonly leave = this.#inThread('leave');
+  readonly forceLeave = this.#inThread('forceLeave');
+  readonly setTags = this.#inThread('setTags');
+  readonly fireEvent = this.#inThread('fireEvent');
+  readonly query = this.#inThread('query');
+  readonly keys = this.#inThread('keys');
+  readonly changeKeyring = this.#inThread('changeKeyring');
+  readonly replaceKeyring = this.#inThread('replaceKeyring');
+  readonly stats = this.#inThread('stats');
 
   coordinates(): Promise<ReadonlyMap<string, Coordinate>> {
     // Concurrent requests share one call, because copying the coordinates of 5,000 members from the gossip thread takes
     // milliseconds.
-    this.#coordinates ??= this.#call('coordinates', {}).finally(() => {
+    this.#coordinates ??= this.#inThread('coordinates')().finally(() => {
       this.#coordinates = null;
     });
     return this.#coordinates;
-  }
-
-  stats(): Promise<Readonly<Record<string, number>>> {
-    return this.#call('stats', {});
   }
 
   stop(): Promise<void> {
@@ -326,19 +258,24 @@ class GossipClient implements GossipMembership {
   }
 
   async #stop(): Promise<void> {
-    await this.#call('stop', {});
+    await this.#call('stop', []);
     await this.#thread.end();
     for (const { reject } of this.#pendingCalls.values()) reject(new ExpectedError('STOPPING'));
     this.#pendingCalls.clear();
   }
 
-  #call<M extends CallName>(call: M, params: GossipCalls[M]['params']): Promise<GossipCalls[M]['result']> {
+  /** Returns a function that calls the function with this name in the gossip thread. */
+  #inThread<Name extends keyof GossipCalls>(name: Name): GossipCalls[Name] {
+    return ((...args: unknown[]) => this.#call(name, args)) as GossipCalls[Name];
+  }
+
+  #call(call: keyof GossipCalls, args: readonly unknown[]): Promise<never> {
     if (this.#stopping !== null) return Promise.reject(new ExpectedError('STOPPING'));
     this.#calls += 1;
     const id = this.#calls;
     return new Promise((resolve, reject) => {
       this.#pendingCalls.set(id, { resolve, reject });
-      this.#thread.channel.post({ id, call, params } as ToThread);
+      this.#thread.channel.post({ id, call, args });
     });
   }
 

@@ -35,10 +35,6 @@ import {
 } from './thread-messages.ts';
 import { Transport, type TransportOptions } from './transport.ts';
 
-type Handlers = {
-  readonly [M in keyof GossipCalls]: (params: GossipCalls[M]['params']) => Promise<GossipCalls[M]['result']>;
-};
-
 /**
  * Maximum number of members from the Serf snapshot that the agent tries to join after a restart. One successful join is
  * enough to learn about the rest.
@@ -81,7 +77,6 @@ export class GossipHost {
   #queries = 0;
   #postedKeys: GossipKeys;
   #saving: Promise<void> = Promise.resolve();
-  #stopped = false;
 
   constructor(parts: HostParts, lastClocks: ClockTimes | null) {
     const { settings, config, keyring, transport, ports } = parts;
@@ -181,36 +176,23 @@ export class GossipHost {
     return this.#gossip;
   }
 
-  readonly #handlers: Handlers = {
-    join: ({ addresses }) => this.#join(addresses),
+  readonly #handlers: GossipCalls = {
+    join: (addresses) => this.#join(addresses),
     leave: async ({ forGood }) => {
       await new Promise<void>((resolve) => this.#gossip.leave(resolve));
       if (forGood) this.#parts.snapshot?.noteLeave();
-      return null;
     },
-    forceLeave: async ({ name, prune }) => this.#gossip.forceLeave(name, prune),
-    setTags: async ({ tags }) => {
-      await new Promise<void>((resolve) => this.#gossip.setTags(tags, resolve));
-      return null;
-    },
-    fireEvent: async ({ name, payload, coalesce }) => {
-      this.#gossip.fireEvent(name, payload, coalesce);
-      return null;
-    },
-    ping: ({ name, address: { host, port } }) =>
+    forceLeave: async (name, { prune }) => this.#gossip.forceLeave(name, prune),
+    setTags: (tags) => new Promise<void>((resolve) => this.#gossip.setTags(tags, resolve)),
+    fireEvent: async ({ name, payload, coalesce }) => this.#gossip.fireEvent(name, payload, coalesce),
+    ping: (name, { host, port }) =>
       new Promise((resolve) =>
         this.#gossip.ping(name, { host, port: port || this.#parts.settings.defaultPort }, resolve),
       ),
-    probe: async ({ name }) => {
-      this.#gossip.probe(name);
-      return null;
-    },
-    limitMembers: async ({ max }) => {
-      this.#gossip.limitMembers(max);
-      return null;
-    },
+    probe: async (name) => this.#gossip.probe(name),
+    limitMembers: async (max) => this.#gossip.limitMembers(max),
     query: (request) => new Promise((resolve) => this.#gossip.query(request, { onDone: resolve })),
-    keys: async ({ operation, key }) => {
+    keys: async (operation, key) => {
       const raw = operation === 'list' ? new Uint8Array(0) : keyFromBase64(key);
       return await new Promise((resolve) => this.#gossip.keys(operation, raw, resolve));
     },
@@ -218,19 +200,14 @@ export class GossipHost {
       this.#parts.keyring.change(operation, keyFromBase64(key), version);
       this.#onKeysChanged(`the server ${server}`);
       await this.#keysSaved();
-      return null;
     },
-    replaceKeyring: async ({ keys, version, server }) => {
+    replaceKeyring: async (keys, version, server) => {
       this.#parts.keyring.replaceWith(ringOf(keys, version));
       this.#onKeysChanged(`the server ${server}`);
-      return null;
     },
     coordinates: async () => this.#gossip.coordinates(),
-    stats: async () => ({ ...this.#gossip.stats(), ...transportStats(this.#parts) }),
-    stop: async () => {
-      await this.#stop();
-      return null;
-    },
+    stats: async () => ({ ...this.#gossip.stats(), ...this.#parts.transport.counters }),
+    stop: () => this.#stop(),
   };
 
   #receive(message: ToThread): void {
@@ -241,9 +218,9 @@ export class GossipHost {
       if (payload !== null) this.#guard(() => respond?.(payload));
       return;
     }
-    const { id, call, params } = message;
-    const handle = this.#handlers[call] as (params: unknown) => Promise<unknown>;
-    handle(params).then(
+    const { id, call, args } = message;
+    const handle = this.#handlers[call] as (...args: unknown[]) => Promise<unknown>;
+    handle(...args).then(
       (result) => this.#parts.channel.post({ id, result, isUrgent: call === 'ping' }),
       (error: unknown) => this.#parts.channel.post({ id, error: serializeError(error) }),
     );
@@ -358,8 +335,6 @@ export class GossipHost {
   }
 
   async #stop(): Promise<void> {
-    if (this.#stopped) return;
-    this.#stopped = true;
     this.#gossip.stop();
     await this.#parts.snapshot?.close();
     await this.#saving;
@@ -397,15 +372,6 @@ async function openSnapshot(
     onError(`cannot open the gossip snapshot ${path}: ${messageOf(error)}`);
     return null;
   }
-}
-
-function transportStats({ transport: { counters } }: HostParts): Record<string, number> {
-  return {
-    packets_unsendable: counters.packetsUnsendable,
-    streams_served: counters.streamsServed,
-    streams_too_many: counters.streamsTooMany,
-    streams_timed_out: counters.streamsTimedOut,
-  };
 }
 
 /** Anybody can send invitations, so the main thread gets at most one in this time. */

@@ -1,20 +1,12 @@
 /** Messages between the main thread and the gossip thread. They are plain data, because threads can only exchange copies. */
 import { type ErrorCode, ExpectedError, errorCodes } from '../../../proto/errors.ts';
 import type { KeyReport, KeyringOperation } from '../../../proto/gossip/keyring-operations.ts';
-import type { Coordinate } from '../../../proto/gossip/serf/coordinate.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import type { PingResult } from '../../../proto/schema/member-report.ts';
 import type { GossipConfig, GossipProfileName } from '../core/config.ts';
 import { type ErrorGuard, errorGuard } from '../core/error-guard.ts';
 import type { GossipEvent } from '../core/gossip-event.ts';
-import type {
-  JoinResult,
-  Member,
-  MembershipChange,
-  QueryRequest,
-  QueryResult,
-  UserEvent,
-} from '../core/membership.ts';
+import type { Member, Membership, MembershipChange, UserEvent } from '../core/membership.ts';
 import { ListenError } from './listen-error.ts';
 
 export interface GossipSettings {
@@ -59,34 +51,30 @@ export interface KeyringChange {
 }
 
 /** Functions that the main thread calls in the gossip thread. */
-export interface GossipCalls {
-  join: { params: { addresses: readonly string[] }; result: JoinResult };
-  leave: { params: { forGood: boolean }; result: null };
-  forceLeave: { params: { name: string; prune: boolean }; result: boolean };
-  setTags: { params: { tags: Readonly<Record<string, string>> }; result: null };
-  fireEvent: { params: { name: string; payload: Uint8Array; coalesce: boolean }; result: null };
-  ping: { params: { name: string; address: Endpoint }; result: PingResult };
-  limitMembers: { params: { max: number }; result: null };
-  probe: { params: { name: string }; result: null };
-  query: { params: QueryRequest; result: QueryResult };
-  keys: { params: { operation: KeyringOperation; key: string }; result: KeyReport };
-  changeKeyring: { params: KeyringChange; result: null };
-  replaceKeyring: { params: { keys: readonly string[]; version: number; server: string }; result: null };
-  coordinates: { params: Record<string, never>; result: ReadonlyMap<string, Coordinate> };
-  stats: { params: Record<string, never>; result: Readonly<Record<string, number>> };
-  stop: { params: Record<string, never>; result: null };
+export interface GossipCalls
+  extends Omit<Membership, 'members' | 'member' | 'self' | 'onChange' | 'onUserEvent'> {
+  /** Pings a member directly, see `Gossip.ping`. Port 0 stands for the default gossip port. */
+  ping(name: string, address: Endpoint): Promise<PingResult>;
+  /** Probes a member at once to find out whether its process has ended, see `Gossip.probe`. */
+  probe(name: string): Promise<void>;
+  /** See `Gossip.limitMembers`. */
+  limitMembers(max: number): Promise<void>;
+  /** Changes the keyring of this agent only, and stores it. Rejects with BAD_REQUEST. */
+  changeKeyring(change: KeyringChange): Promise<void>;
+  /**
+   * Replaces the whole keyring of this agent only, and stores it. `keys` are in base64, starting with the primary key.
+   * Rejects with BAD_REQUEST.
+   */
+  replaceKeyring(keys: readonly string[], version: number, server: string): Promise<void>;
+  /**
+   * Runs a key operation on all members with a gossip query. Hosts that were enrolled with a join token refuse such
+   * queries, because they get their keys from the servers. `key` is in base64, or '' for `list`.
+   */
+  keys(operation: KeyringOperation, key: string): Promise<KeyReport>;
 }
 
-export type CallName = keyof GossipCalls;
-
 export type ToThread =
-  | {
-      readonly [M in CallName]: {
-        readonly id: number;
-        readonly call: M;
-        readonly params: GossipCalls[M]['params'];
-      };
-    }[CallName]
+  | { readonly id: number; readonly call: keyof GossipCalls; readonly args: readonly unknown[] }
   /** The main thread's response to a gossip query. A null payload means that no response is sent. */
   | { readonly responseTo: number; readonly payload: Uint8Array | null };
 

@@ -4,7 +4,7 @@
  */
 
 import type { RemoteInfo, Socket as UdpSocket } from 'node:dgram';
-import { createServer, type Server, type Socket } from 'node:net';
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { streamLimits } from '../../../proto/gossip/stream-body.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import {
@@ -58,21 +58,15 @@ export interface TransportOptions {
   readonly onRefused?: OnRefused;
 }
 
-export interface TransportCounters {
-  packetsUnsendable: number;
-  streamsServed: number;
-  streamsTooMany: number;
-  streamsTimedOut: number;
-}
-
 export class Transport implements Streams {
   /** The address that is listened on, with the actual port if port 0 was requested. */
   readonly local: Endpoint;
-  readonly counters: TransportCounters = {
-    packetsUnsendable: 0,
-    streamsServed: 0,
-    streamsTooMany: 0,
-    streamsTimedOut: 0,
+  /** The keys are the names in the gossip statistics. */
+  readonly counters = {
+    packets_unsendable: 0,
+    streams_served: 0,
+    streams_too_many: 0,
+    streams_timed_out: 0,
   };
   readonly #options: TransportOptions;
   readonly #udp: UdpSocket;
@@ -94,13 +88,13 @@ export class Transport implements Streams {
     udp.on('error', () => this.#countUnsendable());
     tcp.on('connection', (socket) => this.#serve(socket));
     const onRefused: OnRefused = (source, text) => {
-      this.counters.streamsTooMany += 1;
+      this.counters.streams_too_many += 1;
       options.onRefused?.(source, text);
     };
     this.#budget = new ConnectionBudget(() => incomingLimits, reportTo(onRefused, 'the gossip port'));
     // Accepting a connection can fail, for example when the process is out of file descriptors.
     tcp.on('error', () => {
-      this.counters.streamsTooMany += 1;
+      this.counters.streams_too_many += 1;
     });
   }
 
@@ -109,7 +103,7 @@ export class Transport implements Streams {
     const { bind } = options;
     for (let tries = 1; ; tries++) {
       const tcp = await listen(bind);
-      const local = { host: bind.host, port: portOf(tcp) };
+      const local = { host: bind.host, port: (tcp.address() as AddressInfo).port };
       try {
         return new Transport(options, local, await bindUdp(local), tcp);
       } catch (error) {
@@ -174,7 +168,7 @@ export class Transport implements Streams {
   }
 
   #serve(socket: Socket): void {
-    this.counters.streamsServed += 1;
+    this.counters.streams_served += 1;
     this.#open.add(socket);
     const from = { host: unmapIPv4(socket.remoteAddress ?? ''), port: socket.remotePort ?? 0 };
     const budgeted = this.#budget.add(socket);
@@ -186,7 +180,7 @@ export class Transport implements Streams {
     };
     // The timeout covers the whole stream, so that the other side cannot keep it open by sending a byte now and then.
     let limit = setTimeout(() => {
-      this.counters.streamsTimedOut += 1;
+      this.counters.streams_timed_out += 1;
       fail('timeout');
       socket.destroy();
     }, this.#options.streamTimeoutMs);
@@ -220,7 +214,7 @@ export class Transport implements Streams {
     const sourceBytes = this.#replyBytesBySource.get(source) ?? 0;
     const freeBytes = Math.min(replyBytesMax - this.#replyBytes, sourceReplyBytesMax - sourceBytes);
     if (length > smallReplyBytes && length > freeBytes) {
-      this.counters.streamsTooMany += 1;
+      this.counters.streams_too_many += 1;
       this.#options.onRefused?.(
         from.host,
         `closed a gossip connection from ${from.host}: too many replies are still being sent`,
@@ -241,7 +235,7 @@ export class Transport implements Streams {
   }
 
   #countUnsendable(): void {
-    this.counters.packetsUnsendable += 1;
+    this.counters.packets_unsendable += 1;
   }
 }
 
@@ -268,11 +262,6 @@ async function bindUdp(local: Endpoint): Promise<UdpSocket> {
     // The system does not allow such a large buffer. Gossip still works, but may lose more packets in a burst.
   }
   return socket;
-}
-
-function portOf(server: Server): number {
-  const address = server.address();
-  return typeof address === 'object' && address !== null ? address.port : 0;
 }
 
 function endpointOf(from: RemoteInfo): Endpoint {

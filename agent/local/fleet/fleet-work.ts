@@ -81,7 +81,7 @@ export class FleetWork {
   #mustAdmit = false;
 
   private constructor(ports: FleetWorkPorts, admitted: Admitted) {
-    const { identity, clock, random, checkTypes, rpc, onRun } = ports;
+    const { identity, clock, random } = ports;
     this.#ports = ports;
     this.#admitted = admitted;
     this.#wanted = new Notifier(clock);
@@ -89,16 +89,7 @@ export class FleetWork {
       if (index > this.#index) this.#fetchSoon();
     };
     const { node, nodeId } = identity;
-    this.#targets = new TargetChecks({
-      node,
-      nodeId,
-      runId: makeUuid(random),
-      clock,
-      checkTypes,
-      rpc,
-      onIndex,
-      onRun,
-    });
+    this.#targets = new TargetChecks({ ...ports, node, nodeId, runId: makeUuid(random), onIndex });
   }
 
   static async open(ports: FleetWorkPorts): Promise<FleetWork> {

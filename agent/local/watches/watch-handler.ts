@@ -11,23 +11,13 @@ const outputBytesMax = 4_096;
 /** Runs the handler once. Returns null on success, or a description of what went wrong. */
 export async function runHandler(
   handler: WatchHandler,
-  response: WatchResponse,
-  sandbox: Pick<Sandbox, 'run'>,
-  signal: AbortSignal,
-): Promise<string | null> {
-  return handler.type === 'http'
-    ? sendResponse(handler, response, signal)
-    : runProgram(handler.args, response, sandbox, signal);
-}
-
-async function runProgram(
-  args: readonly string[],
   { index, body }: WatchResponse,
   sandbox: Pick<Sandbox, 'run'>,
   signal: AbortSignal,
 ): Promise<string | null> {
+  if (handler.type === 'http') return sendResponse(handler, { index, body }, signal);
   const run = await sandbox.run(
-    { args: [...args], cwd: '/', env: { CONSUL_INDEX: index }, input: body },
+    { args: [...handler.args], cwd: '/', env: { CONSUL_INDEX: index }, input: body },
     { checkId: '', timeoutMs: scriptTimeoutMs, outputBytesMax, signal },
   );
   if (!run.ok) return `the handler was not started: ${run.reason}`;

@@ -18,22 +18,19 @@ import { addressesToAsk, readServerList } from '../../link/enrollment/server-lis
  * Rejects if the files cannot be read.
  */
 export async function askWithFiles(config: AgentConfig): Promise<Admission | Lockout> {
-  const disk = new RealDisk();
+  const credentials = await readCredentials(config);
+  const host = { ...setupOf(config), ...credentials, node: config.nodeName, datacenter: config.datacenter };
+  return askToRejoin(addressesToAsk(config, await readServerList(new RealDisk(), config)), host);
+}
+
+/** Reads the PEM files and the cluster id with which an enrolled host identifies itself. */
+export async function readCredentials(config: AgentConfig) {
   const { caFile, certFile, keyFile } = config.tls!;
   const [ca = '', cert = '', key = ''] = await Promise.all(
     [caFile, certFile, keyFile].map((path) => readFile(path, 'utf8')),
   );
-  const clusterId = (await inspectDataDir(disk, config.dataDir!))?.clusterId ?? '';
-  const host = {
-    ...setupOf(config),
-    ca,
-    cert,
-    key,
-    node: config.nodeName,
-    datacenter: config.datacenter,
-    clusterId,
-  };
-  return askToRejoin(addressesToAsk(config, await readServerList(disk, config)), host);
+  const clusterId = (await inspectDataDir(new RealDisk(), config.dataDir!))?.clusterId ?? '';
+  return { ca, cert, key, clusterId };
 }
 
 /** Converts the servers' reply into the `servers` finding, for an agent that is not running. */

@@ -1,9 +1,6 @@
 /** The examinations of `rollcall doctor` for the connection of a remote agent. */
-import { readFile } from 'node:fs/promises';
 import { type ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { RemoteDialError } from '../../../proto/remote/network.ts';
-import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
-import { inspectDataDir } from '../../../proto/runtime/store/data-dir.ts';
 import { critical, passing, type Result, warning } from '../../../proto/schema/doctor-finding.ts';
 import { durationText } from '../../../proto/text/duration.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
@@ -12,6 +9,7 @@ import { askToReadmit, type EnrollmentDialer } from '../../link/enrollment/conne
 import type { EndedConnection, LinkHistory } from '../../link/remote/link-history.ts';
 import type { ServerLink } from '../../link/servers/server-link.ts';
 import type { RunningAgent } from './cluster.ts';
+import { readCredentials } from './enrollment.ts';
 
 export interface RemoteAgent extends RunningAgent {
   readonly link: Pick<ServerLink, 'status'>;
@@ -89,11 +87,7 @@ export function examineEnds(ended: readonly EndedConnection[], nowMs: number): R
 /** Tries each of `remote.urls` with the files of an agent that is not running. Rejects if the files cannot be read. */
 export async function examineUrls(config: AgentConfig): Promise<Result[]> {
   const { urls, proxy } = config.remote!;
-  const { caFile, certFile, keyFile } = config.tls!;
-  const [ca = '', cert = '', key = ''] = await Promise.all(
-    [caFile, certFile, keyFile].map((path) => readFile(path, 'utf8')),
-  );
-  const clusterId = (await inspectDataDir(new RealDisk(), config.dataDir!))?.clusterId ?? '';
+  const credentials = await readCredentials(config);
   const dialer = new (await import('../../../proto/remote/dialer.ts')).RemoteDialer(proxy);
   const results = await Promise.all(
     urls.map(async (url) => {
@@ -103,12 +97,7 @@ export async function examineUrls(config: AgentConfig): Promise<Result[]> {
           if (isExpected(error)) failure = failureOf(error);
           throw error;
         });
-      const answer = await askToReadmit(
-        { dialEnrollment },
-        url,
-        { ca, cert, key, clusterId },
-        AbortSignal.timeout(dialMsMax),
-      );
+      const answer = await askToReadmit({ dialEnrollment }, url, credentials, AbortSignal.timeout(dialMsMax));
       if (answer.outcome === 'enrolled') return passing(`The server at ${url} admits this host.`);
       if (answer.outcome === 'unavailable')
         return failure ?? critical(`The server at ${url} cannot answer: ${answer.message}.`, '');

@@ -3,6 +3,7 @@
  * gossip pool, and `remote-cluster.ts` for remote agents.
  */
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
+import type { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
 import type { Diagnosis } from '../../../proto/schema/doctor-finding.ts';
 import type { HttpGossip } from '../../api/http/context.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
@@ -58,4 +59,11 @@ export function beginRun(
   // Parts stop in reverse order, so the run ends just before the part that was started before it.
   running.onStop(() => history.end('stopped'));
   return history;
+}
+
+/** Saves the cluster id of a server that has accepted this agent. */
+export async function adoptCluster(folder: DataFolder, clusterId: string): Promise<void> {
+  // Adopting a different cluster id is safe, because the handshake only accepts another cluster if it was recovered
+  // from the old cluster.
+  if (clusterId !== '' && folder.meta.clusterId !== clusterId) await folder.update({ clusterId });
 }

@@ -1,19 +1,21 @@
 /** The `Cluster` of a server or a client agent, which learns the servers, the size of the cluster and its own pauses from gossip. */
 
 import { isExpected } from '../../../proto/errors.ts';
+import { connectRpc, makeRpcHost } from '../../../proto/rpc/client.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import { compareIntervalMs, scaleFactor } from '../../../proto/rpc/sync-interval.ts';
 import { startTask } from '../../../proto/runtime/tasks/tasks.ts';
 import type { HttpGossip } from '../../api/http/context.ts';
 import { KeyRotation, type SavedRotation } from '../../gossip/runtime/key-rotation.ts';
+import { assignedServer } from '../../link/servers/assigned-server.ts';
 import { ClusterDirectory } from '../../link/servers/cluster-directory.ts';
+import { knownServers, otherDatacenterReason } from '../../link/servers/known-servers.ts';
 import { ObservationReporter } from '../../link/servers/observation-reporter.ts';
 import { SeenLeaves } from '../../link/servers/seen-leaves.ts';
-import type { ServerPool } from '../../link/servers/server-pool.ts';
-import { startPool } from '../../link/servers/start-pool.ts';
+import { ServerPool } from '../../link/servers/server-pool.ts';
 import { withToken } from '../../link/servers/with-token.ts';
 import { diagnoseAgent } from '../doctor/diagnose-agent.ts';
-import type { Cluster } from './cluster.ts';
+import { adoptCluster, type Cluster } from './cluster.ts';
 import type { AgentContext } from './context.ts';
 import { askServers, startRejoin } from './enrolled-host.ts';
 import { type GossipParts, startGossipParts, startRetryJoin } from './gossip-parts.ts';
@@ -63,28 +65,65 @@ export async function startGossipCluster(context: AgentContext, local: LocalPart
   };
 }
 
+/** Connects a client agent to its servers. The agent joins the cluster of the first server that accepts the connection. */
 function connectToServers(
   { config, host: { clock, random, network }, folder, logger, running, onBug }: AgentContext,
   { agentTokens }: LocalParts,
   { gossip, nodeId, savedServers, handlers, keys }: GossipParts,
 ): ServerPool {
-  const pool = startPool({
-    node: config.nodeName,
-    datacenter: config.datacenter,
-    folder,
-    network,
+  const { nodeName: node, datacenter } = config;
+  const isEnrolled = config.enrollment !== null;
+  const { calls } = handlers;
+  const host = makeRpcHost({
     clock,
     random,
-    logger,
+    network,
+    identity: () => ({
+      kind: 'agent',
+      nodeId: folder.meta.nodeId,
+      node,
+      clusterId: folder.meta.clusterId ?? '',
+    }),
     keys,
+    ownToken: () => agentTokens?.current().agent,
+    handlers: {
+      calls: {
+        ...calls,
+        'agent.ping': (params, peer) => {
+          pool.connectToAll();
+          return calls!['agent.ping']!(params, peer);
+        },
+      },
+    },
+    defer: process.nextTick,
     onBug,
-    savedServers,
-    isEnrolled: config.enrollment !== null,
-    nodeId: nodeId.check,
-    membership: gossip,
-    handlers,
-    token: () => agentTokens?.current().agent,
   });
+  const pool: ServerPool = new ServerPool({
+    clock,
+    random,
+    isEnrolled,
+    servers: () => {
+      const confirmed = isEnrolled ? savedServers.reachable(gossip) : [];
+      return confirmed.length > 0 ? confirmed : knownServers(gossip, datacenter);
+    },
+    assignedServer: () => assignedServer(gossip, datacenter, node),
+    memberCount: () => gossip.members().length,
+    noServersReason: () => otherDatacenterReason(gossip, datacenter),
+    savedServers: () => savedServers.current(),
+    connect: async (address, signal) => {
+      const connection = await connectRpc(address, host, { signal });
+      // Make sure that no other agent has this node id before sending any change to the servers. An agent with a copied
+      // data directory would otherwise overwrite the services of the original.
+      if (!(await nodeId.check.ask(connection))) nodeId.check.askSoon();
+      await adoptCluster(folder, connection.peer.clusterId);
+      return connection;
+    },
+  });
+  gossip.onChange(() => pool.serversChanged());
+  pool.onConnected(() => {
+    logger.info(`connected to server ${pool.status().used?.name ?? ''}`);
+  });
+  pool.start();
   running.onStop(() => pool.stop());
   gossip.onMessage(({ kind }) => {
     if (kind === 'no-replies') pool.connectToAll();

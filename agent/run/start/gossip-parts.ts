@@ -73,8 +73,11 @@ export async function startGossipParts(
     onNameTaken: (text) => onEnd(new NameTakenError(text)),
   });
   const keyringPath = keyringPathOf(context);
-  const rpcKeys = new RpcKeys(await loadKeyring(disk, keyringPath, context.keys));
-  const keys = () => rpcKeys.current().keys;
+  const savedKeyring = await loadKeyring(disk, keyringPath, context.keys);
+  let runningGossip: GossipMembership | null = null;
+  // The gossip keys also authenticate RPC connections. Until gossip is running, the saved keys are used.
+  const keyring = (): KeyringCopy => runningGossip?.ring() ?? savedKeyring;
+  const keys = () => keyring().keys;
   context.secrets.add(() => keys().map(keyToBase64));
   const savedServers = new SavedServers(local.store.value<readonly KnownServer[]>('servers'), datacenter);
   if (isEnrolled && savedServers.found.length === 0)
@@ -101,9 +104,9 @@ export async function startGossipParts(
   const handlers = makeAgentRpcHandlers(nodeName, local.services, nodeId.check, {
     token,
     runHistory: () => runHistory,
-    gossip: () => rpcKeys.gossip,
+    gossip: () => runningGossip,
     // The gossip thread answers this call after its earlier messages, which include its pauses.
-    notePauses: async () => rpcKeys.gossip?.stats(),
+    notePauses: async () => runningGossip?.stats(),
   });
   const retryJoin = new RetryJoin({ clock, logger, config });
   let askingServers: readonly string[] = [];
@@ -118,7 +121,7 @@ export async function startGossipParts(
     clock,
     random,
     defer,
-    keyring: () => rpcKeys.current(),
+    keyring,
     onBug,
     bootId: host.bootId,
     handlers,
@@ -147,7 +150,7 @@ export async function startGossipParts(
     if (message.kind === 'stall') runHistory?.notePause(message.stallMs);
   });
   running.onFailure((failure) => announceFailure(context, gossip, failure));
-  rpcKeys.follow(gossip);
+  runningGossip = gossip;
   gossip.onMessage((message) => messages.receive(message));
   running.onStop(logMemberChanges(gossip, clock, logger));
   // An enrolled agent learns from the servers who the servers are (`cluster-directory.ts`), and who owns its name.
@@ -191,31 +194,6 @@ export function startRetryJoin(
     hasServer: () => knowsServer(config, { gossip, server }),
     noServerReason: () => otherDatacenterReason(gossip, datacenter),
   });
-}
-
-/**
- * Provides the gossip keys for authenticating RPC connections. Until gossip is running, it returns the keys that were
- * saved on disk.
- */
-class RpcKeys {
-  readonly #saved: KeyringCopy;
-  #gossip: GossipMembership | null = null;
-
-  constructor(saved: KeyringCopy) {
-    this.#saved = saved;
-  }
-
-  get gossip(): GossipMembership | null {
-    return this.#gossip;
-  }
-
-  follow(gossip: GossipMembership): void {
-    this.#gossip = gossip;
-  }
-
-  current(): KeyringCopy {
-    return this.#gossip?.ring() ?? this.#saved;
-  }
 }
 
 function gossipOptions(

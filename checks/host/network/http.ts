@@ -15,7 +15,6 @@ import {
 } from '../../../proto/runtime/check-host.ts';
 import { basicAuthorization, proxyHeaders } from '../../../proto/runtime/network/http-tunnel.ts';
 import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
-import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import { afterPoll } from '../after-poll.ts';
 import type { Lookup } from '../dns/lookup.ts';
 import { lookupAt } from '../dns/lookup-at.ts';
@@ -120,7 +119,7 @@ async function send(request: HttpRequest, context: Context): Promise<HttpRespons
     const isTls = socket instanceof TLSSocket && url.protocol === 'https:';
     const certificate =
       isTls && request.needsCertificate
-        ? await certificateOf(socket as TLSSocket, tlsSettings(request), context.signal)
+        ? await certificateOf(socket as TLSSocket, request.tls ?? defaultTls, context.signal)
         : null;
     const exchange = isTls && (socket as TLSSocket).alpnProtocol === 'h2' ? exchangeHttp2 : exchangeHttp1;
     const { status, statusText, headers, body, bodyError } = await exchange(
@@ -237,10 +236,6 @@ async function exchangeHttp2(
     const body = await readBody(stream, response['content-encoding'], request.bodyBytesMax, signal);
     return { status: Number(response[':status']), statusText: '', headers: response, ...body };
   });
-}
-
-function tlsSettings({ tls }: HttpRequest): TlsSettings {
-  return tls ?? defaultTls;
 }
 
 function hasHeader({ headers }: HttpRequest, wanted: string): boolean {

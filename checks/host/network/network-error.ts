@@ -24,30 +24,21 @@ export function networkError(error: unknown, network: string, target: Endpoint |
     return new NetworkError(error.code, `dial ${network}: ${error.message}`, error.isLocal);
   if (error instanceof NetworkError) return error;
   const cause = mostUseful(error, network);
-  const { code, message } = reworded(cause, network, target);
-  return new NetworkError(code, message, isLocal(cause, network));
+  return new NetworkError(cause.code ?? 'UNKNOWN', reworded(cause, network, target), isLocal(cause, network));
 }
 
-function reworded(cause: DialError, network: string, target: Endpoint | string): NetworkError {
+function reworded(cause: DialError, network: string, target: Endpoint | string): string {
   const { code = 'UNKNOWN', message, address: host, port, reason } = cause;
-  if (code === 'EMFILE' || code === 'ENFILE') return new NetworkError(code, openFileErrors[code]);
+  if (code === 'EMFILE' || code === 'ENFILE') return openFileErrors[code];
   const address = host && port ? formatAddress({ host, port }) : textOf(target);
   const connectText = connectTexts[code];
-  if (connectText !== undefined) {
-    return new NetworkError(code, `dial ${network} ${address}: connect: ${connectText}`);
-  }
-  switch (code) {
-    case 'ECONNRESET':
-      return new NetworkError(code, `read ${network} ${address}: connection reset by peer`);
-    case 'EPIPE':
-      return new NetworkError(code, `write ${network} ${address}: broken pipe`);
-  }
-  if (isCertificateError(code)) {
-    return new NetworkError(code, `tls: failed to verify certificate: ${message}`);
-  }
-  if (notTls.has(code)) return new NetworkError(code, 'tls: first record does not look like a TLS handshake');
-  if (reason !== undefined) return new NetworkError(code, `tls: ${reason}`);
-  return new NetworkError(code, message || code);
+  if (connectText !== undefined) return `dial ${network} ${address}: connect: ${connectText}`;
+  if (code === 'ECONNRESET') return `read ${network} ${address}: connection reset by peer`;
+  if (code === 'EPIPE') return `write ${network} ${address}: broken pipe`;
+  if (isCertificateError(code)) return `tls: failed to verify certificate: ${message}`;
+  if (notTls.has(code)) return 'tls: first record does not look like a TLS handshake';
+  if (reason !== undefined) return `tls: ${reason}`;
+  return message || code;
 }
 
 /** Errors of OpenSSL when the server does not speak TLS. */

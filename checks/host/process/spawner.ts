@@ -15,6 +15,7 @@ import { LightAbortController } from '../../../proto/runtime/tasks/light-abort.t
 import { afterRunning } from '../../../proto/runtime/tasks/running-time.ts';
 import { OutputBuffer, textOf } from '../../output-buffer.ts';
 import { defaultPath, interpreterOf } from '../../script/verify-program.ts';
+import { orNullAfter } from '../../types/timeout.ts';
 import { firstLine, isDirectlyAccessible } from '../path-access.ts';
 import { type Started, startProcess } from './start-process.ts';
 
@@ -216,12 +217,7 @@ class OutputPipe {
     this.#closing = true;
     if (this.#pause !== null) clearTimeout(this.#pause);
     this.#stream.resume();
-    let timer: Timer | undefined;
-    const timeout = new Promise<boolean>((resolve) => {
-      timer = afterRunning(clock, drainMs, () => resolve(false));
-    });
-    const closed = await Promise.race([this.#ended, timeout]);
-    timer?.cancel();
+    const closed = (await orNullAfter(clock, drainMs, this.#ended)) ?? false;
     this.#stream.destroy();
     return closed;
   }

@@ -1,8 +1,8 @@
 /** Encodes and decodes network coordinates, the payload of acks (`docs/internals/gossip-protocol.md`, Coordinates). */
 import { assert } from '../../assert.ts';
 import { decodeOrError } from '../decode-error.ts';
-import { float, list, readOrZero, struct, type ValueOf } from '../go-struct.ts';
-import { MsgpackReader, MsgpackWriter } from '../msgpack.ts';
+import { encodeWithType, float, list, readOrZero, struct, type ValueOf } from '../go-struct.ts';
+import { MsgpackReader } from '../msgpack.ts';
 
 export const coordinateDimensions = 8;
 
@@ -22,10 +22,7 @@ export type Coordinate = ValueOf<typeof coordinate>;
 
 export function encodePingPayload(value: Coordinate): Uint8Array {
   assert(isValid(value), 'a coordinate needs 8 dimensions and finite numbers');
-  const writer = new MsgpackWriter();
-  writer.byte(formatVersion);
-  coordinate.write(writer, value);
-  return writer.bytes;
+  return encodeWithType(formatVersion, coordinate, value);
 }
 
 /**

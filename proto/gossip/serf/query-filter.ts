@@ -1,8 +1,8 @@
 /** Encodes and decodes the filters of a Serf query (`docs/internals/gossip-protocol.md`, Queries). */
 
 import { DecodeError, decodeOrError } from '../decode-error.ts';
-import { list, readOrZero, struct, text } from '../go-struct.ts';
-import { MsgpackReader, MsgpackWriter } from '../msgpack.ts';
+import { encodeWithType, list, readOrZero, struct, text } from '../go-struct.ts';
+import { MsgpackReader } from '../msgpack.ts';
 
 export interface NodeFilter {
   readonly kind: 'nodes';
@@ -28,15 +28,8 @@ const nodes = list(text);
 const tag = struct({ Expr: ['expression', text], Tag: ['tag', text] });
 
 export function encodeFilter(filter: QueryFilter): Uint8Array {
-  const writer = new MsgpackWriter();
-  if (filter.kind === 'nodes') {
-    writer.byte(nodeFilterType);
-    nodes.write(writer, filter.nodes);
-  } else {
-    writer.byte(tagFilterType);
-    tag.write(writer, filter);
-  }
-  return writer.bytes;
+  if (filter.kind === 'nodes') return encodeWithType(nodeFilterType, nodes, filter.nodes);
+  return encodeWithType(tagFilterType, tag, filter);
 }
 
 /** Decodes a filter, or returns undefined if it is invalid. In Serf, an invalid filter matches no node. */

@@ -1,9 +1,9 @@
 /** Encodes and decodes tags, the meta field of alive messages (`docs/internals/gossip-protocol.md`, Tags). */
 import { ExpectedError } from '../../errors.ts';
 import { decodeOrError } from '../decode-error.ts';
-import { mapCodec, readOrZero, text } from '../go-struct.ts';
+import { encodeWithType, mapCodec, readOrZero, text } from '../go-struct.ts';
 import { decodeText } from '../lossless-text.ts';
-import { MsgpackReader, MsgpackWriter } from '../msgpack.ts';
+import { MsgpackReader } from '../msgpack.ts';
 
 /** memberlist's maximum size of a member's meta field, in bytes. */
 export const metaBytesMax = 512;
@@ -13,10 +13,7 @@ const tagMap = mapCodec(text);
 
 /** Throws BAD_REQUEST when the encoded tags are longer than `metaBytesMax`. */
 export function encodeTags(tags: ReadonlyMap<string, string>): Uint8Array {
-  const writer = new MsgpackWriter();
-  writer.byte(tagsMark);
-  tagMap.write(writer, tags);
-  const meta = writer.bytes;
+  const meta = encodeWithType(tagsMark, tagMap, tags);
   if (meta.length <= metaBytesMax) return meta;
   const [longest] = [...tags].sort(([, a], [, b]) => b.length - a.length);
   throw new ExpectedError(

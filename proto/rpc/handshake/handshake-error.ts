@@ -8,32 +8,29 @@ import { decodeUntrusted, encode } from '../../encoding/codec.ts';
 import { type ErrorCode, ExpectedError, errorCodes, isExpected, messageOf } from '../../errors.ts';
 import { inputLimits } from '../input-limits.ts';
 
-export const handshakeErrorReasons = [
+export type HandshakeErrorReason =
   /** The bytes are not rollcall RPC. */
-  'invalid',
-  'oversized',
+  | 'invalid'
+  | 'oversized'
   /** The stream ended inside a frame or before the handshake was complete. */
-  'incomplete',
+  | 'incomplete'
   /** No data arrived before the timeout. */
-  'timeout',
+  | 'timeout'
   /** No common protocol version. */
-  'protocol',
-  'foreign_cluster',
+  | 'protocol'
+  | 'foreign_cluster'
   /** The gossip keys of the two sides differ, or only one side has a key. */
-  'encrypt_key',
+  | 'encrypt_key'
   /**
    * Another process uses the ID of a server that is already connected. This happens if the server's data directory or
    * whole machine was copied.
    */
-  'id_in_use',
-  'too_many_connections',
+  | 'id_in_use'
+  | 'too_many_connections'
   /** The other side does not read what we send. */
-  'slow_reader',
+  | 'slow_reader'
   /** TLS is required and was not used, or the certificate is invalid. */
-  'tls',
-] as const;
-
-export type HandshakeErrorReason = (typeof handshakeErrorReasons)[number];
+  | 'tls';
 
 export class HandshakeError extends ExpectedError {
   readonly reason: HandshakeErrorReason;
@@ -42,6 +39,11 @@ export class HandshakeError extends ExpectedError {
     super(code, detail);
     this.reason = reason;
   }
+}
+
+/** The error for received bytes that are not valid rollcall RPC. */
+export function invalidInput(detail: string): HandshakeError {
+  return new HandshakeError('invalid', 'PROTOCOL', detail);
 }
 
 /**
@@ -71,10 +73,10 @@ export function decodeObject(body: Uint8Array): Record<string, unknown> {
   try {
     value = decodeUntrusted(body, inputLimits.small);
   } catch (error) {
-    throw new HandshakeError('invalid', 'PROTOCOL', messageOf(error));
+    throw invalidInput(messageOf(error));
   }
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw new HandshakeError('invalid', 'PROTOCOL', 'invalid frame body: expected an object');
+    throw invalidInput('invalid frame body: expected an object');
   }
   return value as Record<string, unknown>;
 }

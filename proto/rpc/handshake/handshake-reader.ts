@@ -4,7 +4,7 @@
  */
 import type { ByteStream } from '../byte-stream.ts';
 import { type Frame, type FrameKind, FrameReader, handshakeFrameBytesMax } from '../frames.ts';
-import { decodeRejection, HandshakeError, toHandshakeError } from './handshake-error.ts';
+import { decodeRejection, HandshakeError, invalidInput, toHandshakeError } from './handshake-error.ts';
 
 /**
  * Maximum number of unread bytes before the handshake is complete. The limit is larger than the handshake itself,
@@ -14,7 +14,8 @@ const waitingBytesMax = 1024 * 1024;
 
 export class HandshakeReader {
   readonly #magic: Buffer;
-  readonly #reader = new FrameReader(handshakeFrameBytesMax);
+  /** The connection keeps using this reader after the handshake. It holds any bytes that have already arrived. */
+  readonly frames = new FrameReader(handshakeFrameBytesMax);
   /** The bytes of the preamble (the magic bytes) received so far, or null once the preamble is complete. */
   #preamble: Buffer | null = Buffer.alloc(0);
   #failure: Error | undefined;
@@ -43,11 +44,7 @@ export class HandshakeReader {
       if (frame?.kind === kind) return frame;
       if (frame?.kind === 'rejection') throw decodeRejection(frame.body);
       if (frame !== undefined)
-        throw new HandshakeError(
-          'invalid',
-          'PROTOCOL',
-          `received a frame of kind ${frame.kind} instead of ${kind}`,
-        );
+        throw invalidInput(`received a frame of kind ${frame.kind} instead of ${kind}`);
       if (this.#failure !== undefined) throw this.#failure;
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
@@ -61,14 +58,9 @@ export class HandshakeReader {
     this.#wake();
   }
 
-  /** Returns the frame reader for use after the handshake. It holds any bytes that have already arrived. */
-  frameReader(): FrameReader {
-    return this.#reader;
-  }
-
   #readFrame(): Frame | undefined {
     try {
-      return this.#reader.next();
+      return this.frames.next();
     } catch (error) {
       throw toHandshakeError(error);
     }
@@ -76,11 +68,11 @@ export class HandshakeReader {
 
   #receive(chunk: Uint8Array): void {
     if (this.#preamble === null) {
-      this.#reader.push(chunk);
+      this.frames.push(chunk);
     } else {
       this.#receivePreamble(Buffer.concat([this.#preamble, chunk]));
     }
-    if (this.#reader.pendingBytes > waitingBytesMax) {
+    if (this.frames.pendingBytes > waitingBytesMax) {
       this.fail(
         new HandshakeError(
           'oversized',
@@ -95,18 +87,12 @@ export class HandshakeReader {
   #receivePreamble(bytes: Buffer): void {
     const length = Math.min(bytes.length, this.#magic.length);
     if (!bytes.subarray(0, length).equals(this.#magic.subarray(0, length))) {
-      this.fail(
-        new HandshakeError(
-          'invalid',
-          'PROTOCOL',
-          `expected rollcall RPC, but received ${describeProtocol(bytes)}`,
-        ),
-      );
+      this.fail(invalidInput(`expected rollcall RPC, but received ${describeProtocol(bytes)}`));
     } else if (bytes.length < this.#magic.length) {
       this.#preamble = bytes;
     } else {
       this.#preamble = null;
-      this.#reader.push(bytes.subarray(this.#magic.length));
+      this.frames.push(bytes.subarray(this.#magic.length));
     }
   }
 }

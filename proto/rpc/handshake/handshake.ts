@@ -19,12 +19,13 @@
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { encode } from '../../encoding/codec.ts';
+import { isIntegerIn } from '../../encoding/type-guards.ts';
 import type { ServerSummary } from '../../raft/raft.ts';
 import type { Clock, Random } from '../../runtime/host.ts';
 import type { ByteStream, PeerCertificate } from '../byte-stream.ts';
 import { encodeFrame, type Frame, type FrameReader } from '../frames.ts';
 import type { RpcPeer } from '../rpc.ts';
-import { decodeObject, encodeHandshakeError, HandshakeError } from './handshake-error.ts';
+import { decodeObject, encodeHandshakeError, HandshakeError, invalidInput } from './handshake-error.ts';
 import { HandshakeReader } from './handshake-reader.ts';
 
 /** Supported versions of the RPC protocol. */
@@ -40,18 +41,7 @@ export const remoteHandshakeTimeoutMs = 20_000;
 const textMax = 512;
 
 /** Identity of this process. It is read for each connection, because the cluster id can become known later. */
-export interface RpcIdentity {
-  readonly kind: 'agent' | 'server';
-  readonly nodeId: string;
-  readonly node: string;
-  /** The cluster ID, or '' while it is not known. */
-  readonly clusterId: string;
-  /**
-   * Earlier IDs of the cluster. A cluster gets a new ID when it is recovered after losing its quorum. Only servers know
-   * the earlier IDs.
-   */
-  readonly formerly?: readonly string[];
-}
+export type RpcIdentity = Pick<RpcPeer, 'kind' | 'nodeId' | 'node' | 'clusterId' | 'formerly'>;
 
 /** The hello of an enrolled server, whose certificate this side has verified. */
 export interface ServerHello extends Required<Omit<RpcIdentity, 'kind'>> {
@@ -104,20 +94,13 @@ export interface HandshakeResult {
   readonly reader: FrameReader;
 }
 
-type ClusterMember = Pick<RpcIdentity, 'kind' | 'clusterId' | 'formerly'>;
-
-export interface Hello {
+export interface Hello extends RpcIdentity {
   readonly min: number;
   readonly max: number;
-  readonly kind: 'agent' | 'server';
-  readonly nodeId: string;
-  readonly node: string;
-  readonly clusterId: string;
   readonly instance: Uint8Array;
   readonly nonce: Uint8Array;
   readonly hasKeys: boolean;
   readonly summary?: ServerSummary;
-  readonly formerly?: readonly string[];
 }
 
 export type Side = 'caller' | 'listener';
@@ -138,7 +121,7 @@ export async function handshake(
   });
   try {
     const result = await (side === 'caller' ? call(stream, reader, host) : answer(stream, reader, host));
-    return { ...result, reader: reader.frameReader() };
+    return { ...result, reader: reader.frames };
   } finally {
     timer.cancel();
   }
@@ -258,8 +241,8 @@ function sendHello(stream: ByteStream, host: HandshakeHost): { body: Uint8Array;
 function readHello(frame: Frame): Hello {
   const hello = decodeObject(frame.body);
   const valid =
-    isVersion(hello.min) &&
-    isVersion(hello.max) &&
+    isIntegerIn(hello.min, 1) &&
+    isIntegerIn(hello.max, 1) &&
     (hello.kind === 'agent' || hello.kind === 'server') &&
     isShortText(hello.nodeId) &&
     isShortText(hello.node) &&
@@ -269,12 +252,7 @@ function readHello(frame: Frame): Hello {
     hello.nonce.length === nonceBytes &&
     typeof hello.hasKeys === 'boolean' &&
     (hello.formerly === undefined || (Array.isArray(hello.formerly) && hello.formerly.every(isShortText)));
-  if (!valid)
-    throw new HandshakeError(
-      'invalid',
-      'PROTOCOL',
-      'invalid hello frame: a field is missing or has the wrong type',
-    );
+  if (!valid) throw invalidInput('invalid hello frame: a field is missing or has the wrong type');
   return hello as unknown as Hello;
 }
 
@@ -333,7 +311,7 @@ export function sameCluster(one: string, other: string): boolean {
  * recovered after losing its quorum. Client agents with the former ID may still connect, but servers with the former ID
  * may not.
  */
-function isRecoveredFrom(server: ClusterMember, agent: ClusterMember): boolean {
+function isRecoveredFrom(server: RpcIdentity, agent: RpcIdentity): boolean {
   const isPair = server.kind === 'server' && agent.kind === 'agent';
   return isPair && isFormerCluster(server, agent.clusterId);
 }
@@ -386,10 +364,6 @@ function describe(hello: Hello, protocol: number): Omit<HandshakeResult, 'reader
 
 function hexOf(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('hex');
-}
-
-function isVersion(value: unknown): value is number {
-  return typeof value === 'number' && Number.isSafeInteger(value) && value > 0;
 }
 
 /** Whether a value from the other side is a string of at most `textMax` characters. */

@@ -18,7 +18,7 @@ import { isUuid, makeUuid } from '../../text/uuid.ts';
 import { commandLevels, earlyFormatAdvice, programVersion } from '../../version.ts';
 import type { Clock, Disk, Random } from '../host.ts';
 import { readJson, writeJsonAtomically } from './atomic-file.ts';
-import { diskErrorAdvice, writeError } from './disk-errors.ts';
+import { readError, writeError } from './disk-errors.ts';
 import { verifiedContent, withChecksum, wrongChecksumText } from './json-checksum.ts';
 
 /**
@@ -181,9 +181,7 @@ async function readMeta(disk: Disk, folder: string): Promise<Meta | undefined> {
     raw = await readJson(disk, path);
   } catch (error) {
     if (error instanceof SyntaxError) throw unreadableMeta(path, error.message);
-    throw new ExpectedError('DISK_DAMAGED', `cannot read ${path}: ${diskErrorAdvice(error)}`, {
-      cause: error,
-    });
+    throw readError(path, error);
   }
   if (raw === undefined) return undefined;
   if (!isRecord(raw)) throw unreadableMeta(path, 'it holds no JSON object');

@@ -33,12 +33,8 @@ export const markerType = 127;
 const groupEnd = 0x80;
 
 /** A record as it was read from a log file, with the header fields that `scan.ts` checks. */
-export interface ParsedRecord extends StoredRecord {
+export interface ParsedRecord extends StoredRecord, RecordPlace {
   readonly checksum: number;
-  readonly previous: number;
-  /** Position of the last record of the log that was already durable when this record was written. */
-  readonly durable: number;
-  readonly endsGroup: boolean;
   /** Byte offset at which the next record starts. */
   readonly next: number;
 }
@@ -46,6 +42,7 @@ export interface ParsedRecord extends StoredRecord {
 export interface RecordPlace {
   readonly position: number;
   readonly previous: number;
+  /** Position of the last record of the log that was already durable when this record was written. */
   readonly durable: number;
   readonly endsGroup: boolean;
 }

@@ -4,11 +4,8 @@ import { markerType, recordHeaderBytes, writeRecord } from './record.ts';
 import { encodeMarker, type Marker } from './scan.ts';
 
 /** A segment file. Only the last one of a log is written. */
-export interface Segment {
-  readonly first: number;
+export interface Segment extends Pick<Marker, 'first' | 'previousFirst' | 'previousChecksum'> {
   readonly path: string;
-  readonly previousFirst: number;
-  readonly previousChecksum: number;
   /** Size of the file. */
   capacity: number;
   /** Offset after the last valid record. */

@@ -172,7 +172,7 @@ export class SegmentLog {
           `${this.#place.folder}: position ${position} was trimmed, the first one is ${this.first}`,
         );
       }
-      const at = this.#segmentOf(position);
+      const at = this.#segments.findLastIndex(({ first }) => first <= position);
       const following = this.#segments[at + 1] ?? null;
       const until = Math.min(following?.first ?? this.#tail.next, position + countMax - found.length);
       const range = { from: position, until, bytesMax: bytesMax - bytes };
@@ -334,16 +334,5 @@ export class SegmentLog {
     const all = [...groups, ...this.#queue.splice(0)];
     this.#queueBytes = 0;
     for (const group of all) group.reject(broken);
-  }
-
-  #segmentOf(position: number): number {
-    let low = 0;
-    let high = this.#segments.length - 1;
-    while (low < high) {
-      const middle = Math.ceil((low + high) / 2);
-      if (this.#segments[middle]!.first <= position) low = middle;
-      else high = middle - 1;
-    }
-    return low;
   }
 }

@@ -235,13 +235,11 @@ export function buildCheck(
   const place = (key: string | Path): Path => decoded.spelt([...at, ...[key].flat()]);
   const refuse: Refuse = (key, message, consul) =>
     found.errors.push(problem(place(key), message, consul === undefined ? {} : { consul }));
-  const here: Refuse = (_key, message, consul) =>
-    found.errors.push(problem(decoded.spelt(at), message, consul === undefined ? {} : { consul }));
 
   const isFaulty = (key: string) => decoded.isFaulty([...at, key]);
   const name = raw.name || (service === null ? (raw.id ?? '') : `Service '${service.name}' check`);
-  if (name === '' && !isFaulty('name')) here('', 'needs a name', 'Missing check name');
-  const schema = chooseType(raw, isFaulty, refuse, here);
+  if (name === '' && !isFaulty('name')) refuse([], 'needs a name', 'Missing check name');
+  const schema = chooseType(raw, isFaulty, refuse);
   if (schema === null) return null;
 
   for (const key of Object.keys(raw)) {
@@ -290,7 +288,7 @@ export function buildCheck(
     serviceId: service?.id ?? raw.service_id ?? '',
     token: raw.token ?? '',
     initialStatus: raw.status ?? null,
-    ...timetable(raw, schema, isFaulty, refuse, here, (key, message) =>
+    ...timetable(raw, schema, isFaulty, refuse, (key, message) =>
       found.warnings.push(problem(place(key), message)),
     ),
     successBeforePassing: Math.max(1, raw.success_before_passing ?? 1),
@@ -336,7 +334,6 @@ function chooseType(
   raw: CheckInput,
   isFaulty: (key: string) => boolean,
   refuse: Refuse,
-  here: Refuse,
 ): AnyCheckType | null {
   const chosen: Array<{ schema: AnyCheckType; key: string }> = [];
   for (const schema of checkTypeSchemas) {
@@ -353,7 +350,7 @@ function chooseType(
     const message = replaced
       ? `replaces the whole default check ${replaced}, so it needs all keys, not only the changed ones: copy the check from /usr/lib/rollcall/etc/checks.yaml, and change the copy`
       : `needs one of ${keys.join(', ')}`;
-    here('', message, 'Invalid check: TTL must be > 0 for TTL checks');
+    refuse([], message, 'Invalid check: TTL must be > 0 for TTL checks');
     return null;
   }
   if (isGiven(raw.ttl) && isGiven(raw.interval)) {
@@ -393,7 +390,6 @@ function timetable(
   schema: AnyCheckType,
   isFaulty: (key: string) => boolean,
   refuse: Refuse,
-  here: Refuse,
   warn: (key: string, message: string) => void,
 ): Pick<
   CheckDefinition,
@@ -415,7 +411,7 @@ function timetable(
   }
   const isTimed = interval !== null || cron !== null || isFaulty('interval') || isFaulty('cron');
   if (schema.timetable === 'required' && !isTimed) {
-    here('', 'needs an interval', 'Invalid check: Interval must be > 0 for Script, HTTP, or TCP checks');
+    refuse([], 'needs an interval', 'Invalid check: Interval must be > 0 for Script, HTTP, or TCP checks');
   }
   if (raw.timeout !== undefined && raw.timeout < 0) refuse('timeout', 'must be longer than 0');
   return {

@@ -113,20 +113,15 @@ export interface StatusRange {
   readonly to: number;
 }
 
-export interface JsonExpectation {
+type Conditions = Extract<z.output<typeof expectation>, object>;
+
+export interface JsonExpectation extends Readonly<Omit<Conditions, 'one_of' | 'none_of'>> {
   /** Keys and list indexes of the path. */
   readonly path: ReadonlyArray<string | number>;
   /** Path as written in the definition. */
   readonly text: string;
-  readonly equals?: string | number | boolean | null;
-  readonly not?: string | number | boolean | null;
-  readonly min?: number;
-  readonly max?: number;
-  readonly below?: number;
   readonly oneOf?: ReadonlyArray<string | number | boolean | null>;
   readonly noneOf?: ReadonlyArray<string | number | boolean | null>;
-  readonly pattern?: string;
-  readonly exists?: boolean;
 }
 
 export interface HttpAssertion {

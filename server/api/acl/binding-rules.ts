@@ -3,6 +3,7 @@ import { ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
 import { compileFilter, type Filter } from '../../../proto/filter/filter.ts';
 import type { AclAuthMethod, BindingRuleInput, JwtConfig, TokenInput } from '../../../proto/schema/acl.ts';
 import { type AclState, linkedId } from '../../state/fsm/acl/state.ts';
+import { denied } from './denied.ts';
 
 type Claims = Readonly<Record<string, unknown>>;
 
@@ -94,10 +95,6 @@ export function bind(
     throw denied(`the binding rules give this JWT more than ${bindingsMax} names of one type`);
   if (most > 0) return rights;
   throw denied('no binding rule gives this JWT an identity, or a role or policy that exists');
-}
-
-function denied(reason: string): ExpectedError {
-  return new ExpectedError('PERMISSION_DENIED', `Permission denied: ${reason}`);
 }
 
 function compileSelector({ selector }: BindingRuleInput, { ListClaimMappings = {} }: JwtConfig): Filter {

@@ -6,6 +6,7 @@ import type { JWK, JWTPayload } from 'jose';
 import { ExpectedError, messageOf } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/runtime/lazy-import.ts';
 import type { AclAuthMethod, JwtConfig } from '../../../proto/schema/acl.ts';
+import { denied } from './denied.ts';
 import { loadKeys, SigningKeys, type SigningKeysPorts } from './signing-keys.ts';
 
 const loadJose = lazyImport(() => import('jose'));
@@ -63,7 +64,7 @@ export class JwtVerifier {
 }
 
 function refuse(error: unknown): never {
-  throw new ExpectedError('PERMISSION_DENIED', `Permission denied: invalid JWT: ${messageOf(error)}`);
+  throw denied(`invalid JWT: ${messageOf(error)}`);
 }
 
 async function verifyJwt(

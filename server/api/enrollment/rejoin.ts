@@ -17,7 +17,7 @@ import type {
   RunningMember,
   ServerAddresses,
 } from '../../../proto/enrollment/exchange.ts';
-import { ExpectedError, isExpected } from '../../../proto/errors.ts';
+import { isExpected } from '../../../proto/errors.ts';
 import type { PeerCertificate } from '../../../proto/rpc/byte-stream.ts';
 import { isFormerCluster, sameCluster } from '../../../proto/rpc/handshake/handshake.ts';
 import type { ClusterIdentity, Rpc } from '../../../proto/rpc/rpc.ts';
@@ -26,6 +26,7 @@ import { formatAddress } from '../../../proto/text/address.ts';
 import { noService } from '../../../proto/text/service-pattern.ts';
 import { isRemoteCertificate } from '../../authority.ts';
 import type { GossipView } from '../../gossip-view.ts';
+import { requireCluster } from '../../host.ts';
 import { isEnrolledAgent, verifiedAddress } from '../../state/catalog/verified-address.ts';
 import { rejoinRefusalOf, remoteRefusalOf } from '../../state/fsm/enrollment/rules.ts';
 import type { State } from '../../state/fsm/state.ts';
@@ -169,8 +170,6 @@ function isSameCluster(
   { clusterId }: RejoinRequest,
   { isServer }: PeerCertificate,
 ): boolean {
-  const cluster = ports.cluster();
-  if (cluster === null)
-    throw new ExpectedError('NO_LEADER', 'this server is still waiting for the other servers');
+  const cluster = requireCluster(ports.cluster());
   return sameCluster(cluster.clusterId, clusterId) || (!isServer && isFormerCluster(cluster, clusterId));
 }

@@ -7,6 +7,7 @@ import { type Access, anonymousSecret, fullAccess, noRightsSecret } from '../../
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { RpcPeer } from '../../../proto/rpc/rpc.ts';
 import type { AgentConnection } from '../../host.ts';
+import { denied } from '../acl/denied.ts';
 import { consensusOf, type MethodContext } from './methods/context.ts';
 import { linkDelayMs } from './slow-links.ts';
 
@@ -87,10 +88,7 @@ export function callerOf(context: MethodContext, peer: RpcPeer): Caller {
 export function requireAgent({ kind, credentials }: Caller): void {
   const isForClient = kind === 'local' && credentials.token !== undefined;
   if (kind !== 'unknown' && !isForClient) return;
-  throw new ExpectedError(
-    'PERMISSION_DENIED',
-    "Permission denied: the agent's token lacks 'node:write' on its node",
-  );
+  throw denied("the agent's token lacks 'node:write' on its node");
 }
 
 type NamedNode = Pick<RpcPeer, 'node' | 'nodeId'>;
@@ -111,10 +109,7 @@ export function requireNode(context: MethodContext, caller: Caller, { node, node
 export function requireOwnNode(context: MethodContext, caller: Caller, node: NamedNode): void {
   requireNode(context, caller, node);
   if (caller.kind === 'server' || (caller.kind !== 'unknown' && node.nodeId === caller.nodeId)) return;
-  throw new ExpectedError(
-    'PERMISSION_DENIED',
-    'Permission denied: an agent can only make changes for the node with its own node id',
-  );
+  throw denied('an agent can only make changes for the node with its own node id');
 }
 
 /**
@@ -168,4 +163,14 @@ export async function verifyAgent(
   shownTokens.set(agent, answer.secret);
   if (!isVerified()) throw new ExpectedError('PERMISSION_DENIED');
   return agent;
+}
+
+/** Returns the rights of the caller, or null if this server does not know the caller's token. */
+export function knownAccess(caller: Caller): Access | null {
+  try {
+    return caller.access();
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    return null;
+  }
 }

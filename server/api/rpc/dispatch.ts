@@ -7,7 +7,8 @@ import type { CallMethod, RpcHandlers, RpcMethod, RpcPeer, StreamMethod } from '
 import { startRead } from '../../../proto/runtime/slices/scheduler.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
-import { type Caller, callerOf } from './caller.ts';
+import { denied } from '../acl/denied.ts';
+import { type Caller, callerOf, knownAccess } from './caller.ts';
 import { type Method, MethodRequest, type PerRequest } from './method.ts';
 import { type MethodContext, untilStopped } from './methods/context.ts';
 import { methods } from './methods/index.ts';
@@ -187,7 +188,7 @@ function authorize({ name, access: rule }: Named, params: unknown, request: Meth
   if (rule === 'servers') {
     const isServer = caller.kind === 'server' || caller.kind === 'local';
     if (isServer && caller.credentials.token === undefined) return;
-    throw new ExpectedError('PERMISSION_DENIED', `Permission denied: only servers may call ${name}`);
+    throw denied(`only servers may call ${name}`);
   }
   const access = caller.access();
   if (typeof rule === 'function') rule(params, request);
@@ -199,13 +200,7 @@ function authorize({ name, access: rule }: Named, params: unknown, request: Meth
  */
 function knownCaller(context: MethodContext, { access }: Method, peer: RpcPeer): Caller | null {
   const caller = callerOf(context, peer);
-  try {
-    if (access !== 'anyone' && access !== 'servers') caller.access();
-    return caller;
-  } catch (error) {
-    if (!isExpected(error)) throw error;
-    return null;
-  }
+  return access === 'anyone' || access === 'servers' || knownAccess(caller) !== null ? caller : null;
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
  * The RPC server: accepts connections, performs their handshakes and keeps track of them. Rejected connections are
- * counted by reason and logged. Until its handshake is complete, a connection counts against the port's limits for
+ * reported with their reason. Until its handshake is complete, a connection counts against the port's limits for
  * unauthenticated connections (`proto/rpc/tcp.ts`).
  */
 
@@ -10,11 +10,7 @@ import type { ByteStream, StreamServer } from '../../../proto/rpc/byte-stream.ts
 import type { RpcHost } from '../../../proto/rpc/client.ts';
 import { RpcConnection } from '../../../proto/rpc/connection.ts';
 import { type HandshakeResult, handshake } from '../../../proto/rpc/handshake/handshake.ts';
-import {
-  HandshakeError,
-  type HandshakeErrorReason,
-  handshakeErrorReasons,
-} from '../../../proto/rpc/handshake/handshake-error.ts';
+import { HandshakeError, type HandshakeErrorReason } from '../../../proto/rpc/handshake/handshake-error.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import type { ConnectionLimit } from '../../../proto/runtime/listeners/connection-limit.ts';
 import { HostBudgets } from './host-budgets.ts';
@@ -49,10 +45,6 @@ export class RpcListener {
   readonly #connections = new Set<RpcConnection>();
   readonly #budgets = new HostBudgets();
   readonly #handshakes = new Set<ByteStream>();
-  readonly #rejected = new Map<HandshakeErrorReason, number>(
-    handshakeErrorReasons.map((reason) => [reason, 0]),
-  );
-  #accepted = 0;
   #lastConnectionId = 0;
   readonly #servers: StreamServer[] = [];
   #stopping = false;
@@ -67,7 +59,7 @@ export class RpcListener {
     const server = await this.#host.network.listen(
       this.#options.at,
       (stream) => void this.#accept(stream),
-      (remote, error) => this.#countRejected({ remote }, error),
+      (remote, error) => this.#reportRejected({ remote }, error),
       this.#options.onEnrollment,
     );
     this.#servers.push(server);
@@ -79,7 +71,7 @@ export class RpcListener {
     const server = await network.listen(at, {
       onStream: (stream) => void this.#accept(stream),
       onEnrollment: this.#options.onEnrollment ?? ((stream) => stream.destroy()),
-      onRejected: (remote, error) => this.#countRejected({ remote, isRemote: true }, error),
+      onRejected: (remote, error) => this.#reportRejected({ remote, isRemote: true }, error),
       ...status,
     });
     this.#servers.push(server);
@@ -94,15 +86,6 @@ export class RpcListener {
   /** Tells all connected peers the cluster id, once it has become known. */
   announceCluster(clusterId: string): void {
     for (const connection of this.#connections) connection.announceCluster(clusterId);
-  }
-
-  /** `accepted`, `connections`, and `rejected_<reason>` for each reason. */
-  stats(): Readonly<Record<string, number>> {
-    return {
-      accepted: this.#accepted,
-      connections: this.#connections.size,
-      ...Object.fromEntries([...this.#rejected].map(([reason, count]) => [`rejected_${reason}`, count])),
-    };
   }
 
   /** Closes all connections; pending calls may finish within `drainMs`. */
@@ -129,10 +112,10 @@ export class RpcListener {
         stream,
       );
     } catch (error) {
-      // Do not count a connection that was closed for exceeding the limits for unauthenticated connections, because the
+      // Do not report a connection that was closed for exceeding the limits for unauthenticated connections, because the
       // code that enforces those limits reports it itself.
       if (!(stream.budgeted?.isEvicted && error instanceof HandshakeError))
-        this.#countRejected(stream, error);
+        this.#reportRejected(stream, error);
     } finally {
       this.#handshakes.delete(stream);
     }
@@ -155,20 +138,19 @@ export class RpcListener {
   }
 
   #add(connection: RpcConnection, stream: ByteStream): void {
-    this.#accepted += 1;
     this.#connections.add(connection);
     const limit = stream.isRemote ? undefined : this.#options.limit;
     limit?.add('rpc');
     void connection.closed.then((reason) => {
       this.#connections.delete(connection);
       limit?.remove('rpc');
-      if (reason instanceof HandshakeError) this.#countRejected(stream, reason, connection.peer.node);
+      if (reason instanceof HandshakeError) this.#reportRejected(stream, reason, connection.peer.node);
     });
     if (this.#stopping) void connection.close();
     else this.#options.onConnection?.(connection);
   }
 
-  #countRejected(
+  #reportRejected(
     { remote, isRemote = false }: Pick<ByteStream, 'remote' | 'isRemote'>,
     error: unknown,
     node: string | null = null,
@@ -178,7 +160,6 @@ export class RpcListener {
     const reason = error instanceof HandshakeError ? error.reason : 'protocol';
     // On the remote port a connection that just ends is nobody's fault: a proxy reloads, or the agent keeps another one.
     if (isRemote && reason === 'incomplete') return;
-    this.#rejected.set(reason, (this.#rejected.get(reason) ?? 0) + 1);
     this.#options.onRejected?.({ remote, isRemote, reason, detail: error.message, node });
   }
 }

@@ -121,6 +121,10 @@ export type Method =
 
 /** Settings for a method that reads on the leader after a read barrier, so that it sees all earlier writes. */
 export const leaderRead = { runsOn: 'leader', idempotency: 'read', readBarrier: 'default' } as const;
+/** Settings for a read that the called server answers itself, whether or not it is the leader. */
+export const localRead = { runsOn: 'any', idempotency: 'read' } as const;
+/** Settings for a write on the leader that may be sent again when its outcome is unknown. */
+export const idempotentWrite = { runsOn: 'leader', idempotency: 'idempotent' } as const;
 
 /**
  * Combines a group of method schemas from `proto/schema/rpc/` with their server-side definitions. Every method must

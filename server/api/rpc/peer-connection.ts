@@ -56,7 +56,6 @@ export class PeerConnection {
   #redial: Timer | undefined;
   readonly #backoff = new Backoff({ firstMs: redialMsMin, maxMs: redialMsMax });
   #batches: Array<readonly RaftMessage[]> = [];
-  #dropped = 0;
   #stopped = false;
   /** Why the last attempt failed, for error messages. */
   #lastError = '';
@@ -71,11 +70,6 @@ export class PeerConnection {
 
   get connected(): boolean {
     return this.#connection?.usable === true;
-  }
-
-  /** Number of messages that were dropped because the peer was disconnected or too slow. */
-  get dropped(): number {
-    return this.#dropped;
   }
 
   /** With `trusted`, each attempt dials that address first, and `address` only if `trusted` fails or is slow. */
@@ -95,9 +89,7 @@ export class PeerConnection {
       connection.send('raft.messages', { messages: messages.map(packMessage) });
     } else if (this.#dialing !== undefined) {
       this.#batches.push(messages);
-      if (this.#batches.length > batchesWaitingMax) this.#drop(this.#batches.splice(0, 1));
-    } else {
-      this.#drop([messages]);
+      if (this.#batches.length > batchesWaitingMax) this.#batches.shift();
     }
   }
 
@@ -207,7 +199,7 @@ export class PeerConnection {
       },
       (error: unknown) => {
         this.#dialing = undefined;
-        this.#drop(this.#batches.splice(0));
+        this.#batches = [];
         if (!isExpected(error)) throw error;
         this.#lastError = `: ${error.message}`;
         // Only react if the peer rejected this server's id. A `HandshakeError` means the opposite: this server rejected
@@ -260,10 +252,6 @@ export class PeerConnection {
     const waitMs = this.#backoff.nextMs() * (0.5 + this.#host.random.unit());
     this.#redial?.cancel();
     this.#redial = this.#host.clock.after(waitMs, () => this.#dial());
-  }
-
-  #drop(batches: ReadonlyArray<readonly RaftMessage[]>): void {
-    for (const messages of batches) this.#dropped += messages.length;
   }
 }
 

@@ -14,7 +14,6 @@ export class PeerConnections {
   readonly #host: RpcHost;
   readonly #onDialed: OnDialed | undefined;
   readonly #peers = new Map<ServerId, PeerConnection>();
-  #dropped = 0;
   #stopped = false;
 
   constructor(host: RpcHost, onDialed?: OnDialed) {
@@ -46,11 +45,9 @@ export class PeerConnections {
     else peer.use(connection);
   }
 
-  /** Sends Raft messages in order. Messages that cannot be sent soon are dropped and counted. */
+  /** Sends Raft messages in order. Messages that cannot be sent soon are dropped. */
   send(to: ServerId, messages: readonly RaftMessage[]): void {
-    const peer = this.#peers.get(to);
-    if (peer === undefined) this.#dropped += messages.length;
-    else peer.send(messages);
+    this.#peers.get(to)?.send(messages);
   }
 
   /**
@@ -72,12 +69,6 @@ export class PeerConnections {
   /** Servers with a usable connection. */
   connected(): readonly ServerId[] {
     return [...this.#peers].filter(([, peer]) => peer.connected).map(([id]) => id);
-  }
-
-  stats(): Readonly<Record<string, number>> {
-    let dropped = this.#dropped;
-    for (const peer of this.#peers.values()) dropped += peer.dropped;
-    return { peers_connected: this.connected().length, raft_messages_dropped: dropped };
   }
 
   announceCluster(clusterId: string): void {

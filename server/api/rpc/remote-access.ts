@@ -4,9 +4,9 @@
  */
 
 import { noRightsSecret } from '../../../proto/acl/access.ts';
-import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { ParamsOf, RpcMethod } from '../../../proto/rpc/rpc.ts';
-import { type Caller, secretOn } from './caller.ts';
+import { denied } from '../acl/denied.ts';
+import { type Caller, knownAccess, secretOn } from './caller.ts';
 import type { MethodRequest } from './method.ts';
 
 /**
@@ -137,28 +137,13 @@ export const remoteRules: ReadonlyMap<string, RemoteRule> = new Map(
 export const needsAclsText =
   'remote agents need access control, which limits what a stolen host can do: set `acl.enabled: true` on the servers';
 
-/** Whether the call has a token of a remote host. False if this server does not know the token. */
-function hasRemoteToken(caller: Caller): boolean {
-  try {
-    return caller.access().isRemoteHost;
-  } catch (error) {
-    if (!isExpected(error)) throw error;
-    return false;
-  }
-}
-
 /** Replaces an address or a name in an answer to a caller for which `isOutsider` is true. */
 export const hidden = 'hidden';
 
 /** Whether the caller must not learn addresses or names of the internal network, although the method needs no particular right. */
 export function isOutsider(caller: Caller): boolean {
-  try {
-    const { isRemoteHost, hasCredentials } = caller.access();
-    return isRemoteHost || (caller.remoteHost !== undefined && !hasCredentials);
-  } catch (error) {
-    if (!isExpected(error)) throw error;
-    return caller.remoteHost !== undefined;
-  }
+  const access = knownAccess(caller);
+  return access?.isRemoteHost || (caller.remoteHost !== undefined && !access?.hasCredentials);
 }
 
 /** Throws PERMISSION_DENIED if the call comes through the remote port or has a token of a remote host, and the rules above forbid it. */
@@ -176,7 +161,7 @@ export function requireRemoteAccess(method: string, params: unknown, request: Me
   }
   const rule = remoteRules.get(method) ?? 'never';
   if (rule === 'host') return;
-  if (!hasRemoteToken(caller) && (remoteHost === undefined || rule === 'apiClient')) return;
+  if (!knownAccess(caller)?.isRemoteHost && (remoteHost === undefined || rule === 'apiClient')) return;
   throw denied(
     {
       apiClient: 'the tokens of a remote host are only for its own node, so this request needs another token',
@@ -191,8 +176,4 @@ function requireOwnClaim(host: string, { claim }: ParamsOf<'node.claim'>, { cont
   // Each remote agent learns the id of its server in the handshake. It cannot guess the id of any other host.
   if (claim.node !== host || context.consensus()?.fsm.state.servers.has(claim.nodeId))
     throw denied('a remote agent may claim only its own node');
-}
-
-function denied(reason: string): ExpectedError {
-  return new ExpectedError('PERMISSION_DENIED', `Permission denied: ${reason}`);
 }

@@ -29,12 +29,9 @@ export function joinCommand(facts: Facts, member: GossipMember): CommandBody {
 export function returnCommand({ row, member, observations, hasAccessControl }: RowFacts): CommandBody {
   const isAnnounced = !hasAccessControl && member?.id === row.id && member.state === 'alive';
   const identity = {
-    node: row.name,
-    nodeId: row.id,
+    ...identityOf(row),
     address: isAnnounced ? member.host : row.address,
     datacenter: (isAnnounced && member.datacenter) || row.datacenter,
-    taggedAddresses: row.taggedAddresses ?? {},
-    meta: row.meta ?? {},
   };
   // An agent can restart with a lower incarnation. If the catalog kept the higher number, the next failure of the node would look
   // outdated.
@@ -220,4 +217,9 @@ function serversEvidence({ row, verification }: RowFacts): FailureEvidence {
     Address: row.address,
     Witnesses: answers.map(({ server }) => server).sort(),
   };
+}
+
+/** Returns the identity of a node as the catalog has it. */
+export function identityOf({ name: node, id: nodeId, address, datacenter, taggedAddresses, meta }: NodeRow) {
+  return { node, nodeId, address, datacenter, taggedAddresses: taggedAddresses ?? {}, meta: meta ?? {} };
 }

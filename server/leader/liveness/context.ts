@@ -1,6 +1,6 @@
 /** The settings and the parts of the server that the leader uses to decide whether nodes are alive. */
 import type { ServerId } from '../../../proto/raft/raft.ts';
-import type { NodeProbe, Observation, RpcCalls } from '../../../proto/rpc/rpc.ts';
+import type { Observation, RpcCalls } from '../../../proto/rpc/rpc.ts';
 import type { LeaderContext } from '../context.ts';
 import type { Cost } from '../rate-limits.ts';
 
@@ -10,6 +10,12 @@ export interface LivenessLimits {
   /** The time between two comparisons of the whole catalog with the member list of gossip. Default: 60,000. */
   readonly compareIntervalMs: number;
 }
+
+type ServerCall<Method extends keyof RpcCalls> = (
+  server: ServerId,
+  params: RpcCalls[Method]['params'],
+  timeoutMs: number,
+) => Promise<RpcCalls[Method]['answer']>;
 
 export interface LivenessContext
   extends Pick<
@@ -34,23 +40,11 @@ export interface LivenessContext
   chargeNode(node: string, cost: Cost): void;
   voters(): readonly ServerId[];
   /** Asks a server to ping a node (`liveness.probe`). The server may be the leader itself. */
-  probe(
-    server: ServerId,
-    params: RpcCalls['liveness.probe']['params'],
-    timeoutMs: number,
-  ): Promise<NodeProbe>;
+  readonly probe: ServerCall<'liveness.probe'>;
   /** Asks a server to connect to the ports of a host (`node.testPorts`). The server may be the leader itself. */
-  testPorts(
-    server: ServerId,
-    params: RpcCalls['node.testPorts']['params'],
-    timeoutMs: number,
-  ): Promise<RpcCalls['node.testPorts']['answer']>;
+  readonly testPorts: ServerCall<'node.testPorts'>;
   /** Asks a server when it last heard some remote agents (`liveness.contacts`). The server may be the leader itself. */
-  contacts(
-    server: ServerId,
-    params: RpcCalls['liveness.contacts']['params'],
-    timeoutMs: number,
-  ): Promise<RpcCalls['liveness.contacts']['answer']>;
+  readonly contacts: ServerCall<'liveness.contacts'>;
   /** Sends observations to whichever server is the leader, and waits some seconds for an election. Rejects with an `ExpectedError`. */
   reportToLeader(observations: readonly Observation[]): Promise<unknown>;
 }

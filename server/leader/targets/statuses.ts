@@ -124,11 +124,7 @@ export class TargetStatuses {
     const checks = this.#ownChecks(row).map(({ id, status }) => ({
       CheckID: id,
       Status: status,
-      Agents: this.#views(row, id).map((view) => ({
-        Node: view.node,
-        Status: view.status,
-        Output: view.output,
-      })),
+      Agents: this.#views(row, id).map(viewJson),
     }));
     return { Name: row.name, Checks: checks };
   }
@@ -144,9 +140,7 @@ export class TargetStatuses {
     // Skip this definition if a `rollcall apply` has replaced it since the comparison began.
     if (fleet.targets.get(name) !== row) return;
     const update = (check: Check, views: readonly AgentView[] | null) => {
-      const evidence = views && {
-        Agents: views.map((view) => ({ Node: view.node, Status: view.status, Output: view.output })),
-      };
+      const evidence = views && { Agents: views.map(viewJson) };
       updates.push({ target: name, revision, ...check, evidence });
     };
     const target = parsedOrNull('targets', row);
@@ -361,4 +355,8 @@ function tieText(check: string, views: readonly AgentView[]): string {
 
 function tieHeadline(check: string): string {
   return `The agents disagree about the check ${check}, so it keeps its status`;
+}
+
+function viewJson({ node, status, output }: AgentView) {
+  return { Node: node, Status: status, Output: output };
 }

@@ -3,6 +3,7 @@
  * a batch waits for further problems. Times are cluster time in milliseconds.
  */
 
+import { groupBy } from '../../../proto/runtime/group-by.ts';
 import type { Incident } from '../../state/fsm/tables/notify.ts';
 import { alertBytesMax } from '../alert-list.ts';
 import { earliest, never } from '../now.ts';
@@ -18,7 +19,6 @@ import {
   simultaneousMs,
   updateMs,
 } from './mass-failure.ts';
-import { groupBy } from './multi-map.ts';
 import type { Batch, NewsQueue } from './news-queue.ts';
 import type { Pass } from './pass.ts';
 import { collectReturned, hasReturned } from './returned-nodes.ts';

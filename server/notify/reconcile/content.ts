@@ -3,6 +3,7 @@
  * calls these the incident's members.
  */
 
+import { groupBy } from '../../../proto/runtime/group-by.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import type { Incident, Member } from '../../state/fsm/tables/notify.ts';
@@ -21,7 +22,6 @@ import { confirmedMembers, spansLoss } from '../suppression/lost-history.ts';
 import { causeLines, commonMeta, problemLines } from '../text/context-text.ts';
 import { downMsOf, isAboutNode } from '../text/message-text.ts';
 import { beforeParentMs } from './due.ts';
-import { groupBy } from './multi-map.ts';
 import type { Pass } from './pass.ts';
 import type { NewNotice } from './types.ts';
 

@@ -1,6 +1,7 @@
 /** Adds new problems to a new or existing incident, and creates the notification about them. */
 
 import { hash } from 'node:crypto';
+import { groupBy } from '../../../proto/runtime/group-by.ts';
 import type { Incident, Member } from '../../state/fsm/tables/notify.ts';
 import { alertBytesMax, memberBytes } from '../alert-list.ts';
 import { eventLogReceiver } from '../subscribers/alert-events.ts';
@@ -11,7 +12,6 @@ import { membersMax } from './batches.ts';
 import { alertOf, asListed, contentOf, failingContent, notify } from './content.ts';
 import type { News } from './due.ts';
 import { currentMember } from './follow-up.ts';
-import { groupBy } from './multi-map.ts';
 import type { Batch } from './news-queue.ts';
 import type { Pass } from './pass.ts';
 import { returnedLane } from './returned-nodes.ts';

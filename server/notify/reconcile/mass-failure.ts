@@ -10,6 +10,7 @@
  * Times are cluster time in milliseconds.
  */
 
+import { groupBy } from '../../../proto/runtime/group-by.ts';
 import type { Incident } from '../../state/fsm/tables/notify.ts';
 import { hostOfProblem } from '../alert-list.ts';
 import { earliest, never } from '../now.ts';
@@ -17,7 +18,6 @@ import { defaultDelayMs } from '../routing.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
 import type { News } from './due.ts';
 import type { IndexedIncident } from './incident-index.ts';
-import { groupBy } from './multi-map.ts';
 import { type Batch, kindOf, type NewsQueue } from './news-queue.ts';
 import type { Pass } from './pass.ts';
 

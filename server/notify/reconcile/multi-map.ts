@@ -1,6 +1,3 @@
-/** Helpers for maps that have several values for each key. */
-export { groupBy } from '../../../proto/runtime/group-by.ts';
-
 /**
  * Maps each key to a set of values, in the order in which they were added. Keys without values take no memory. Most keys have one value,
  * which is stored without a `Set`, because a `Set` takes 200 bytes. So a value must not be a `Set` itself.

@@ -14,6 +14,7 @@
  * evaluated. A change that arrives while the notifications are created is left to the next pass.
  */
 
+import { groupBy } from '../../../proto/runtime/group-by.ts';
 import { runAtOnce } from '../../../proto/runtime/slices/scheduler.ts';
 import { isSameData } from '../../state/fsm/plain-data.ts';
 import type { ProblemChanges } from '../../state/fsm/problems/change-feed.ts';
@@ -34,7 +35,6 @@ import { currentMember, followUp, summaryOf } from './follow-up.ts';
 import { IncidentIndex, type IndexedIncident, type Membership, nameOf } from './incident-index.ts';
 import { AcknowledgementTracker, HoursTracker, inputOf, Readers, SilenceTracker } from './inputs.ts';
 import { isFailedStart, isRow, KnownProblems, type StoredProblem, subjectOf } from './known-problems.ts';
-import { groupBy } from './multi-map.ts';
 import { NewsQueue } from './news-queue.ts';
 import { Pass } from './pass.ts';
 import { costOfKey, costPerStep, recordCost, StepBudget, type Steps } from './steps.ts';

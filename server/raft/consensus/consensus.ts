@@ -5,9 +5,9 @@
  */
 import { dirname } from 'node:path';
 import { ExpectedError } from '../../../proto/errors.ts';
-import type { Entry, Membership, RaftMessage, ServerId } from '../../../proto/raft/raft.ts';
+import type { Entry, Membership, ServerId } from '../../../proto/raft/raft.ts';
 import type { ClusterIdentity, Rpc } from '../../../proto/rpc/rpc.ts';
-import type { Clock, Disk, Random } from '../../../proto/runtime/host.ts';
+import type { Disk, Random } from '../../../proto/runtime/host.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import { writeError } from '../../../proto/runtime/store/disk-errors.ts';
 import { EventLog } from '../../events/event-log.ts';
@@ -20,7 +20,7 @@ import { Raft, type RaftConfig } from '../core/raft.ts';
 import { RaftLogStore } from '../storage/raft-log-store.ts';
 import { SnapshotStore } from '../storage/snapshot-store.ts';
 import { LastLeader } from './last-leader.ts';
-import { RaftNode, type RaftNodeLimits } from './raft-node.ts';
+import { RaftNode, type RaftNodeLimits, type RaftNodePorts } from './raft-node.ts';
 import type { SkippedEntries } from './skipped-entries.ts';
 import { loadState, type SnapshotLimits, Snapshotter } from './snapshotter.ts';
 import { refusalAfterTrial } from './trial-run.ts';
@@ -41,23 +41,17 @@ export interface ConsensusLimits extends RaftNodeLimits {
   readonly segmentBytes: number;
 }
 
-export interface ConsensusPorts {
-  readonly id: ServerId;
+export interface ConsensusPorts
+  extends Pick<
+    RaftNodePorts,
+    'id' | 'clock' | 'bootId' | 'send' | 'isDisconnected' | 'mayCampaign' | 'defer' | 'onHalt'
+  > {
   readonly disk: Disk;
   readonly folders: ConsensusFolders;
-  readonly clock: Clock;
-  /** Changes with each boot of the host. Default: unknown. */
-  readonly bootId?: string | null;
   readonly random: Random;
   readonly logger: Logger;
   readonly skipped: SkippedEntries;
-  send(to: ServerId, messages: readonly RaftMessage[]): void;
-  /** Whether this server has no connection to the given server; see `RaftNodePorts`. */
-  isDisconnected?(server: ServerId): boolean;
-  mayCampaign?(): boolean;
   rpc(server: ServerId): Rpc;
-  defer(run: () => void): void;
-  onHalt(error: Error): void;
   /** Called for each applied entry, for metrics and tests. */
   onApplied?(entry: Entry, applied: Applied, fsm: Fsm): void;
 }

@@ -5,7 +5,7 @@
  */
 import { type ErrorCode, ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { ServerId } from '../../../proto/raft/raft.ts';
-import type { Clock, Timer } from '../../../proto/runtime/host.ts';
+import type { Clock } from '../../../proto/runtime/host.ts';
 import type { Consensus } from './consensus.ts';
 
 export interface ForwardToLeaderPorts {
@@ -144,13 +144,12 @@ export class ForwardToLeader {
   #leaderChangeOr(timeoutMs: number): Promise<void> {
     const raftNode = this.#ports.consensus()?.raftNode;
     return new Promise((resolve) => {
-      let timer: Timer | null = null;
       const settle = () => {
-        timer?.cancel();
+        timer.cancel();
         unsubscribe?.();
         resolve();
       };
-      timer = this.#ports.clock.after(timeoutMs, settle);
+      const timer = this.#ports.clock.after(timeoutMs, settle);
       const unsubscribe = raftNode?.onSoftState(settle);
     });
   }

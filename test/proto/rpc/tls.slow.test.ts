@@ -60,7 +60,9 @@ async function listening(rules: () => TlsMaterial | null) {
         kind,
       ),
     );
-  return { listener, address, refused, dial };
+  const countRefused = (wanted: RejectedConnection['reason']) =>
+    refused.filter(({ reason }) => reason === wanted).length;
+  return { listener, address, refused, countRefused, dial };
 }
 
 test('two sides with certificates of one CA connect', async () => {
@@ -71,13 +73,13 @@ test('two sides with certificates of one CA connect', async () => {
 });
 
 test('a foreign certificate, no certificate and plain RPC are rejected and counted', async () => {
-  const { listener, address, refused, dial } = await listening(() => material('server'));
+  const { countRefused, address, refused, dial } = await listening(() => material('server'));
   await expect(dial(material('foreign'))).rejects.toMatchObject({ code: 'CONNECTION_LOST' });
   await expect(dial(material('member', { cert: '', key: '' }))).rejects.toMatchObject({
     code: 'CONNECTION_LOST',
   });
   await expect(connectRpc(address, host(tcp, 'plain'))).rejects.toMatchObject({ code: 'CONNECTION_LOST' });
-  await expect.poll(() => listener.stats().rejected_tls).toBe(3);
+  await expect.poll(() => countRefused('tls')).toBe(3);
   expect(refused.map(({ detail }) => detail)).toContain('received plain RPC, but TLS is required');
 });
 
@@ -118,11 +120,11 @@ test('new certificates apply to new connections only', async () => {
 });
 
 test('a disconnect before the first byte has the reason "incomplete"', async () => {
-  const { listener, address } = await listening(() => material('server'));
+  const { countRefused, address } = await listening(() => material('server'));
   net.connect(address.port, address.host, function connected(this: net.Socket) {
     this.destroy();
   });
-  await expect.poll(() => listener.stats().rejected_incomplete).toBe(1);
+  await expect.poll(() => countRefused('incomplete')).toBe(1);
 });
 
 test('a caller is a server only with the certificate of a server', async () => {
@@ -173,25 +175,27 @@ test('a connection whose TLS handshake does not end is closed', async () => {
 });
 
 test('an agent connects although silent connections from its address fill the port, and stays connected', async () => {
-  const { listener, address, dial } = await listening(() => material('server'));
+  const { countRefused, address, dial } = await listening(() => material('server'));
   const earlier = await dial(material('member'));
   const flood = await openClients(800, address.port);
   const later = await dial(material('member'));
   for (const connection of [earlier, later]) expect((await connection.call('status', {})).term).toBe(7);
   await expect.poll(() => countClosed(flood)).toBeGreaterThanOrEqual(33);
-  expect(listener.stats()).toMatchObject({ rejected_too_many_connections: 33, rejected_incomplete: 0 });
+  expect(countRefused('too_many_connections')).toBe(33);
+  expect(countRefused('incomplete')).toBe(0);
 });
 
 test('more agents than there is room for handshakes connect at once from one address', async () => {
   // No handshake becomes old enough to be closed for another one, however busy the machine is.
   vi.useFakeTimers({ toFake: ['performance'] });
   onTestFinished(() => void vi.useRealTimers());
-  const { listener, dial } = await listening(() => material('server'));
+  const { listener, countRefused, dial } = await listening(() => material('server'));
   const own = material('member');
   // As agents do, they try again after a timeout.
   const connect = (name: string): Promise<unknown> => dial(own, 'agent', name).catch(() => connect(name));
   await Promise.all(Array.from({ length: 300 }, (_, at) => connect(`agent-${at}`)));
-  expect(listener.stats()).toMatchObject({ connections: 300, rejected_too_many_connections: 0 });
+  expect(listener.connections.size).toBe(300);
+  expect(countRefused('too_many_connections')).toBe(0);
 });
 
 test('a caller that does not trust our CA is reported once, with its address', async () => {

@@ -1,17 +1,17 @@
 /** The simulated UDP and TCP sockets of gossip. */
 import { type StreamReader, type Streams, streamMore } from '../../../agent/gossip/core/stream-transport.ts';
-import type { TransportCounters, TransportOptions } from '../../../agent/gossip/runtime/transport.ts';
+import type { TransportOptions } from '../../../agent/gossip/runtime/transport.ts';
 import type { Endpoint, Send } from '../../../proto/runtime/host.ts';
 import type { VirtualNetwork } from '../machine/network.ts';
 import type { VirtualProcess } from '../machine/process.ts';
 
 export class VirtualTransport implements Streams {
   readonly local: Endpoint;
-  readonly counters: TransportCounters = {
-    packetsUnsendable: 0,
-    streamsServed: 0,
-    streamsTooMany: 0,
-    streamsTimedOut: 0,
+  readonly counters = {
+    packets_unsendable: 0,
+    streams_served: 0,
+    streams_too_many: 0,
+    streams_timed_out: 0,
   };
   readonly #network: VirtualNetwork;
   readonly #process: VirtualProcess;

@@ -193,35 +193,31 @@ export function validName(what: string, name: string | undefined, lengthMax = 12
 /** The parser needs the yaml library, which a bootstrap or a login without a token should not load. */
 const rulesParser = lazyImport(() => import('../../acl/parse-rules.ts'));
 
-/** Converts the request into a command that updates the policy `id`, or creates a policy if `id` is ''. */
-export async function parsePolicy(
-  request: ApiRequest,
-  id: string,
-  random: Random,
-): Promise<WireBody<'acl.policy.put'>> {
+/** Converts the request into a command that updates the policy in its path, or creates one if the path has no id. */
+export async function parsePolicy(request: ApiRequest, random: Random): Promise<WireBody<'acl.policy.put'>> {
   const { parseRules } = await rulesParser();
   const body = parse(request, 'Policy', policyBody);
   const policy = {
-    id: idOf('Policy', id, body.id, random),
+    id: idOf('Policy', request.param, body.id, random),
     name: validName('Policy', body.name),
     description: body.description ?? '',
     rules: body.rules ?? '',
     parsedRules: parseRules(body.rules ?? ''),
     datacenters: body.datacenters ?? [],
   };
-  return { kind: 'acl.policy.put', v: 1, create: id === '', policy };
+  return { kind: 'acl.policy.put', v: 1, create: request.param === '', policy };
 }
 
-/** Converts the request into a command that updates the role `id`, or creates a role if `id` is ''. */
-export function parseRole(request: ApiRequest, id: string, random: Random): WireBody<'acl.role.put'> {
+/** Converts the request into a command that updates the role in its path, or creates one if the path has no id. */
+export function parseRole(request: ApiRequest, random: Random): WireBody<'acl.role.put'> {
   const body = parse(request, 'Role', roleBody);
   const role = {
-    id: idOf('Role', id, body.id, random),
+    id: idOf('Role', request.param, body.id, random),
     name: validName('Role', body.name, 256),
     description: body.description ?? '',
     ...rightsOf(body),
   };
-  return { kind: 'acl.role.put', v: 1, create: id === '', role };
+  return { kind: 'acl.role.put', v: 1, create: request.param === '', role };
 }
 
 export function parseAgentToken(request: ApiRequest): string {

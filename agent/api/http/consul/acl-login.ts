@@ -7,7 +7,7 @@ import { secretOf } from '../access/authorize.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import { deleteRow, foundOr404, needsAcls, write } from './acl.ts';
+import { deleteRow, findOr404, needsAcls, write } from './acl.ts';
 import type { AuthMethod, BindingRule, ListedAuthMethod } from './acl-login-schemas.ts';
 import type { Token } from './acl-schemas.ts';
 import { shapeToken } from './acl-shapes.ts';
@@ -126,10 +126,7 @@ async function read({ rpc }: RouteContext) {
 
 async function showMethod(context: RouteContext, name: string): Promise<ApiResponse<AuthMethod>> {
   const { methods, headers } = await read(context);
-  const row = foundOr404(
-    'auth method',
-    methods.find((method) => method.name === name),
-  );
+  const row = findOr404('auth method', methods, (method) => method.name === name);
   return json({ ...shapeListedMethod(row), Config: row.config }, headers);
 }
 
@@ -150,15 +147,8 @@ async function listRules(request: ApiRequest, context: RouteContext): Promise<Ap
 
 async function showRule(context: RouteContext, id: string): Promise<ApiResponse<BindingRule>> {
   const { rules, headers } = await read(context);
-  return json(
-    shapeRule(
-      foundOr404(
-        'binding rule',
-        rules.find((rule) => rule.id === id),
-      ),
-    ),
-    headers,
-  );
+  const row = findOr404('binding rule', rules, (rule) => rule.id === id);
+  return json(shapeRule(row), headers);
 }
 
 async function putRule(request: ApiRequest, context: RouteContext): Promise<ApiResponse<BindingRule>> {

@@ -40,13 +40,7 @@ function shapeRights(row: TokenRow | AclRole, { policies }: Linked) {
 
 export function shapeRole(row: AclRole, linked: Linked): Role {
   const content = { Name: row.name, ...shapeRights(row, linked) };
-  return {
-    ID: row.id,
-    ...content,
-    Hash: hashOf(content),
-    CreateIndex: row.createIndex,
-    ModifyIndex: row.modifyIndex,
-  };
+  return { ID: row.id, ...content, ...shapeStored(row, content) };
 }
 
 /** Converts a token to Consul's JSON. If `secret` is null, `SecretID` is omitted, as in token lists. */
@@ -63,9 +57,7 @@ export function shapeToken(row: TokenRow, linked: Linked, secret: string | null)
     ...content,
     ...(row.expiresWallMs === null ? {} : { ExpirationTime: new Date(row.expiresWallMs).toISOString() }),
     CreateTime: new Date(row.createdWallMs).toISOString(),
-    Hash: hashOf(content),
-    CreateIndex: row.createIndex,
-    ModifyIndex: row.modifyIndex,
+    ...shapeStored(row, content),
   };
 }
 
@@ -76,9 +68,7 @@ export function shapePolicy({ id, name, description, rules, datacenters, ...row 
     Description: description,
     Rules: rules,
     ...shownIfFilled('Datacenters', datacenters),
-    Hash: hashOf([name, description, rules, datacenters]),
-    CreateIndex: row.createIndex,
-    ModifyIndex: row.modifyIndex,
+    ...shapeStored(row, [name, description, rules, datacenters]),
   };
 }
 
@@ -87,6 +77,7 @@ export function shapeListedPolicy(row: PolicyRow): ListedPolicy {
   return { ...shown, Datacenters: row.datacenters.length === 0 ? null : row.datacenters };
 }
 
-function hashOf(content: unknown): string {
-  return createHash('sha256').update(JSON.stringify(content)).digest('base64');
+function shapeStored(row: Pick<AclRole, 'createIndex' | 'modifyIndex'>, content: unknown) {
+  const Hash = createHash('sha256').update(JSON.stringify(content)).digest('base64');
+  return { Hash, CreateIndex: row.createIndex, ModifyIndex: row.modifyIndex };
 }

@@ -14,7 +14,7 @@ import { error500, rethrowAs500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
 import { defineRoutes, type Handler, type RouteContext } from '../route.ts';
-import type { BootstrapToken, ListedPolicy, Policy, Role, Token } from './acl-schemas.ts';
+import type { BootstrapToken, Policy, Role, Token } from './acl-schemas.ts';
 import { shapeListedPolicy, shapePolicy, shapeRole, shapeToken } from './acl-shapes.ts';
 
 const bodies = lazyImport(() => import('./acl-bodies.ts'));
@@ -87,14 +87,17 @@ export const aclRoutes = defineRoutes(() => import('./acl-schemas.ts'), {
     summary: 'Lists all policies.',
     access: 'acl:read',
     answer: 'listedPolicy[]',
-    handler: needsAcls(listPolicies),
+    handler: needsAcls(async (_request, context) => {
+      const { policies, headers } = await read(context);
+      return json(policies.map(shapeListedPolicy), headers);
+    }),
   },
   'PUT /v1/acl/policy': {
     summary: 'Creates a policy.',
     access: 'acl:write',
     body: 'policyBody',
     answer: 'policy',
-    handler: needsAcls((request, context) => putPolicy(request, context, '')),
+    handler: needsAcls(putPolicy),
   },
   'GET /v1/acl/policy/{id}': {
     summary: 'Returns one policy.',
@@ -113,7 +116,7 @@ export const aclRoutes = defineRoutes(() => import('./acl-schemas.ts'), {
     access: 'acl:write',
     body: 'policyBody',
     answer: 'policy',
-    handler: needsAcls((request, context) => putPolicy(request, context, request.param)),
+    handler: needsAcls(putPolicy),
   },
   'DELETE /v1/acl/policy/{id}': {
     summary: 'Deletes a policy.',
@@ -226,10 +229,11 @@ function found<Row>(row: Row | undefined): Row {
 }
 
 /**
- * Returns `row`, or throws NOT_FOUND if it is undefined. Consul responds with 403 for unknown tokens and policies, but
+ * Returns the row that matches, or throws NOT_FOUND. Consul responds with 403 for unknown tokens and policies, but
  * with 404 for other ACL objects.
  */
-export function foundOr404<Row>(what: string, row: Row | undefined): Row {
+export function findOr404<Row>(what: string, rows: readonly Row[], matches: (row: Row) => boolean): Row {
+  const row = rows.find(matches);
   if (row === undefined) throw new ExpectedError('NOT_FOUND', `Requested ${what} does not exist`);
   return row;
 }
@@ -320,18 +324,9 @@ async function cloneToken(
 async function deleteToken(request: ApiRequest, context: RouteContext): Promise<ApiResponse<boolean>> {
   const accessorId = request.param.toLowerCase();
   if (accessorId === request.access.accessorId) {
-    const message = "Deletion of the request's authorization token is not permitted";
-    throw new ExpectedError('BAD_REQUEST', message, { status: 500 });
+    throw error500("Deletion of the request's authorization token is not permitted");
   }
   return deleteRow(context, { kind: 'acl.token.delete', v: 1, accessorId });
-}
-
-async function listPolicies(
-  _request: ApiRequest,
-  context: RouteContext,
-): Promise<ApiResponse<ListedPolicy[]>> {
-  const { policies, headers } = await read(context);
-  return json(policies.map(shapeListedPolicy), headers);
 }
 
 /** Returns one policy by id, or by name if the path begins with `/v1/acl/policy/name/`. */
@@ -341,12 +336,8 @@ async function showPolicy(request: ApiRequest, context: RouteContext): Promise<A
   return json(shapePolicy(found(policies.find((row) => row[key] === request.param))), headers);
 }
 
-async function putPolicy(
-  request: ApiRequest,
-  context: RouteContext,
-  id: string,
-): Promise<ApiResponse<Policy>> {
-  const command = await (await bodies()).parsePolicy(request, id, context.random);
+async function putPolicy(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Policy>> {
+  const command = await (await bodies()).parsePolicy(request, context.random);
   await write(context, command);
   const { policies } = await read(context);
   return json(shapePolicy(found(policies.find((row) => row.id === command.policy.id))));
@@ -366,21 +357,14 @@ async function listRoles(request: ApiRequest, context: RouteContext): Promise<Ap
 async function showRole(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Role>> {
   const linked = await read(context);
   const key = request.path.startsWith('/v1/acl/role/name/') ? 'name' : 'id';
-  const role = linked.roles.find((row) => row[key] === request.param);
-  return json(shapeRole(foundOr404('role', role), linked), linked.headers);
+  const role = findOr404('role', linked.roles, (row) => row[key] === request.param);
+  return json(shapeRole(role, linked), linked.headers);
 }
 
 async function putRole(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Role>> {
-  const command = (await bodies()).parseRole(request, request.param, context.random);
+  const command = (await bodies()).parseRole(request, context.random);
   await write(context, command);
   const linked = await read(context);
-  return json(
-    shapeRole(
-      foundOr404(
-        'role',
-        linked.roles.find(({ id }) => id === command.role.id),
-      ),
-      linked,
-    ),
-  );
+  const role = findOr404('role', linked.roles, ({ id }) => id === command.role.id);
+  return json(shapeRole(role, linked));
 }

@@ -28,7 +28,6 @@ type Status = 'passing' | 'warning' | 'critical';
 
 const schemas = lazyImport(() => import('./agent-checks-schemas.ts'));
 
-const noteQuery = { note: 'Output of the check.' };
 const ownerRights =
   'the token needs `service:write` for the service to which the check belongs, or `node:write` for this node if the check belongs to no service.';
 const updateRights =
@@ -65,27 +64,9 @@ export const agentCheckRoutes = defineRoutes(schemas, {
     answer: 'checkRun',
     handler: persisted(run),
   },
-  'PUT /v1/agent/check/pass/{check_id}': {
-    summary: 'Sets a TTL check to passing.',
-    access: { inHandler: ['node:write', 'service:write', 'check:write'] },
-    rights: updateRights,
-    query: noteQuery,
-    handler: persisted(setTtlStatus('passing')),
-  },
-  'PUT /v1/agent/check/warn/{check_id}': {
-    summary: 'Sets a TTL check to warning.',
-    access: { inHandler: ['node:write', 'service:write', 'check:write'] },
-    rights: updateRights,
-    query: noteQuery,
-    handler: persisted(setTtlStatus('warning')),
-  },
-  'PUT /v1/agent/check/fail/{check_id}': {
-    summary: 'Sets a TTL check to critical.',
-    access: { inHandler: ['node:write', 'service:write', 'check:write'] },
-    rights: updateRights,
-    query: noteQuery,
-    handler: persisted(setTtlStatus('critical')),
-  },
+  'PUT /v1/agent/check/pass/{check_id}': ttlRoute('passing'),
+  'PUT /v1/agent/check/warn/{check_id}': ttlRoute('warning'),
+  'PUT /v1/agent/check/fail/{check_id}': ttlRoute('critical'),
   'PUT /v1/agent/check/update/{check_id}': {
     summary: 'Sets the status of a TTL check.',
     access: { inHandler: ['node:write', 'service:write', 'check:write'] },
@@ -172,8 +153,15 @@ async function run(request: ApiRequest, context: RouteContext): Promise<ApiRespo
   return json(shapeRun(id, result, context.config().pendingStatus));
 }
 
-function setTtlStatus(status: Status): Handler {
-  return (request, context) => updateTtl(request, context, status, request.get('note'));
+function ttlRoute(status: Status) {
+  const handler: Handler = (request, context) => updateTtl(request, context, status, request.get('note'));
+  return {
+    summary: `Sets a TTL check to ${status}.`,
+    access: { inHandler: ['node:write', 'service:write', 'check:write'] },
+    rights: updateRights,
+    query: { note: 'Output of the check.' },
+    handler: persisted(handler),
+  } as const;
 }
 
 async function update(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {

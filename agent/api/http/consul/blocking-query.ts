@@ -15,7 +15,7 @@ import type {
   ReadMode,
   ReadOptions,
 } from '../../../../proto/rpc/rpc.ts';
-import type { Clock, Random } from '../../../../proto/runtime/host.ts';
+import type { Random } from '../../../../proto/runtime/host.ts';
 import { Admission } from '../../../../proto/runtime/slices/admission.ts';
 import { runStep } from '../../../../proto/runtime/slices/scheduler.ts';
 import { catalogRows } from '../../../link/reads/catalog-rows.ts';
@@ -55,10 +55,6 @@ export class CatalogReader {
     this.#largeBodies = new Admission(context.clock, largeBodiesMax, largeBodiesWaitingMax);
   }
 
-  get clock(): Clock {
-    return this.#context.clock;
-  }
-
   /** Reads catalog rows, as a blocking query if the request asks for that. See `readTable`. */
   read(request: ApiRequest, query: CatalogQuery, digestOf?: Blocking<CatalogAnswer>['digestOf']) {
     return readTable(this.#table, request, this.#context, query, digestOf);
@@ -96,15 +92,6 @@ export class CatalogReader {
   /** Reads additional rows for the same response. Never blocks. */
   readMore(request: ApiRequest, query: CatalogQuery): Promise<CatalogAnswer> {
     return this.#table.query(request, query, readOptions(request));
-  }
-
-  /** Throws if `?dc=` names another datacenter. */
-  checkDatacenter(request: ApiRequest): void {
-    this.rejectOtherDatacenter(request.get('dc'));
-  }
-
-  rejectOtherDatacenter(name: string): void {
-    checkDatacenter(name, this.#context);
   }
 
   /**

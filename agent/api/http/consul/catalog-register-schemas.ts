@@ -13,6 +13,7 @@ import { error500 } from '../consul-errors.ts';
 import { decodeBody } from '../decode-body.ts';
 import type { ApiRequest } from '../request.ts';
 import type { RouteContext } from '../route.ts';
+import { checkDatacenter } from './blocking-query.ts';
 
 type Register = Extract<CatalogCommand, { kind: 'catalog.register' }>;
 
@@ -93,12 +94,12 @@ export const deregisterInput = z.strictObject({
   partition: anything,
 });
 
-export function parseRegister(request: ApiRequest, { facts, catalog }: RouteContext): Register {
+export function parseRegister(request: ApiRequest, context: RouteContext): Register {
   const input = decodeBody(compiledRegisterInput, parseJsonBody(request));
   const node = required(input.node, 'Must provide node');
   const skipUpdate = input.skip_node_update ?? false;
   if (!skipUpdate) required(input.address, 'Must provide address if SkipNodeUpdate is not set');
-  catalog.rejectOtherDatacenter(input.datacenter ?? '');
+  checkDatacenter(input.datacenter ?? '', context);
   const { check, checks = [] } = input;
   return {
     kind: 'catalog.register',
@@ -107,7 +108,7 @@ export function parseRegister(request: ApiRequest, { facts, catalog }: RouteCont
       name: node,
       id: input.id ?? '',
       address: input.address ?? '',
-      datacenter: facts.datacenter,
+      datacenter: context.facts.datacenter,
       taggedAddresses: input.tagged_addresses ?? null,
       meta: input.node_meta ?? null,
       skipUpdate,
@@ -117,9 +118,9 @@ export function parseRegister(request: ApiRequest, { facts, catalog }: RouteCont
   };
 }
 
-export function parseDeregister(request: ApiRequest, { catalog }: RouteContext): CatalogCommand {
+export function parseDeregister(request: ApiRequest, context: RouteContext): CatalogCommand {
   const input = decodeBody(deregisterInput, parseJsonBody(request));
-  catalog.rejectOtherDatacenter(input.datacenter ?? '');
+  checkDatacenter(input.datacenter ?? '', context);
   return {
     kind: 'catalog.deregister',
     v: 1,

@@ -17,6 +17,15 @@ import type { NodeServiceList, NodeServices } from './catalog-schemas.ts';
 import { sortByDistance } from './coordinate.ts';
 import type { ApiNode, CatalogService } from './row-schemas.ts';
 
+export const noProxiesRoute = {
+  summary:
+    'Always returns an empty list, because rollcall has no service mesh. The endpoint exists for clients of Consul.',
+  access: { filtered: ['node:read', 'service:read'] },
+  query: blocking,
+  answer: 'emptyList',
+  handler: noProxies,
+} as const;
+
 export const catalogRoutes = defineRoutes(() => import('./catalog-schemas.ts'), {
   'GET /v1/catalog/datacenters': {
     summary:
@@ -46,14 +55,7 @@ export const catalogRoutes = defineRoutes(() => import('./catalog-schemas.ts'), 
     answer: 'catalogService[]',
     handler: service,
   },
-  'GET /v1/catalog/connect/{service}': {
-    summary:
-      'Always returns an empty list, because rollcall has no service mesh. The endpoint exists for clients of Consul.',
-    access: { filtered: ['node:read', 'service:read'] },
-    query: blocking,
-    answer: 'emptyList',
-    handler: noProxies,
-  },
+  'GET /v1/catalog/connect/{service}': noProxiesRoute,
   'GET /v1/catalog/node/{node}': {
     summary:
       'Returns a node, and a map from the id of each of its services to the service. The response is `null` if there is no such node.',
@@ -109,10 +111,7 @@ async function service(
 }
 
 /** Always responds with an empty list, because rollcall has no service mesh and so no service has a proxy. */
-export async function noProxies(
-  request: ApiRequest,
-  { catalog }: RouteContext,
-): Promise<ApiResponse<never[]>> {
+async function noProxies(request: ApiRequest, { catalog }: RouteContext): Promise<ApiResponse<never[]>> {
   const name = request.required('Missing service name');
   const { headers } = await catalog.read(request, { of: 'instances', name }, () => '');
   return json([], headers);

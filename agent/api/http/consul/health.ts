@@ -11,7 +11,7 @@ import { blocking, catalogRead, filter, tag } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import type { ApiResponse } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import { noProxies, selectionOf } from './catalog.ts';
+import { noProxiesRoute, selectionOf } from './catalog.ts';
 import { sortByDistance } from './coordinate.ts';
 import { applyFilter } from './filter-fields.ts';
 import { checkSerializer, filtersLiveOutput } from './live-output.ts';
@@ -49,22 +49,8 @@ export const healthRoutes = defineRoutes(() => import('./row-schemas.ts'), {
     answer: 'serviceHealth[]',
     handler: service,
   },
-  'GET /v1/health/connect/{service}': {
-    summary:
-      'Always returns an empty list, because rollcall has no service mesh. The endpoint exists for clients of Consul.',
-    access: { filtered: ['node:read', 'service:read'] },
-    query: blocking,
-    answer: 'emptyList',
-    handler: noProxies,
-  },
-  'GET /v1/health/ingress/{service}': {
-    summary:
-      'Always returns an empty list, because rollcall has no service mesh. The endpoint exists for clients of Consul.',
-    access: { filtered: ['node:read', 'service:read'] },
-    query: blocking,
-    answer: 'emptyList',
-    handler: noProxies,
-  },
+  'GET /v1/health/connect/{service}': noProxiesRoute,
+  'GET /v1/health/ingress/{service}': noProxiesRoute,
 });
 
 /**

@@ -15,12 +15,12 @@ import { blocking } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
 import { defineRoutes, type Handler, type RouteContext } from '../route.ts';
+import { checkDatacenter } from './blocking-query.ts';
 import type {
   AutopilotConfiguration,
   AutopilotHealth,
   AutopilotServer,
   AutopilotState,
-  Finalization,
   LeaderTransfer,
   RaftConfiguration,
   Usage,
@@ -63,7 +63,9 @@ export const operatorRoutes = defineRoutes(schemas, {
       'Finalizes an upgrade of rollcall, after which the servers can no longer be downgraded to the previous version. In the response, `Changed` is `false` if there was nothing to finalize.',
     access: 'operator:write',
     answer: 'finalization',
-    handler: withDatacenterCheck(finalizeUpgrade),
+    handler: withDatacenterCheck(async (_request, { rpc }) =>
+      json({ Changed: (await rpc.call('upgrade.finalize', {})).isRaised }),
+    ),
   },
   'GET /v1/operator/autopilot/health': {
     summary: 'Returns the health of each server. The status is 429 if a server is unhealthy.',
@@ -105,7 +107,7 @@ export const operatorRoutes = defineRoutes(schemas, {
 /** Wraps a handler so that it rejects requests whose `?dc=` names another datacenter. */
 export function withDatacenterCheck<Body>(handler: Handler<Body>): Handler<Body> {
   return (request, context) => {
-    context.catalog.checkDatacenter(request);
+    checkDatacenter(request.get('dc'), context);
     return handler(request, context);
   };
 }
@@ -146,13 +148,6 @@ async function transferLeader(
 ): Promise<ApiResponse<LeaderTransfer>> {
   await rpc.call('leader.transfer', { to: request.get('id') }).catch(rethrowAs500);
   return json({ Success: true });
-}
-
-async function finalizeUpgrade(
-  _request: ApiRequest,
-  { rpc }: RouteContext,
-): Promise<ApiResponse<Finalization>> {
-  return json({ Changed: (await rpc.call('upgrade.finalize', {})).isRaised });
 }
 
 /** Reports the health of the servers. Responds with status 429 if a server is unhealthy, as Consul does. */

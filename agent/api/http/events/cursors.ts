@@ -22,7 +22,7 @@ export const cursorRoutes = defineRoutes(schemas, {
     summary: 'Lists all cursors. A cursor stores how far a program has read the event log.',
     access: { filtered: ['cursor:read'] },
     answer: 'cursor[]',
-    handler: list,
+    handler: async (_request, context) => json((await cursorsOf(context)).map(cursorJson)),
   },
   'GET /v1/events/cursors/{cursor}': {
     summary: 'Returns one cursor, which stores how far a program has read the event log.',
@@ -44,10 +44,6 @@ export const cursorRoutes = defineRoutes(schemas, {
     handler: remove,
   },
 });
-
-async function list(_request: ApiRequest, context: RouteContext): Promise<ApiResponse<Cursor[]>> {
-  return json((await cursorsOf(context)).map(cursorJson));
-}
 
 async function cursorsOf({ rpc }: RouteContext): Promise<readonly CursorStatus[]> {
   return (await rpc.call('cursor.list', {})).cursors;

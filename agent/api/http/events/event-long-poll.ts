@@ -8,7 +8,7 @@ import type { HttpContext } from '../context.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
 import type { RouteContext } from '../route.ts';
-import { textOf } from './event-encoding.ts';
+import { textForm, textOf } from './event-encoding.ts';
 import {
   futureOffsetTimeoutMs,
   isTrimmedStart,
@@ -67,7 +67,7 @@ export async function pollEvents(
       // lagging, and only the leader knows whether the offset exists.
       waitMs: start > lastOffset ? Math.max(futureOffsetTimeoutMs, waitMs) : waitMs,
       filter,
-      withGaps: wantsLines(request),
+      withGaps: textForm(request).form === 'lines',
     });
     // Look up the ACL token again, so that the request fails if the token was deleted during the wait.
     if (waitMs > 0) await request.renewAccess();
@@ -81,10 +81,6 @@ export async function pollEvents(
   }
 }
 
-function wantsLines(request: ApiRequest): boolean {
-  return request.header('accept').includes('application/x-ndjson');
-}
-
 /** Responds with a JSON array of the events, or with JSON lines that end with the position if the client asks for those. */
 export function pageResponse(
   request: ApiRequest,
@@ -93,7 +89,7 @@ export function pageResponse(
   position: number,
 ): ApiResponse<readonly HealthEvent[]> {
   const headers = positionHeaders(logId, position);
-  if (!wantsLines(request))
+  if (textForm(request).form !== 'lines')
     return json(
       records.filter((record) => 'Offset' in record),
       headers,

@@ -79,14 +79,8 @@ async function availability(
   const name = request.required(`Missing ${kind} name`);
   const calendar = calendarOf(request);
   const nowWallMs = clock.wallMs();
-  return json(
-    await readAvailability(
-      rpc,
-      kind,
-      name,
-      daysSince(calendar, sinceOf(request, calendar, nowWallMs), nowWallMs),
-    ),
-  );
+  const days = daysSince(calendar, sinceOf(request, calendar, nowWallMs), nowWallMs);
+  return json(await readAvailability(rpc, kind, name, days));
 }
 
 /** A period that ends now, with the start time and date of each of its days. Times are Unix milliseconds. */
@@ -116,7 +110,7 @@ export async function readAvailability(
   const { Uptime, Estimated } = figuresJson(found.figures);
   return {
     Status: found.status,
-    StatusSince: found.statusSinceWallMs === null ? '' : isoTime(found.statusSinceWallMs),
+    StatusSince: isoTime(found.statusSinceWallMs),
     Since: isoTime(sinceWallMs),
     Until: isoTime(found.untilWallMs),
     Uptime,
@@ -151,13 +145,13 @@ function historyJson(
       To: isoTime(toWallMs),
     })),
     Status: spans.at(-1)?.status ?? '',
-    StatusSince: found.statusSinceWallMs === null ? '' : isoTime(found.statusSinceWallMs),
+    StatusSince: isoTime(found.statusSinceWallMs),
     Changes: found.changes,
     Uptime: knownMs === 0 ? null : found.upMs / knownMs,
     Spans: spans.map((span) => ({
       Status: span.status,
       From: isoTime(span.fromWallMs),
-      To: span.toWallMs === null ? '' : isoTime(span.toWallMs),
+      To: isoTime(span.toWallMs),
       Seconds: Math.max(0, (span.toWallMs ?? untilWallMs) - span.fromWallMs) / 1000,
       Offset: span.offset,
       Output: span.output,

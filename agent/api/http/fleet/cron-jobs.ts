@@ -80,7 +80,10 @@ export const cronJobRoutes = defineRoutes(noSchemas, {
       'Returns a map from the name of each cron job to the secret path at which the job reports its runs. Every agent accepts reports at these paths.',
     access: 'operator:write',
     answer: 'texts',
-    handler: paths,
+    handler: async (_request, { rpc }): Promise<ApiResponse<Record<string, string>>> => {
+      const { secrets } = await rpc.call('cron.secrets', {});
+      return json(Object.fromEntries(secrets.map(([name, secret]) => [name, `/v1/ping/${secret}`])));
+    },
   },
   'POST /v1/cron-jobs/report/{job}': {
     summary:
@@ -93,14 +96,6 @@ export const cronJobRoutes = defineRoutes(noSchemas, {
   },
   ...pingRoutes,
 });
-
-async function paths(
-  _request: ApiRequest,
-  { rpc }: RouteContext,
-): Promise<ApiResponse<Record<string, string>>> {
-  const { secrets } = await rpc.call('cron.secrets', {});
-  return json(Object.fromEntries(secrets.map(([name, secret]) => [name, `/v1/ping/${secret}`])));
-}
 
 async function ping(request: ApiRequest, context: RouteContext, isPost: boolean): Promise<ApiResponse> {
   const [, secret, last = ''] = /^([\w-]{1,64})(?:\/([^/]*))?$/.exec(request.param) ?? [];

@@ -13,20 +13,12 @@ export interface MetricValue {
 }
 
 export function gauge(name: string, help: string, values: number | readonly MetricValue[]): Metric {
-  return metric('gauge', name, help, values);
+  const series = typeof values === 'number' ? [{ labels: {}, value: values }] : values;
+  return { type: 'gauge', name, help, values: series };
 }
 
 export function counter(name: string, help: string, values: number | readonly MetricValue[]): Metric {
-  return metric('counter', name, help, values);
-}
-
-function metric(
-  type: Metric['type'],
-  name: string,
-  help: string,
-  values: number | readonly MetricValue[],
-): Metric {
-  return { type, name, help, values: typeof values === 'number' ? [{ labels: {}, value: values }] : values };
+  return { ...gauge(name, help, values), type: 'counter' };
 }
 
 /**

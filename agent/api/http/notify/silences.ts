@@ -27,13 +27,13 @@ export const silenceRoutes = defineRoutes(schemas, {
       'Lists all silences. A silence is a rule that stops the notifications about certain nodes or checks for a limited time.',
     access: 'operator:read',
     answer: 'silence[]',
-    handler: list,
+    handler: (_request, context) => list(context, {}),
   },
   'GET /v1/agent/silences': {
     summary: 'Lists the silences that this host has added for itself.',
     access: 'node:write',
     answer: 'silence[]',
-    handler: listOwn,
+    handler: (_request, context) => list(context, { host: context.facts.node }),
   },
   'PUT /v1/silences': {
     summary:
@@ -51,16 +51,8 @@ export const silenceRoutes = defineRoutes(schemas, {
   },
 });
 
-async function list(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiSilence[]>> {
-  const { silences } = await rpc.call('silence.list', {});
-  return json(silences.map(silenceJson));
-}
-
-async function listOwn(
-  _request: ApiRequest,
-  { rpc, facts }: RouteContext,
-): Promise<ApiResponse<ApiSilence[]>> {
-  const { silences } = await rpc.call('silence.list', { host: facts.node });
+async function list({ rpc }: RouteContext, params: { host?: string }): Promise<ApiResponse<ApiSilence[]>> {
+  const { silences } = await rpc.call('silence.list', params);
   return json(silences.map(silenceJson));
 }
 

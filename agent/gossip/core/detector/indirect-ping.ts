@@ -5,7 +5,6 @@
  */
 import type { IndirectPing, Ping } from '../../../../proto/gossip/messages.ts';
 import type { Endpoint, Timer } from '../../../../proto/runtime/host.ts';
-import type { AckHandler } from '../ack-handlers.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import { ipToText } from '../members/addresses.ts';
 import type { RollcallPeers } from '../push-pull/rollcall-peers.ts';
@@ -34,50 +33,28 @@ export class IndirectPings {
     }
     counters.add('indirect_pings');
     const target = { host, port: request.port === 0 ? defaultPort : request.port };
-    new PendingIndirectPing(this.#options, request, target, replyTo(request, from));
+    this.#ping(request, target, replyTo(request, from));
   }
-}
 
-class PendingIndirectPing implements AckHandler {
-  readonly #options: IndirectPingsOptions;
-  readonly #request: IndirectPing;
-  readonly #requester: Endpoint;
-  readonly #timers: Timer[] = [];
-  readonly #tcpPing: TcpPing;
-  readonly #seqNo: number;
-
-  constructor(options: IndirectPingsOptions, request: IndirectPing, target: Endpoint, requester: Endpoint) {
-    this.#options = options;
-    this.#request = request;
-    this.#requester = requester;
-    const { ackHandlers, config, localNode, peers, sender, streamRequests, timers } = options;
-    this.#tcpPing = new TcpPing(streamRequests, () => peers.sendPortClosed(requester, request.seqNo));
-    this.#seqNo = ackHandlers.register(this);
-    const ping = localNode.ping(this.#seqNo, request.node);
+  #ping({ nack, node, seqNo, sourceNode }: IndirectPing, target: Endpoint, requester: Endpoint): void {
+    const { ackHandlers, config, localNode, peers, sender, streamRequests, timers } = this.#options;
+    const pending: Timer[] = [];
+    const tcpPing = new TcpPing(streamRequests, () => peers.sendPortClosed(requester, seqNo));
+    const finish = (isAnswered: boolean): void => {
+      ackHandlers.remove(ownSeqNo);
+      tcpPing.stop();
+      for (const timer of pending) timer.cancel();
+      if (isAnswered) sender.send(requester, { type: 'ackResp', seqNo, payload: null });
+      else if (nack) sender.send(requester, { type: 'nackResp', seqNo });
+    };
+    const ownSeqNo = ackHandlers.register({ onAck: () => finish(true) });
+    const ping = localNode.ping(ownSeqNo, node);
     sender.send(target, ping);
-    if (config.tcpPingDelayMs > 0 && peers.isRollcallAgent(request.sourceNode)) {
-      const pingOverTcp = () => this.#tcpPing.send(target, ping, config.probeTimeoutMs);
-      this.#timers.push(timers.after(config.tcpPingDelayMs, pingOverTcp));
+    if (config.tcpPingDelayMs > 0 && peers.isRollcallAgent(sourceNode)) {
+      const pingOverTcp = () => tcpPing.send(target, ping, config.probeTimeoutMs);
+      pending.push(timers.after(config.tcpPingDelayMs, pingOverTcp));
     }
-    this.#timers.push(timers.after(config.probeTimeoutMs, () => this.#onTimeout()));
-  }
-
-  onAck(): void {
-    this.#end();
-    const { seqNo } = this.#request;
-    this.#options.sender.send(this.#requester, { type: 'ackResp', seqNo, payload: null });
-  }
-
-  #onTimeout(): void {
-    this.#end();
-    const { nack, seqNo } = this.#request;
-    if (nack) this.#options.sender.send(this.#requester, { type: 'nackResp', seqNo });
-  }
-
-  #end(): void {
-    this.#options.ackHandlers.remove(this.#seqNo);
-    this.#tcpPing.stop();
-    for (const timer of this.#timers) timer.cancel();
+    pending.push(timers.after(config.probeTimeoutMs, () => finish(false)));
   }
 }
 

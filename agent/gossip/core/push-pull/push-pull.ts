@@ -24,7 +24,6 @@ const leaveTargets = 5;
 
 export class PushPulls {
   readonly #options: PushPullsOptions;
-  #timer: Timer | null = null;
   #extraTimer: Timer | null = null;
 
   constructor(options: PushPullsOptions) {
@@ -34,12 +33,7 @@ export class PushPulls {
   start(): void {
     const { config, random, timers } = this.#options;
     if (config.pushPullIntervalMs === 0) return;
-    this.#timer = timers.after(random.unit() * config.pushPullIntervalMs, this.#onTick);
-  }
-
-  stop(): void {
-    this.#timer?.cancel();
-    this.#extraTimer?.cancel();
+    timers.after(random.unit() * config.pushPullIntervalMs, this.#onTick);
   }
 
   /**
@@ -139,7 +133,7 @@ export class PushPulls {
   }
 
   readonly #onTick = (): void => {
-    this.#timer = this.#options.timers.after(this.#intervalMs(), this.#onTick);
+    this.#options.timers.after(this.#intervalMs(), this.#onTick);
     this.#syncWithRandomMember();
   };
 

@@ -1,5 +1,4 @@
 /** Serf's background tasks: remove members that failed or left long ago, and try to reconnect to failed ones. */
-import type { Timer } from '../../../../proto/runtime/host.ts';
 import { reconnectChance } from '../formulas.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import type { MemberRecord } from '../members/node-records.ts';
@@ -21,8 +20,6 @@ export interface ReapAndReconnectOptions extends GossipCore {
 
 export class ReapAndReconnect {
   readonly #options: ReapAndReconnectOptions;
-  #reapTimer: Timer | null = null;
-  #reconnectTimer: Timer | null = null;
 
   constructor(options: ReapAndReconnectOptions) {
     this.#options = options;
@@ -30,18 +27,13 @@ export class ReapAndReconnect {
 
   start(): void {
     const { config, timers } = this.#options;
-    this.#reapTimer = timers.after(config.reapIntervalMs, this.#reap);
-    this.#reconnectTimer = timers.after(config.reconnectIntervalMs, this.#reconnect);
-  }
-
-  stop(): void {
-    this.#reapTimer?.cancel();
-    this.#reconnectTimer?.cancel();
+    timers.after(config.reapIntervalMs, this.#reap);
+    timers.after(config.reconnectIntervalMs, this.#reconnect);
   }
 
   readonly #reap = (): void => {
     const { config, intents, localNode, onLeaveCancelled, onReaped, serfMembers, timers } = this.#options;
-    this.#reapTimer = timers.after(config.reapIntervalMs, this.#reap);
+    timers.after(config.reapIntervalMs, this.#reap);
     intents.dropOld();
     const nowMs = timers.nowMs();
     const olderThan = (numbers: ReadonlySet<number>, ageMs: number) =>
@@ -55,7 +47,7 @@ export class ReapAndReconnect {
 
   readonly #reconnect = (): void => {
     const { config, members, random, reconnect, serfMembers, timers } = this.#options;
-    this.#reconnectTimer = timers.after(config.reconnectIntervalMs, this.#reconnect);
+    timers.after(config.reconnectIntervalMs, this.#reconnect);
     const failed = [...serfMembers.failed];
     if (failed.length === 0 || random.unit() >= reconnectChance(failed.length, members.aliveCount)) return;
     reconnect(serfMembers.record(failed[Math.floor(random.unit() * failed.length)]!));

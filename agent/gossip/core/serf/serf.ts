@@ -99,7 +99,6 @@ export class Serf {
   }
 
   stop(): void {
-    this.#reapAndReconnect.stop();
     this.#querySender.stop();
   }
 

@@ -18,7 +18,7 @@ import { findOpenProblems } from '../../../state/fsm/problems/list.ts';
 import { rowWithKey } from '../../../state/fsm/problems/state.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { type Incident, recordsOf } from '../../../state/fsm/tables/notify.ts';
-import { defineMethods } from '../method.ts';
+import { defineMethods, idempotentWrite } from '../method.ts';
 
 export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
   'notify.acknowledge': {
@@ -27,8 +27,7 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
       // names. The leader verifies the link's signature.
       if (signature === null || node !== '' || check !== '') requireSilencing(caller.access());
     },
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     readBarrier: 'default',
     handle: async ({ signature, ...params }, { consensus, caller }) => {
       const token = signature === null ? caller.access().accessorId : '';

@@ -9,6 +9,7 @@ import { makeUuid } from '../../../../proto/text/uuid.ts';
 import { requireInitialized } from '../../../authority.ts';
 import type { AclState } from '../../../state/fsm/acl/state.ts';
 import { bind, checkBindingRule } from '../../acl/binding-rules.ts';
+import { denied } from '../../acl/denied.ts';
 import type { TokenAccess } from '../../acl/token-access.ts';
 import { secretOn } from '../caller.ts';
 import { defineMethods, leaderRead } from '../method.ts';
@@ -107,10 +108,7 @@ export const aclMethods = defineMethods(aclRpc, {
     handle: async ({ secret }, { context, consensus }) => {
       const { accessorId } = tokensOf(context).resolve(secret);
       if (consensus.fsm.state.acl.tokens.get(accessorId)?.login === undefined) {
-        throw new ExpectedError(
-          'PERMISSION_DENIED',
-          'Permission denied: this token was not created by a login',
-        );
+        throw denied('this token was not created by a login');
       }
       await consensus.raftNode.propose({ kind: 'acl.token.delete', v: 1, accessorId });
       return {};

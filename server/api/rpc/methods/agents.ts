@@ -11,7 +11,7 @@ import { targetCheckId } from '../../../../proto/schema/constants.ts';
 import { agentRpc } from '../../../../proto/schema/rpc/agents.ts';
 import type { AgentConnection } from '../../../host.ts';
 import { verifyAgentsOf } from '../caller.ts';
-import { defineMethods, type MethodRequest } from '../method.ts';
+import { defineMethods, localRead, type MethodRequest } from '../method.ts';
 import { linkDelayMs } from '../slow-links.ts';
 import { requireChecksRead } from './check-access.ts';
 import { consensusOf, type MethodContext } from './context.ts';
@@ -45,8 +45,7 @@ export const agentMethods = defineMethods(agentRpc, {
   // A ping to a server goes to the agent in the same process, which rejects the ping if it names another node.
   'agent.ping': {
     access: 'servers',
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: (params, { context }) => {
       const calls = context
         .agents(context.id)
@@ -56,17 +55,15 @@ export const agentMethods = defineMethods(agentRpc, {
     },
   },
   // A server has no token of its own, so it answers with an empty secret.
-  'agent.token': { access: 'servers', runsOn: 'any', idempotency: 'read', handle: () => ({ secret: '' }) },
+  'agent.token': { access: 'servers', ...localRead, handle: () => ({ secret: '' }) },
   'agent.output': {
     access: ({ node, checks }, request) => requireChecksRead(node, checks, request),
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: (params, request) => passOn('agent.output', params, request),
   },
   'agent.values': {
     access: ({ node, check }, request) => requireChecksRead(node, [check], request),
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: ({ node, check }, request) => {
       // If the node is a target (a host or URL without an agent, which other agents check), ask the first agent that is
       // assigned to check it.
@@ -78,8 +75,7 @@ export const agentMethods = defineMethods(agentRpc, {
   },
   'agent.runHistory': {
     access: 'servers',
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: (params, request) => passOn('agent.runHistory', params, request),
   },
   'agent.run': {

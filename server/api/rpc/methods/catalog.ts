@@ -5,7 +5,7 @@ import { costOf, type Writer } from '../../../leader/rate-limits.ts';
 import { remoteCounts } from '../../../state/catalog/remote-counts.ts';
 import { refuseReservedWrite } from '../../../state/catalog/reserved-writes.ts';
 import { catalogRead } from '../../../state/reads/catalog.ts';
-import { defineMethods } from '../method.ts';
+import { defineMethods, localRead } from '../method.ts';
 import { indexesMethod, queryMethod, versionsMethod } from '../read-methods.ts';
 import { limitedToRights, requireWrite } from './catalog-access.ts';
 import { leaderTasksOf } from './context.ts';
@@ -19,8 +19,7 @@ export const catalogMethods = defineMethods(catalogRpc, {
   'catalog.indexes': indexesMethod(catalogRead),
   'catalog.metrics': {
     access: 'servers',
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: (_, { consensus }) => {
       const { catalog } = consensus.fsm.state;
       const { lookups } = catalog;

@@ -1,14 +1,14 @@
 /** Status of a server, and changes of leadership and membership. */
 
-import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
+import { ExpectedError } from '../../../../proto/errors.ts';
 import { unpackMessage } from '../../../../proto/raft/encoding.ts';
 import type { RpcCalls } from '../../../../proto/rpc/rpc.ts';
 import { clusterRpc } from '../../../../proto/schema/rpc/cluster.ts';
 import { msUntilFinalized } from '../../../leader/finalize-upgrade.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { unconfirmedStop } from '../../../state/fsm/unconfirmed-stop.ts';
-import { type Caller, requireAgent } from '../caller.ts';
-import { defineMethods, type MethodRequest } from '../method.ts';
+import { knownAccess, requireAgent } from '../caller.ts';
+import { defineMethods, localRead, type MethodRequest } from '../method.ts';
 import { configuredAddresses } from '../peer-addresses.ts';
 import { hidden, isOutsider } from '../remote-access.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
@@ -18,21 +18,18 @@ export const clusterMethods = defineMethods(clusterRpc, {
   // no token can be resolved.
   status: {
     access: 'anyone',
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: (_, request) =>
-      hasCredentials(request.caller) ? statusFor(request) : restricted(statusFor(request)),
+      knownAccess(request.caller)?.hasCredentials ? statusFor(request) : restricted(statusFor(request)),
   },
   'status.full': {
     access: (_, { caller }) => caller.access().requireCredentials(),
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: (_, request) => statusFor(request),
   },
   'bootstrap.status': {
     access: 'servers',
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: (_, { context }) => context.bootstrapStatus(),
   },
   'bootstrap.take': {
@@ -61,14 +58,12 @@ export const clusterMethods = defineMethods(clusterRpc, {
   },
   'snapshot.read': {
     access: 'servers',
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: (params, { consensus, caller }) => consensus.snapshotter.serve(params, caller.nodeId),
   },
   'cluster.directory': {
     access: (_, { caller }) => requireAgent(caller),
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: (_, { consensus: { fsm, raftNode } }) => {
       if (raftNode.softState.leader === null) throw new ExpectedError('NO_LEADER');
       const { catalog } = fsm.state;
@@ -82,8 +77,7 @@ export const clusterMethods = defineMethods(clusterRpc, {
   },
   'server.clock': {
     access: 'servers',
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: (_, { consensus }) => consensus.raftNode.wallClock.report(),
   },
   'server.leave': {
@@ -124,15 +118,6 @@ export const clusterMethods = defineMethods(clusterRpc, {
     },
   },
 });
-
-function hasCredentials(caller: Caller): boolean {
-  try {
-    return caller.access().hasCredentials;
-  } catch (error) {
-    if (!isExpected(error)) throw error;
-    return false;
-  }
-}
 
 /** Leaves out the numbers that would show a stranger when something fails. */
 function restricted({ gaps: _, ...full }: RpcCalls['status']['answer']): RpcCalls['status']['answer'] {

@@ -7,7 +7,7 @@ import type { KeyWrites } from '../../../../proto/runtime/slices/key-writes.ts';
 import type { PortTester } from '../../../../proto/schema/rpc/liveness.ts';
 import type { Authority } from '../../../authority.ts';
 import type { GossipView } from '../../../gossip-view.ts';
-import type { AgentConnection } from '../../../host.ts';
+import { type AgentConnection, requireCluster } from '../../../host.ts';
 import type { LeaderTasks } from '../../../leader/leader-tasks.ts';
 import type { ServerMonitor } from '../../../leader/self-monitoring/server-monitor.ts';
 import type { NotifyRules } from '../../../notify/rules.ts';
@@ -113,22 +113,13 @@ function streamsOf(stopping: AbortSignal): Set<AbortController> {
 
 /** Returns this server's Raft node and state machine. Throws NO_LEADER while the server is in no cluster. */
 export function consensusOf(context: MethodContext): Consensus {
-  const consensus = context.consensus();
-  if (consensus === null)
-    throw new ExpectedError('NO_LEADER', 'this server is still waiting for the other servers');
-  return consensus;
+  return requireCluster(context.consensus());
 }
 
 export function monitorOf(context: MethodContext): ServerMonitor {
-  const monitor = context.monitor();
-  if (monitor === null)
-    throw new ExpectedError('NO_LEADER', 'this server is still waiting for the other servers');
-  return monitor;
+  return requireCluster(context.monitor());
 }
 
 export function leaderTasksOf(context: MethodContext): LeaderTasks {
-  const tasks = context.leaderTasks();
-  if (tasks === null)
-    throw new ExpectedError('NO_LEADER', 'this server is still waiting for the other servers');
-  return tasks;
+  return requireCluster(context.leaderTasks());
 }

@@ -1,14 +1,13 @@
 /** RPC methods for cursors, which store how far each subscriber has read the event log. */
 import { cursorRpc } from '../../../../proto/schema/rpc/cursors.ts';
-import { defineMethods, leaderRead } from '../method.ts';
+import { defineMethods, idempotentWrite, leaderRead } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
 import { lastOffset, offsetClaim } from './events.ts';
 
 export const cursorMethods = defineMethods(cursorRpc, {
   'cursor.acknowledge': {
     access: ({ name }, { caller }) => caller.access().require('cursor:write', name),
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     handle: async ({ name, offset, pendingProblems }, { context, consensus, caller }) => {
       // The subscriber may have got this event before the disks of the servers were restored.
       if (offset > consensus.fsm.state.events.last) {
@@ -22,8 +21,7 @@ export const cursorMethods = defineMethods(cursorRpc, {
   },
   'cursor.configure': {
     access: ({ name }, { caller }) => caller.access().require('cursor:write', name),
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     handle: async ({ name, warnAfterMs }, { context, consensus }) => {
       await leaderTasksOf(context).cursors.configure(name, warnAfterMs);
       return { offset: consensus.fsm.state.cursors.get(name)?.offset ?? 0 };
@@ -31,8 +29,7 @@ export const cursorMethods = defineMethods(cursorRpc, {
   },
   'cursor.remove': {
     access: ({ name }, { caller }) => caller.access().require('cursor:write', name),
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     handle: async ({ name }, { context }) => {
       await leaderTasksOf(context).cursors.remove(name);
       return {};

@@ -27,7 +27,7 @@ import {
 } from '../../../state/fsm/enrollment/rules.ts';
 import { siteProblem } from '../../../state/fsm/enrollment/site-names.ts';
 import type { EnrollmentState } from '../../../state/fsm/enrollment/state.ts';
-import { defineMethods, leaderRead } from '../method.ts';
+import { defineMethods, idempotentWrite, leaderRead, localRead } from '../method.ts';
 import { needsAclsText } from '../remote-access.ts';
 import type { MethodContext } from './context.ts';
 
@@ -44,8 +44,7 @@ const noUrlText =
 export const enrollmentMethods = defineMethods(enrollmentRpc, {
   'joinToken.create': {
     access: 'acl:write',
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     handle: async ({ ttlMs, ...draft }, { context, consensus: { raftNode } }) => {
       const caFingerprint = fingerprintOf(authorityOf(context).ca);
       if (draft.role === 'server' && draft.services !== undefined)
@@ -63,8 +62,7 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
   },
   'joinToken.createRemote': {
     access: 'acl:write',
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     handle: async ({ ttlMs, ...draft }, request) => {
       const { context } = request;
       const { raftNode, fsm } = request.consensus;
@@ -85,8 +83,7 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
   },
   'server.remoteUrl': {
     access: 'servers',
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: (_, { context }) => ({ url: context.remoteUrls.own }),
   },
   'GET /v1/join-tokens': {
@@ -101,8 +98,7 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
     },
   },
   'DELETE /v1/join-tokens/{id}': {
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     handle: async ({ param: id, hosts: withHosts }, { consensus }) => {
       if (id === '') throw new ExpectedError('BAD_REQUEST', 'Missing join token id');
       const command = { kind: 'joinToken.revoke', v: 1, id, withHosts } as const;
@@ -111,8 +107,7 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
     },
   },
   'GET /v1/enrollment/revoked-members': {
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: (_, { context, consensus, caller }) => {
       const { revokedNames } = consensus.fsm.state;
       const access = caller.access();
@@ -131,8 +126,7 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
         .sort((a, b) => (a.Node < b.Node ? -1 : 1)),
   },
   'PUT /v1/enrollment/services/{node}': {
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     handle: async ({ param: node, services }, { consensus }) => {
       const { removed } = await consensus.raftNode.propose({
         kind: 'enrollment.services',
@@ -145,8 +139,7 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
   },
   'enrollment.enroll': {
     access: 'servers',
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     readBarrier: 'default',
     handle: async ({ clusterId, ...applicant }, { context, consensus: { raftNode, fsm, identity } }) => {
       const { datacenter } = authorityOf(context);
@@ -183,8 +176,7 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
   },
   'enrollment.readmit': {
     access: 'servers',
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     readBarrier: 'default',
     handle: async (params, { context, consensus: { raftNode, fsm } }) => {
       const { host } = params;
@@ -199,8 +191,7 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
   },
   'enrollment.readmitRemote': {
     access: 'servers',
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     readBarrier: 'default',
     handle: async (params, { context, consensus: { raftNode, fsm } }) => {
       const { datacenter } = authorityOf(context);

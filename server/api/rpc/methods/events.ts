@@ -17,7 +17,7 @@ import type { Consensus } from '../../../raft/consensus/consensus.ts';
 import { holdMs } from '../../../raft/consensus/forward-to-leader.ts';
 import { onLeaderLost } from '../../../raft/consensus/leader-loss.ts';
 import type { Caller } from '../caller.ts';
-import { defineMethods, type MethodRequest } from '../method.ts';
+import { defineMethods, idempotentWrite, localRead, type MethodRequest } from '../method.ts';
 import { requireChecksRead } from './check-access.ts';
 import { leaderTasksOf, type MethodContext, untilStopped } from './context.ts';
 
@@ -39,14 +39,12 @@ export const eventMethods = defineMethods(eventRpc, {
   },
   'events.last': {
     access: 'servers',
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     handle: (claim, { context, consensus }) => lastOffset(context, consensus, claim),
   },
   'events.lost': {
     access: 'servers',
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     handle: async ({ index }, { context }) => {
       await leaderTasksOf(context).lostHistory.checkServer(index);
       return {};
@@ -54,14 +52,12 @@ export const eventMethods = defineMethods(eventRpc, {
   },
   'events.search': {
     access: 'filtered',
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: searchWholeLog,
   },
   'events.history': {
     access: ({ node, check }, request) => requireChecksRead(node, check === '' ? [] : [check], request),
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: (query, { consensus, caller }) => consensus.history.read(query, caller.access()),
   },
 });

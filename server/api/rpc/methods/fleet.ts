@@ -19,7 +19,7 @@ import { metaOf } from '../../../state/fsm/catalog/host-fields.ts';
 import { cronCheckId, workTopics } from '../../../state/fsm/fleet/state.ts';
 import { sortedEntries } from '../../../state/fsm/table.ts';
 import { requireOwnNode } from '../caller.ts';
-import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
+import { defineMethods, idempotentWrite, leaderRead, type MethodRequest } from '../method.ts';
 import { prepareNotify } from './apply-notify.ts';
 import { leaderTasksOf, untilStopped } from './context.ts';
 import { proposeUnlessRefused } from './propose-unless-refused.ts';
@@ -72,8 +72,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
   },
   'fleet.remove': {
     access: 'operator:write',
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     readBarrier: 'default',
     handle: async ({ kind, names, dryRun, by }, { context, consensus: { fsm, raftNode }, caller }) => {
       const { plan, warnings } = await runSliced(context.clock, planRemoval(fsm.state, kind, names));
@@ -113,8 +112,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
   },
   'targets.report': {
     access: ofOwnNode,
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     handle: (report, request) => {
       const { state } = request.consensus.fsm;
       // Only accept reports from nodes in the catalog. Without access control, a caller could otherwise fill the memory
@@ -189,8 +187,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
   // A cron job needs no token if its ping has the job's secret, which is a credential.
   'cron.ping': {
     access: 'anyone',
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     readBarrier: 'default',
     paramsForLeader: (params, waitedMs) => ({ ...params, ageMs: params.ageMs + waitedMs }),
     handle: async (params, { context, consensus, caller }) => {

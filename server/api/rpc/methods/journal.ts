@@ -21,7 +21,7 @@ import { dataSize } from '../../../state/catalog/data-size.ts';
 import { hasHostFields, hostFieldsOf } from '../../../state/fsm/catalog/host-fields.ts';
 import { type CommandBody, levelOf } from '../../../state/fsm/command.ts';
 import { requireOwnNode } from '../caller.ts';
-import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
+import { defineMethods, idempotentWrite, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
 import { proposeForNode } from './limited-write.ts';
 
@@ -42,8 +42,7 @@ const deliveryBytesMax = 2 * 1024 * 1024;
 export const journalMethods = defineMethods(journalRpc, {
   'journal.deliver': {
     access: ofOwnNode,
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     admit: inGroups,
     paramsForLeader: afterWait,
     handle: async (params, request) => {
@@ -101,8 +100,7 @@ export const journalMethods = defineMethods(journalRpc, {
   },
   'journal.compare': {
     access: ofOwnNode,
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     readBarrier: 'default',
     admit: inGroups,
     handle: async (params, request) => {

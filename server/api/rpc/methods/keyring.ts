@@ -9,7 +9,7 @@ import type { KeyReport } from '../../../../proto/gossip/keyring-operations.ts';
 import type { RpcCalls } from '../../../../proto/rpc/rpc.ts';
 import { keyringRpc } from '../../../../proto/schema/rpc/keyring.ts';
 import { clientIndex } from '../../../state/fsm/tables/skipped-indexes.ts';
-import { defineMethods, type MethodRequest } from '../method.ts';
+import { defineMethods, idempotentWrite, type MethodRequest } from '../method.ts';
 import { askAgent, askConnectedAgent } from './agents.ts';
 
 type Answers = ReadonlyMap<string, RpcCalls['agent.keyring']['answer']>;
@@ -21,8 +21,7 @@ export const keyringMethods = defineMethods(keyringRpc, {
   'keyring.run': {
     access: ({ operation }, { caller }) =>
       caller.access().require(operation === 'list' ? 'keyring:read' : 'keyring:write'),
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     // Confirm leadership first. A deposed leader may not know that a host was removed, and would send it the key.
     readBarrier: 'consistent',
     handle: async (params, request) => {

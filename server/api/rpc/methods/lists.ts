@@ -17,19 +17,18 @@ import { listLocks } from '../../lists/lock-list.ts';
 import { type NodeLookup, problemPage } from '../../lists/problem-list.ts';
 import { type AskServers, type Contacts, withContacts } from '../../lists/remote-contacts.ts';
 import { listServices } from '../../lists/service-list.ts';
-import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
+import { defineMethods, leaderRead, localRead, type MethodRequest } from '../method.ts';
 import type { MethodContext } from './context.ts';
 import { readProblems, requireProblemRead } from './problems.ts';
 
 const allHosts = { node: '', service: '', kind: '' } as const;
 const contactsTimeoutMs = 500;
-const anyServer = { runsOn: 'any', idempotency: 'read' } as const;
 
 export const listMethods = defineMethods(listRpc, {
   'GET /v1/lists/checks': catalogList(listChecks),
   'GET /v1/lists/instances': catalogList(listInstances),
   'GET /v1/lists/nodes': {
-    ...anyServer,
+    ...localRead,
     handle: async (query, request) => {
       const page = await catalogList(listNodes).handle(query, request);
       if (!query.withContacts) return page;
@@ -40,12 +39,12 @@ export const listMethods = defineMethods(listRpc, {
   },
   'GET /v1/lists/names': catalogList(listNames),
   'GET /v1/lists/locks': {
-    ...anyServer,
+    ...localRead,
     handle: (query, { consensus, caller, context }) =>
       runSliced(context.clock, listLocks(consensus.fsm.state, caller.access(), query), 'reads'),
   },
   'GET /v1/lists/services': {
-    ...anyServer,
+    ...localRead,
     handle: async (query, request) => {
       const hosts = hostsOf(request.consensus.fsm.state, query, request.caller.access());
       // A service's problems and counts cover all its nodes, so they are left out when the list is limited to one node.
@@ -62,7 +61,7 @@ export const listMethods = defineMethods(listRpc, {
     },
   },
   'GET /v1/lists/map': {
-    ...anyServer,
+    ...localRead,
     handle: async ({ group }, request) => {
       const hosts = hostsOf(request.consensus.fsm.state, allHosts, request.caller.access());
       const { problems } = await readProblems(request, ({ node }) => node !== '');
@@ -105,7 +104,7 @@ function catalogList<Query extends object, Answer>(
   list: (hosts: Iterable<Host>, query: Query) => Work<Answer>,
 ) {
   return {
-    ...anyServer,
+    ...localRead,
     handle: (query: Query, { consensus, caller, context }: MethodRequest) => {
       const hosts = hostsOf(consensus.fsm.state, { ...allHosts, ...query }, caller.access());
       return runSliced(context.clock, list(hosts, query), 'reads');

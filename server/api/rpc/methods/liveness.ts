@@ -10,7 +10,7 @@ import { needsOwnAgent } from '../../../leader/liveness/facts.ts';
 import { aged, observationOf } from '../../../leader/liveness/observation.ts';
 import { pingNode } from '../../../leader/liveness/ping-node.ts';
 import { type Caller, requireAgent, requireOwnNode, verifyAgentsOf } from '../caller.ts';
-import { defineMethods } from '../method.ts';
+import { defineMethods, idempotentWrite, localRead } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
 import { proposeForNode } from './limited-write.ts';
 
@@ -27,14 +27,12 @@ const remotePingTimeoutMs = 60_000;
 export const livenessMethods = defineMethods(livenessRpc, {
   'node.testPorts': {
     access: ({ node }, { caller }) => caller.access().require('node:write', node),
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: ({ target }, { context }) => context.testPorts(target),
   },
   'liveness.observe': {
     access: ({ observations }, { caller }) => requireOwnObservations(caller, observations),
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     paramsForLeader: ({ observations }, waitedMs) => ({
       observations: observations.map((observation) => aged(observation, waitedMs)),
     }),
@@ -47,8 +45,7 @@ export const livenessMethods = defineMethods(livenessRpc, {
   },
   'liveness.reportGaps': {
     access: (params, { context, caller }) => requireOwnNode(context, caller, params),
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     paramsForLeader: (params, waitedMs) => ({
       ...params,
       gaps: params.gaps.map((downtime) => ({
@@ -74,8 +71,7 @@ export const livenessMethods = defineMethods(livenessRpc, {
   },
   'liveness.probe': {
     access: 'servers',
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: async ({ node, nodeId, ping, only }, { context }) => {
       const { clock, gossip, name } = context;
       const callAgent = () => pingConnections(context, { node, nodeId });

@@ -7,7 +7,7 @@ import { nodeClaimRpc } from '../../../../proto/schema/rpc/node-claim.ts';
 import type { AgentConnection } from '../../../host.ts';
 import { isEnrolledHost } from '../../../state/catalog/verified-address.ts';
 import { noteShownToken, ownsNode, verifyAgent } from '../caller.ts';
-import { defineMethods, type MethodRequest } from '../method.ts';
+import { defineMethods, localRead, type MethodRequest } from '../method.ts';
 import { linkDelayMs } from '../slow-links.ts';
 
 type Claim = RpcCalls['node.claim'];
@@ -23,8 +23,7 @@ export const nodeClaimMethods = defineMethods(nodeClaimRpc, {
   // Only agents whose token allows them to write the node are asked whether they use the id.
   'node.claim': {
     access: 'anyone',
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: async (params, request) => {
       noteStart(params, request);
       const [byId, byName] = await Promise.all([

@@ -17,7 +17,7 @@ import { relay } from '../../../notify/senders/relay.ts';
 import { countEvents } from '../../../state/fsm/offset-gaps.ts';
 import { recordsOf } from '../../../state/fsm/tables/notify.ts';
 import { openWarnings } from '../../../state/fsm/tables/server-warnings.ts';
-import { defineMethods } from '../method.ts';
+import { defineMethods, idempotentWrite, localRead } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
 
 const sampleMsMax = 20_000;
@@ -26,8 +26,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
   'notify.relay': { access: 'servers', runsOn: 'any', idempotency: 'notIdempotent', handle: relay },
   'notify.examine': {
     access: 'servers',
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: ({ source }, { context }) => context.notify.examine(parseApplied(source)),
   },
   'notify.test': {
@@ -117,8 +116,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
     },
   },
   'PUT /v1/notify/retry': {
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     handle: (_, { context }) => ({ Count: leaderTasksOf(context).notify.retryFailed() }),
   },
 });

@@ -32,7 +32,7 @@ import { listOpenProblemsInSteps } from '../../../state/fsm/problems/list.ts';
 import { serviceCounts } from '../../../state/fsm/problems/service-counts.ts';
 import { linkCauses } from '../../../state/reads/link-causes.ts';
 import { requireNode } from '../caller.ts';
-import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
+import { defineMethods, idempotentWrite, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
 import { proposeForNode } from './limited-write.ts';
 
@@ -65,8 +65,7 @@ export const problemMethods = defineMethods(problemsRpc, {
   },
   'node.retire': {
     access: 'operator:write',
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     handle: async ({ node, evenIfAlive = false }, request) => {
       const row = request.consensus.fsm.state.catalog.node(node);
       if (row?.appliedAs !== undefined)
@@ -84,8 +83,7 @@ export const problemMethods = defineMethods(problemsRpc, {
   },
   'service.retire': {
     access: 'operator:write',
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     handle: async ({ name }, { consensus }) => {
       const { isRetired } = await consensus.raftNode.propose({ kind: 'service.retire', v: 1, name });
       return { isRetired };
@@ -93,8 +91,7 @@ export const problemMethods = defineMethods(problemsRpc, {
   },
   'node.leaving': {
     access: (identity, { context, caller }) => requireNode(context, caller, identity),
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     handle: async ({ node, nodeId }, request) => {
       if (request.consensus.fsm.state.catalog.node(node)?.id !== nodeId) return {};
       await proposeForNode(request, node, { kind: 'node.retire', v: 1, node, isLeaving: true }, 0);

@@ -3,7 +3,7 @@ import { ExpectedError } from '../../../../proto/errors.ts';
 import { hashOfUrls } from '../../../../proto/remote/ping.ts';
 import type { ResultOf, RpcPeer } from '../../../../proto/rpc/rpc.ts';
 import { remoteRpc } from '../../../../proto/schema/rpc/remote.ts';
-import { defineMethods } from '../method.ts';
+import { defineMethods, localRead } from '../method.ts';
 import type { MethodContext } from './context.ts';
 
 /** If one of three servers stops, each of the others then gets about 100 connections a second. */
@@ -18,8 +18,7 @@ export const remoteMethods = defineMethods(remoteRpc, {
       if (!caller.remoteHost)
         throw new ExpectedError('PERMISSION_DENIED', 'only a remote agent may call this method');
     },
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: ({ urls }, { context }) => pingAnswer(context, urls),
   },
 });

@@ -3,20 +3,18 @@
  * notifications.
  */
 import { selfMonitoringRpc } from '../../../../proto/schema/rpc/self-monitoring.ts';
-import { defineMethods } from '../method.ts';
+import { defineMethods, localRead } from '../method.ts';
 import { monitorOf } from './context.ts';
 
 export const selfMonitoringMethods = defineMethods(selfMonitoringRpc, {
   'server.probe': {
     access: 'servers',
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: (params, { context }) => monitorOf(context).probe(params),
   },
   'server.progress': {
     access: 'servers',
-    runsOn: 'any',
-    idempotency: 'read',
+    ...localRead,
     handle: (_, { context }) => monitorOf(context).alarm.report(),
   },
 });

@@ -15,7 +15,7 @@ import type { CommandBody } from '../../../state/fsm/command.ts';
 import { matchesSubject, statusOf } from '../../../state/fsm/silences/match.ts';
 import { subjectOf } from '../../../state/fsm/silences/planned-suppression.ts';
 import type { State } from '../../../state/fsm/state.ts';
-import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
+import { defineMethods, idempotentWrite, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
 import { proposeUnlessRefused } from './propose-unless-refused.ts';
 
@@ -23,8 +23,7 @@ export const silenceMethods = defineMethods(silenceRpc, {
   'silence.put': {
     access: ({ silence }, request) =>
       requireRights(request.caller.access(), () => brokenHostRule(silence, request)),
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     handle: async ({ silence }, request) => {
       const { clock } = request.context;
       const { fsm } = request.consensus;

@@ -12,7 +12,7 @@ import type { StateRecord } from '../../../state/fsm/core-state.ts';
 import { isRestored, recordsIn } from '../../../state/fsm/restore-snapshot.ts';
 import { encodeState } from '../../../state/fsm/snapshot.ts';
 import { clientIndex } from '../../../state/fsm/tables/skipped-indexes.ts';
-import { defineMethods, type MethodRequest } from '../method.ts';
+import { defineMethods, idempotentWrite, type MethodRequest } from '../method.ts';
 
 type Save = RpcStreams['snapshot.save'];
 
@@ -25,8 +25,7 @@ export const snapshotMethods = defineMethods(snapshotRpc, {
   },
   'snapshot.restore': {
     access: 'acl:write',
-    runsOn: 'leader',
-    idempotency: 'idempotent',
+    ...idempotentWrite,
     handle: async (params, { consensus }) => {
       await consensus.raftNode.propose(commandOf(params, consensus.fsm.state.level));
       return {};

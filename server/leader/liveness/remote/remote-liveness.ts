@@ -14,7 +14,7 @@ import { identityRefusal } from '../../../state/fsm/catalog/nodes.ts';
 import type { CommandBody } from '../../../state/fsm/command.ts';
 import type { Presence } from '../../presence.ts';
 import { admitName } from '../admit.ts';
-import { leaveCommand } from '../commands.ts';
+import { identityOf, leaveCommand } from '../commands.ts';
 import type { LivenessContext } from '../context.ts';
 import { exitMs } from '../facts.ts';
 import { wallMsOf } from '../observation.ts';
@@ -258,19 +258,12 @@ export class RemoteLiveness implements Presence {
   /** An agent calls the leader when it connects. This method is for an agent that has kept its connection, or cannot sync. */
   #considerReturn(tracker: RemoteTracker, nowMs: number): void {
     const { logger, state } = this.#context;
-    const { name: node, id: nodeId, address, datacenter, taggedAddresses, meta } = tracker.row;
+    const node = tracker.row.name;
     tracker.askMs = nowMs + absentMs;
     const stoppedAgoMs = this.#goneAgoMs(tracker.row) - (tracker.row.state === 'left' ? exitMs : 0);
     const isHeard = tracker.heardAgoMs(nowMs) < Math.min(doubtAfterMs(tracker.row), stoppedAgoMs);
     if (!isHeard || state().revokedNames.has(node)) return;
-    this.ensureNode({
-      node,
-      nodeId,
-      address,
-      datacenter,
-      taggedAddresses: taggedAddresses ?? {},
-      meta: meta ?? {},
-    }).catch((error: unknown) => {
+    this.ensureNode(identityOf(tracker.row)).catch((error: unknown) => {
       if (!isExpected(error)) throw error;
       logger.debug(`cannot write the return of node ${node}: ${messageOf(error)}`);
     });

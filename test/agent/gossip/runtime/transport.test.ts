@@ -157,7 +157,7 @@ test('a slow peer is disconnected after the timeout', async () => {
   await new Promise((resolve) => socket.on('close', resolve));
   clearInterval(interval);
   expect(await reason).toBe('timeout');
-  expect(server.counters.streamsTimedOut).toBe(1);
+  expect(server.counters.streams_timed_out).toBe(1);
 });
 
 test('a new connection closes the oldest one of an address that has too many', async () => {
@@ -165,7 +165,7 @@ test('a new connection closes the oldest one of an address that has too many', a
   const server = await open({ streamTimeoutMs: 60_000, onRefused: (_, text) => lines.push(text) });
   const clients = await openClients(388, server.local.port);
   await expect.poll(() => countClosed(clients.slice(0, 4))).toBe(4);
-  expect(server.counters).toMatchObject({ streamsTooMany: 4, streamsServed: 388 });
+  expect(server.counters).toMatchObject({ streams_too_many: 4, streams_served: 388 });
   expect(lines[0]).toMatch(
     /^closed the connection of 127\.0\.0\.1:\d+ on the gossip port: its address has 384 /,
   );
@@ -202,7 +202,7 @@ test('the largest push/pull gets through after unfinished streams have filled th
 test('a packet that cannot be sent is counted', async () => {
   const four = await open();
   four.send({ host: '::1', port: 1 }, Buffer.from('x'));
-  expect(four.counters.packetsUnsendable).toBe(1);
+  expect(four.counters.packets_unsendable).toBe(1);
 });
 
 test('`close` ends all streams', async () => {
@@ -217,7 +217,7 @@ test('`close` ends all streams', async () => {
 test('a packet to port 0 is counted and dropped', async () => {
   const transport = await open();
   transport.send({ host: '127.0.0.1', port: 0 }, Uint8Array.of(1));
-  expect(transport.counters.packetsUnsendable).toBe(1);
+  expect(transport.counters.packets_unsendable).toBe(1);
 });
 
 test('an address that Node.js refuses is a failed exchange or an unsendable packet', async () => {
@@ -225,7 +225,7 @@ test('an address that Node.js refuses is a failed exchange or an unsendable pack
   const to = { host: '127.0.0.1', port: 65_536 };
   expect(await ask(transport, to, 'hello.')).toBe('failed: error');
   transport.send(to, Buffer.from('hello'));
-  expect(transport.counters.packetsUnsendable).toBe(1);
+  expect(transport.counters.packets_unsendable).toBe(1);
 });
 
 /** Returns a function that asks for a reply from the address `from`, never reads the reply, and resolves with whether it was sent. */

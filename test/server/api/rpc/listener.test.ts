@@ -40,14 +40,13 @@ test('agents connect and are counted', async () => {
   const one = await connectRpc(at, caller('a1'));
   const two = await connectRpc(at, caller('a2'));
   expect((await two.call('status', {})).term).toBe(1);
-  expect(listener.stats()).toMatchObject({ accepted: 2, connections: 2 });
   expect([...listener.connections].map(({ peer }) => peer.nodeId)).toEqual(['a1', 'a2']);
   await one.close();
   await two.close();
-  expect(listener.stats()).toMatchObject({ accepted: 2, connections: 0 });
+  expect(listener.connections.size).toBe(0);
 });
 
-test('rejected connections are counted by reason', async () => {
+test('rejected connections are reported with their reason', async () => {
   const { clock, network, refused, listener, caller } = await serving();
   await sendBytes(network, 'GET / HTTP/1.1\r\n\r\n');
   await sendBytes(
@@ -58,14 +57,7 @@ test('rejected connections are counted by reason', async () => {
   await sendBytes(network, '');
   await expect(connectRpc(at, caller('x', 'c9'))).rejects.toMatchObject({ code: 'FOREIGN_CLUSTER' });
   await clock.settleFor(handshakeTimeoutMs + 1);
-  expect(listener.stats()).toMatchObject({
-    accepted: 0,
-    rejected_invalid: 1,
-    rejected_oversized: 1,
-    rejected_incomplete: 1,
-    rejected_timeout: 1,
-    rejected_foreign_cluster: 1,
-  });
+  expect(listener.connections.size).toBe(0);
   expect(refused.map(({ reason }) => reason).sort()).toEqual([
     'foreign_cluster',
     'incomplete',
@@ -75,13 +67,13 @@ test('rejected connections are counted by reason', async () => {
   ]);
 });
 
-test('an invalid frame after the handshake is counted, and reported with the name of the node', async () => {
+test('an invalid frame after the handshake is reported with the name of the node', async () => {
   const { clock, network, refused, listener, caller } = await serving();
   await connectRpc(at, caller('a1'));
   network.pairs[0]![0].write(new Uint8Array(20).fill(0xff));
   await clock.settleFor(1);
-  expect(listener.stats()).toMatchObject({ connections: 0, rejected_oversized: 1 });
-  expect(refused).toMatchObject([{ node: caller('a1').identity().node }]);
+  expect(listener.connections.size).toBe(0);
+  expect(refused).toMatchObject([{ reason: 'oversized', node: caller('a1').identity().node }]);
 });
 
 test('a stopping server finishes calls and accepts no new connections', async () => {
@@ -111,7 +103,7 @@ test('a host keeps its 16 newest connections, and other hosts keep theirs', asyn
   await clock.settleFor(10);
   expect(connections.findIndex(({ usable }) => usable)).toBe(4);
   expect(other.usable).toBe(true);
-  expect(listener.stats()).toMatchObject({ connections: 17 });
+  expect(listener.connections.size).toBe(17);
 });
 
 test('a request of an agent above 9 MiB fails, and its connection stays open', async () => {

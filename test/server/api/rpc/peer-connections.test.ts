@@ -88,14 +88,14 @@ test('one address is enough for both directions', async () => {
   expect((await b.peerConnections.rpc('a').call('status', {})).term).toBe(1);
 });
 
-test('messages wait for a connection attempt; without one they are dropped and counted', async () => {
+test('messages wait for a connection attempt; without one they are dropped', async () => {
   const { clock, a, b } = await pair();
   a.peerConnections.setAddress('b', at('b'));
   a.peerConnections.send('b', [vote('b', 1), vote('b', 2)]);
   a.peerConnections.send('c', [vote('c', 1)]);
   await clock.settleFor(10);
   expect(b.received.map(({ term }) => term)).toEqual([1, 2]);
-  expect(a.peerConnections.stats()).toMatchObject({ peers_connected: 1, raft_messages_dropped: 1 });
+  expect(a.peerConnections.connected()).toEqual(['b']);
 });
 
 test('messages to a peer that does not read are dropped', async () => {
@@ -118,7 +118,8 @@ test('messages to a peer that does not read are dropped', async () => {
     a.peerConnections.send('b', [append]);
     await clock.settleFor(1);
   }
-  expect(a.peerConnections.stats().raft_messages_dropped).toBeGreaterThan(20);
+  expect(network.pairs[0]![0].bufferedBytes).toBeGreaterThan(15 * data.length);
+  expect(network.pairs[0]![0].bufferedBytes).toBeLessThan(20 * data.length);
   expect(a.peerConnections.connected()).toEqual(['b']);
 });
 
