@@ -1,4 +1,7 @@
-/** The folder or suffix of a test file decides its project, and so the command that runs it. See "Tests" in CONTRIBUTING.md. */
+/**
+ * The folder or suffix of a test file decides its project, and so the command that runs it. See "Tests" in
+ * CONTRIBUTING.md.
+ */
 import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
@@ -15,8 +18,8 @@ const inSharedWorkers = { isolate: false, setupFiles: ['test/setup.ts'] };
 const workers = (perCore: number) => Math.min(perCore * availableParallelism(), workersMax);
 
 /**
- * Starts the simulations and the failovers of other programs first. They take longest, although their files are short, and would
- * otherwise leave a core idle at the end.
+ * Starts the simulations and the failovers of other programs first. They take longest, although their files
+ * are short, and would otherwise leave a core idle at the end.
  */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -34,7 +37,8 @@ const report = process.env.ROLLCALL_TEST_REPORT;
 export default defineConfig({
   test: {
     globalSetup: ['test/global-setup.js'],
-    // Node.js imports the sources itself. Through Vite, loading takes several times as long, and simulations run up to half as fast.
+    // Node.js imports the sources itself. Through Vite, loading takes several times as long, and simulations
+    // run up to half as fast.
     experimental: { viteModuleRunner: false, nodeLoader: false },
     execArgv: ['--import', new URL('test/strip-types.js', import.meta.url).href],
     maxWorkers: workers(1),
@@ -66,7 +70,8 @@ export default defineConfig({
           include: [realProcesses],
           exclude: [release],
           setupFiles: ['test/save-compile-cache.ts'],
-          // These tests wait about half of the time. Vitest runs a project with its own number of workers only as a separate group.
+          // These tests wait about half of the time. Vitest runs a project with its own number of workers
+          // only as a separate group.
           maxWorkers: workers(2),
           sequence: { groupOrder: 1 },
           expect: { poll: { interval: 200 } },

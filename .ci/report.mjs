@@ -1,10 +1,12 @@
 /**
- * Prints the end of a run of CI: the slowest test files, the minutes of each step, what has failed, and the total.
+ * Prints the end of a run of CI: the slowest test files, the minutes of each step, what has failed, and the
+ * total.
  *
  *     node .ci/report.mjs FOLDER SECONDS STEP…
  *
- * FOLDER has the files of `step` in steps.sh, and SECONDS is the time of the whole run. The exit code is 1 if a step or a test has failed,
- * a test was skipped, or one of the named steps has run no test. A test that ran on two versions of Node.js counts once, with its worse result.
+ * FOLDER has the files of `step` in steps.sh, and SECONDS is the time of the whole run. The exit code is 1 if
+ * a step or a test has failed, a test was skipped, or one of the named steps has run no test. A test that ran
+ * on two versions of Node.js counts once, with its worse result.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -41,7 +43,8 @@ console.log(`${minutes(totalSeconds)}  the whole run\n`);
 /** Printed last and kept short, because often only the end of the output is kept. */
 const problems = [];
 for (const [step, status] of steps.filter(([, status]) => status !== '0')) {
-  // A step can fail although all its tests pass, for example by a type error or by a promise that nobody awaits.
+  // A step can fail although all its tests pass, for example by a type error or by a promise that nobody
+  // awaits.
   const lines = stripVTControlCharacters(read(`${step}.log`))
     .trimEnd()
     .split('\n');

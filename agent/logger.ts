@@ -1,4 +1,6 @@
-/** The agent's logger. It writes to standard error, because commands write their results to standard output. */
+/**
+ * The agent's logger. It writes to standard error, because commands write their results to standard output.
+ */
 
 import { pino } from 'pino';
 import type { Logger } from '../proto/runtime/logger.ts';
@@ -20,8 +22,8 @@ export interface AgentLogger extends Logger {
   /** Changes the log level, with immediate effect. */
   setLevel(level: LogLevel): void;
   /**
-   * Calls `listener` for each message at `level` or above, regardless of the configured log level. Returns a function
-   * that removes the listener.
+   * Calls `listener` for each message at `level` or above, regardless of the configured log level. Returns a
+   * function that removes the listener.
    */
   follow(level: LogLevel, listener: (record: LogRecord) => void): () => void;
 }
@@ -89,8 +91,8 @@ export function makeLogger(
 }
 
 /**
- * Hides secrets that rollcall itself issues, such as join tokens, in a JSON log line. Each string value is redacted
- * separately, so that the line stays valid JSON.
+ * Hides secrets that rollcall itself issues, such as join tokens, in a JSON log line. Each string value is
+ * redacted separately, so that the line stays valid JSON.
  */
 function withoutOwnSecrets(json: string): string {
   if (hideOwnSecrets(json) === json) return json;
@@ -99,8 +101,8 @@ function withoutOwnSecrets(json: string): string {
 }
 
 /**
- * Formats a JSON log line as text, like `2026-11-22T03:12:00.000Z warn cannot join … key=value`. Control characters
- * become spaces.
+ * Formats a JSON log line as text, like `2026-11-22T03:12:00.000Z warn cannot join … key=value`. Control
+ * characters become spaces.
  */
 function textLine(json: string): string {
   const { level, time, node: _node, msg, ...fields } = JSON.parse(json) as Record<string, unknown>;

@@ -1,13 +1,17 @@
 /**
- * The paths of the files that `npm run build` writes and the running program needs. They are relative to the package, because a module
- * runs from three different folders: as a source file, as a compiled file, and in a bundle.
+ * The paths of the files that `npm run build` writes and the running program needs. They are relative to the
+ * package, because a module runs from three different folders: as a source file, as a compiled file, and in a
+ * bundle.
  */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 
 const built = join(createRequire(import.meta.url).resolve('rollcall/package.json'), '../dist/agent');
 
-/** True if rollcall runs from its TypeScript sources, as in tests. The built files may then be missing or outdated. */
+/**
+ * True if rollcall runs from its TypeScript sources, as in tests. The built files may then be missing or
+ * outdated.
+ */
 export const runsFromSources = import.meta.url.endsWith('.ts');
 
 export const programFiles = {

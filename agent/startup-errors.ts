@@ -12,8 +12,8 @@ export const listenAdvice: Readonly<Record<string, string>> = {
 };
 
 /**
- * Converts a known error from opening a port into a one-line error with advice. `key` is the port's configuration key.
- * Other errors are returned unchanged.
+ * Converts a known error from opening a port into a one-line error with advice. `key` is the port's
+ * configuration key. Other errors are returned unchanged.
  */
 export function listenError(what: string, key: string, at: Endpoint, error: unknown): unknown {
   const code = (error as { code?: unknown } | null)?.code;
@@ -27,8 +27,8 @@ export function listenError(what: string, key: string, at: Endpoint, error: unkn
 export class NameTakenError extends Error {}
 
 /**
- * Whether the agent stops because another agent has its node name or id. Such an exit must not be reported as a
- * failure, because that name or id belongs to a healthy agent.
+ * Whether the agent stops because another agent has its node name or id. Such an exit must not be reported as
+ * a failure, because that name or id belongs to a healthy agent.
  */
 export function isIdentityConflict(failure: unknown): boolean {
   return failure instanceof NameTakenError || isExpected(failure, 'NODE_ID_IN_USE');

@@ -1,7 +1,7 @@
 /**
- * Limits how many checks run at the same time, in total and per run class. A run's class names the resource that the
- * run mostly uses. Runs start in the order in which they were requested, but a class that has reached its limit does
- * not delay the runs of other classes.
+ * Limits how many checks run at the same time, in total and per run class. A run's class names the resource
+ * that the run mostly uses. Runs start in the order in which they were requested, but a class that has
+ * reached its limit does not delay the runs of other classes.
  */
 import type { LightAbortSignal } from '../proto/runtime/tasks/light-abort.ts';
 
@@ -18,8 +18,8 @@ interface Waiter {
 }
 
 /**
- * Hands out the slots in which checks run. The queue of waiting runs needs no size limit, because each check has at
- * most one run in it.
+ * Hands out the slots in which checks run. The queue of waiting runs needs no size limit, because each check
+ * has at most one run in it.
  */
 export class ConcurrencyLimiter {
   readonly #limits: ConcurrencyLimits;
@@ -44,8 +44,8 @@ export class ConcurrencyLimiter {
   }
 
   /**
-   * Takes a free slot and returns a function that releases it, which the caller must call exactly once. Returns null if
-   * no slot is free.
+   * Takes a free slot and returns a function that releases it, which the caller must call exactly once.
+   * Returns null if no slot is free.
    */
   tryAcquire(runClass: RunClass): (() => void) | null {
     // This cannot overtake a waiting run, because waiting runs start as soon as a slot is free for them.
@@ -54,8 +54,8 @@ export class ConcurrencyLimiter {
   }
 
   /**
-   * Waits until a run may start, or until the AbortSignal fires. In both cases, resolves with a function that releases
-   * the slot, which the caller must call exactly once.
+   * Waits until a run may start, or until the AbortSignal fires. In both cases, resolves with a function that
+   * releases the slot, which the caller must call exactly once.
    */
   acquire(runClass: RunClass, signal: LightAbortSignal): Promise<() => void> {
     return new Promise((resolve) => {
@@ -69,8 +69,8 @@ export class ConcurrencyLimiter {
   }
 
   /**
-   * Takes a slot even if that exceeds the limits, for a run that is already in progress. Returns a function that releases
-   * the slot, which the caller must call exactly once.
+   * Takes a slot even if that exceeds the limits, for a run that is already in progress. Returns a function
+   * that releases the slot, which the caller must call exactly once.
    */
   take(runClass: RunClass): () => void {
     this.#running[runClass]++;
@@ -95,8 +95,8 @@ export class ConcurrencyLimiter {
   }
 
   /**
-   * Picks the class that may start a run next: among the classes below their limit, the class with the longest-waiting
-   * run.
+   * Picks the class that may start a run next: among the classes below their limit, the class with the
+   * longest-waiting run.
    */
   #nextClass(): RunClass | undefined {
     const firstOrder = (runClass: RunClass) => this.#waiting[runClass].values().next().value!.order;

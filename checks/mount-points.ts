@@ -6,8 +6,8 @@ export function contains(folder: string, path: string): boolean {
 }
 
 /**
- * Returns the entry with the longest mount point that contains `path`. If several entries share that mount point, the
- * last wins, because a later mount hides earlier mounts.
+ * Returns the entry with the longest mount point that contains `path`. If several entries share that mount
+ * point, the last wins, because a later mount hides earlier mounts.
  */
 export function innermost<Entry extends { readonly path: string }>(
   entries: readonly Entry[],

@@ -1,4 +1,6 @@
-/** Errors that mean that this agent or its host has too many open files. The checked service may be healthy. */
+/**
+ * Errors that mean that this agent or its host has too many open files. The checked service may be healthy.
+ */
 export const openFileErrors = {
   EMFILE: 'this agent has too many open files: its limit (LimitNOFILE in systemd, ulimit -n) is too low',
   ENFILE: 'this host has too many open files: its limit (sysctl fs.file-max) is reached',
@@ -14,8 +16,8 @@ export function findOpenFileError(error: unknown): string | undefined {
 }
 
 /**
- * Returns a `catch` handler for reading a file that may be missing. The handler returns `fallback`, but rethrows "too
- * many open files" errors, because the file may well exist.
+ * Returns a `catch` handler for reading a file that may be missing. The handler returns `fallback`, but
+ * rethrows "too many open files" errors, because the file may well exist.
  */
 export function unlessOutOfFiles<T>(fallback: T): (error: unknown) => T {
   return (error) => {

@@ -1,4 +1,7 @@
-/** Truncates outputs in the middle: the first lines usually name the problem, and the last ones show how the program ended. */
+/**
+ * Truncates outputs in the middle: the first lines usually name the problem, and the last ones show how the
+ * program ended.
+ */
 
 import { assert } from '../proto/assert.ts';
 
@@ -6,15 +9,15 @@ const decoder = new TextDecoder('utf-8');
 const noBytes = new Uint8Array();
 
 /**
- * Keeps the first and the last bytes of an output, at most `bytesMax` in total. The line that marks the cut does not
- * count toward this limit.
+ * Keeps the first and the last bytes of an output, at most `bytesMax` in total. The line that marks the cut
+ * does not count toward this limit.
  */
 export class OutputBuffer {
   readonly #headBytesMax: number;
   readonly #tailBytesMax: number;
   /**
-   * The first and the last bytes of the output. Memory is only allocated as needed, because most outputs are far below
-   * the limit.
+   * The first and the last bytes of the output. Memory is only allocated as needed, because most outputs are
+   * far below the limit.
    */
   #head = noBytes;
   #tail = noBytes;
@@ -69,9 +72,9 @@ export class OutputBuffer {
   }
 
   /**
-   * Returns the kept bytes, with a line such as `... cut 900 of 5000 bytes ...` in place of the dropped bytes. UTF-8
-   * characters are not split. Pass `totalBytes` if the output had already been truncated before it was pushed, so that
-   * the line shows the original size.
+   * Returns the kept bytes, with a line such as `... cut 900 of 5000 bytes ...` in place of the dropped
+   * bytes. UTF-8 characters are not split. Pass `totalBytes` if the output had already been truncated before
+   * it was pushed, so that the line shows the original size.
    */
   bytes(totalBytes = this.#total): Uint8Array {
     const size = this.#tail.length;
@@ -86,12 +89,14 @@ export class OutputBuffer {
   }
 }
 
-/** Matches the line that replaces the middle of a truncated output, such as `... cut 900 of 5000 bytes ...`. */
+/**
+ * Matches the line that replaces the middle of a truncated output, such as `... cut 900 of 5000 bytes ...`.
+ */
 export const cutLine = /\n\.\.\. cut \d+ of \d+ bytes \.\.\.\n/g;
 
 /**
- * Removes the `... cut N of M bytes ...` line from a truncated output, along with the incomplete words before and after
- * that line.
+ * Removes the `... cut N of M bytes ...` line from a truncated output, along with the incomplete words before
+ * and after that line.
  */
 export function removeCut(text: string): string {
   const [head = '', tail] = text.split(cutLine, 2);

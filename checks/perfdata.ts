@@ -1,7 +1,7 @@
 /**
- * Parses performance data of Nagios plugins. It follows a `|` in the first line of the output, and a second `|` in the lines after it:
- * `'label'=value[unit];[warn];[crit];[min];[max]`, separated by spaces. Real plugins also print decimal commas, text instead of
- * values, and `;` or `,` instead of spaces.
+ * Parses performance data of Nagios plugins. It follows a `|` in the first line of the output, and a second
+ * `|` in the lines after it: `'label'=value[unit];[warn];[crit];[min];[max]`, separated by spaces. Real
+ * plugins also print decimal commas, text instead of values, and `;` or `,` instead of spaces.
  */
 import { removeCut, truncateOutput } from './output-buffer.ts';
 
@@ -17,8 +17,8 @@ export interface Metric {
 }
 
 /**
- * Maximum number of output bytes that are searched for metrics. Some plugins print far more than the check keeps as its
- * output.
+ * Maximum number of output bytes that are searched for metrics. Some plugins print far more than the check
+ * keeps as its output.
  */
 export const perfdataBytesMax = 65_536;
 const metricsMax = 250;
@@ -27,20 +27,20 @@ const nameLengthMax = 200;
 const label = /(?:'((?:[^']|'')*)'|([^'=|\s][^=|\s]*))=/;
 const value = /([-+]?(?:\d+(?:[.,]\d+)*|[.,]\d+)(?:e[-+]?\d+)?)([A-Zµ°%/]*)/;
 /**
- * Matches up to four fields after a metric's value: `;warn;crit;min;max`. Text that contains `=` is not such a field,
- * but the start of the next metric.
+ * Matches up to four fields after a metric's value: `;warn;crit;min;max`. Text that contains `=` is not such
+ * a field, but the start of the next metric.
  */
 const thresholds = /((?:;(?:[^=;,|\s]|,(?=\d))*(?=[;,|\s]|$)){0,4})/;
 /**
- * Matches the end of a metric: the end of the word, or separators before the next label. Without it, `2026-12-17` would
- * be read as the number 2026.
+ * Matches the end of a metric: the end of the word, or separators before the next label. Without it,
+ * `2026-12-17` would be read as the number 2026.
  */
 const end = /(?:[;,]*(?=[|\s]|$)|[;,]+(?=[^=;,\s]+=))/;
 const item = new RegExp([label, value, thresholds, end].map(({ source }) => source).join(''), 'giy');
 
 /**
- * Returns the metrics in the order of the output. If there are more than 250, it keeps the first 250 in alphabetical
- * order, so that every run reports the same metrics.
+ * Returns the metrics in the order of the output. If there are more than 250, it keeps the first 250 in
+ * alphabetical order, so that every run reports the same metrics.
  */
 export function parsePerfdata(output: string): Metric[] {
   const metrics = new Map<string, Metric>();
@@ -60,8 +60,8 @@ export function parsePerfdata(output: string): Metric[] {
 }
 
 /**
- * Returns the parts of the output that contain performance data: the text after `|` in the first line, and the text
- * after the first `|` in the remaining lines.
+ * Returns the parts of the output that contain performance data: the text after `|` in the first line, and
+ * the text after the first `|` in the remaining lines.
  */
 function perfdataParts(output: string): string[] {
   const lineEnd = output.indexOf('\n');
@@ -91,8 +91,8 @@ function toMetric(found: RegExpExecArray): Metric | null {
 }
 
 /**
- * Parses a number with a decimal point or comma and optional thousands separators: `1234.5`, `1234,5`, `1,234.5`,
- * `1.234,5` or `1,234,567`. Returns null for any other text.
+ * Parses a number with a decimal point or comma and optional thousands separators: `1234.5`, `1234,5`,
+ * `1,234.5`, `1.234,5` or `1,234,567`. Returns null for any other text.
  */
 function parseNumber(text: string): number | null {
   const [, sign = '', digits = '', exponent = ''] = /^([-+]?)([\d.,]+)(e.*)?$/i.exec(text) ?? [];

@@ -13,8 +13,8 @@ export interface StatusChange {
   readonly output: string;
   readonly cause: ChangeCause;
   /**
-   * Time since the agent restarted. Only set if the check's status was restored from before the restart and the check
-   * has not passed since.
+   * Time since the agent restarted. Only set if the check's status was restored from before the restart and
+   * the check has not passed since.
    */
   readonly sinceRestartMs?: number;
   /** Time of the change, in Unix milliseconds. */

@@ -35,13 +35,16 @@ export interface RunLoopOptions {
    * the earliest time is used.
    */
   onResult(report: RunReport): readonly CheckState[];
-  /** Called after `onResult`. Returns the longest time until the next run, or Infinity if the schedule alone decides. */
+  /**
+   * Called after `onResult`. Returns the longest time until the next run, or Infinity if the schedule alone
+   * decides.
+   */
   pauseMsMax(): number;
   /** Called after `onResult`, when the next run is scheduled. */
   onScheduled(): void;
   /**
-   * Called when a run has to wait for a free slot in the limiter. `dueMs` is the time at which the run should have
-   * started.
+   * Called when a run has to wait for a free slot in the limiter. `dueMs` is the time at which the run should
+   * have started.
    */
   onWaiting(dueMs: number): void;
 }
@@ -87,8 +90,8 @@ export class RunLoop {
   }
 
   /**
-   * Runs the check now and resolves with the result. If the check is already running, waits for that run instead.
-   * Resolves with null if the loop is stopped.
+   * Runs the check now and resolves with the result. If the check is already running, waits for that run
+   * instead. Resolves with null if the loop is stopped.
    */
   runNow(): Promise<CheckResult | null> {
     if (this.#stopping.aborted) return Promise.resolve(null);

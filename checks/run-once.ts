@@ -15,8 +15,8 @@ import {
 } from './types/check-type.ts';
 
 /**
- * Extra time after the check's timeout in which the check type may clean up what it started. It exceeds the longest
- * allowed `kill_after`, the time between SIGTERM and SIGKILL for a script.
+ * Extra time after the check's timeout in which the check type may clean up what it started. It exceeds the
+ * longest allowed `kill_after`, the time between SIGTERM and SIGKILL for a script.
  */
 const overtimeMs = 75_000;
 /** How long to wait for an aborted run to end before giving up on it. */

@@ -10,8 +10,9 @@ import type { ResultStatus } from './status-machine.ts';
 import type { CheckResult } from './types/check-type.ts';
 
 /**
- * Default limits for concurrent check runs. The `host` class (disk, memory …) has a low limit, because these checks use
- * Node's small thread pool. A run that waits for a file system that hangs gives up its slot (`RunContext.freeSlot`).
+ * Default limits for concurrent check runs. The `host` class (disk, memory …) has a low limit, because these
+ * checks use Node's small thread pool. A run that waits for a file system that hangs gives up its slot
+ * (`RunContext.freeSlot`).
  */
 export const defaultConcurrencyLimits: ConcurrencyLimits = {
   runsMax: 300,
@@ -33,7 +34,8 @@ export class CheckRunner {
   readonly #host: ScheduledCheckHost;
   readonly #checks = new Map<string, ScheduledCheck>();
   /**
-   * Check states that were saved before the agent restarted, keyed by check id. Each is kept until its check is added.
+   * Check states that were saved before the agent restarted, keyed by check id. Each is kept until its check
+   * is added.
    */
   #saved = new Map<string, SavedCheck>();
   /** Promises that resolve when the last run of a removed or replaced check has ended. */
@@ -71,8 +73,8 @@ export class CheckRunner {
   }
 
   /**
-   * Adds a check, or replaces the check with the same id. Does nothing if the definition is unchanged. `firstRunMs` is
-   * the longest delay before the first run.
+   * Adds a check, or replaces the check with the same id. Does nothing if the definition is unchanged.
+   * `firstRunMs` is the longest delay before the first run.
    */
   put(definition: CheckDefinition, firstRunMs?: number): 'added' | 'replaced' | 'unchanged' {
     const { id } = definition;
@@ -108,14 +110,17 @@ export class CheckRunner {
   }
 
   /**
-   * Runs a check now and resolves with the result. If the check is already running, waits for that run instead.
-   * Resolves with null if the check does not exist or cannot be run, such as a TTL check.
+   * Runs a check now and resolves with the result. If the check is already running, waits for that run
+   * instead. Resolves with null if the check does not exist or cannot be run, such as a TTL check.
    */
   async runNow(id: string): Promise<CheckResult | null> {
     return this.#checks.get(id)?.runNow() ?? null;
   }
 
-  /** Sets a check's status without running it, for example on a TTL update. Returns false if there is no such check. */
+  /**
+   * Sets a check's status without running it, for example on a TTL update. Returns false if there is no such
+   * check.
+   */
   setStatus(id: string, status: ResultStatus, output: string, cause: ChangeCause): boolean {
     const check = this.#checks.get(id);
     check?.setStatus(status, output, cause);
@@ -123,8 +128,8 @@ export class CheckRunner {
   }
 
   /**
-   * Replaces the status that a check has restored from disk with one that may be newer. A result since the restart takes
-   * precedence, and the start period goes on. Does nothing for an unknown check.
+   * Replaces the status that a check has restored from disk with one that may be newer. A result since the
+   * restart takes precedence, and the start period goes on. Does nothing for an unknown check.
    */
   correctSavedStatus(id: string, status: ResultStatus, output: string): void {
     this.#checks.get(id)?.correctSavedStatus(status, output);
@@ -161,8 +166,8 @@ export class CheckRunner {
   }
 
   /**
-   * Whether the check's status is set from outside instead of by runs. API clients update TTL checks, and the agent
-   * itself updates aliases that follow checks on this node, and the items that a pattern found.
+   * Whether the check's status is set from outside instead of by runs. API clients update TTL checks, and the
+   * agent itself updates aliases that follow checks on this node, and the items that a pattern found.
    */
   #isExternal({ spec, itemOf }: CheckDefinition): boolean {
     if (itemOf !== undefined) return true;

@@ -26,8 +26,8 @@ export function recordOf(state: CheckState, nowMs: number): CheckRecord {
 }
 
 /**
- * Rebuilds a check's state from its saved form. If the definition has changed, the check keeps its status until the
- * next result, but its counts of successes and failures start over.
+ * Rebuilds a check's state from its saved form. If the definition has changed, the check keeps its status
+ * until the next result, but its counts of successes and failures start over.
  */
 export function restoreState(
   { id, fingerprint, memory, ttl, statusForMs, ...record }: SavedCheck,
@@ -36,15 +36,16 @@ export function restoreState(
 ): CheckState {
   const state = { ...record, resultAtMs: null, changedAtMs: nowMs - statusForMs };
   if (!isSameDefinition) return { ...state, result: null, successes: 0, failures: 0 };
-  // The age of the result is clamped to 0, because the wall clock may have been set back since the state was saved.
+  // The age of the result is clamped to 0, because the wall clock may have been set back since the state was
+  // saved.
   const resultAtMs = record.resultWallMs === null ? null : nowMs - Math.max(0, wallMs - record.resultWallMs);
   return { ...state, resultAtMs };
 }
 
 /**
- * Returns a hash that shows whether a definition has changed. Equal definitions have equal hashes, because their keys
- * are always in the same order. A hash is used because fingerprints are written to disk, and definitions may contain
- * secrets.
+ * Returns a hash that shows whether a definition has changed. Equal definitions have equal hashes, because
+ * their keys are always in the same order. A hash is used because fingerprints are written to disk, and
+ * definitions may contain secrets.
  */
 export function fingerprintOf(definition: CheckDefinition): string {
   return createHash('sha256').update(JSON.stringify(definition)).digest('hex');

@@ -1,7 +1,7 @@
 /**
- * When a check runs. The start times of a check are multiples of its interval plus an offset, which is a hash of node name and
- * check id: this spreads the runs of many checks evenly, and a restart does not move them. Only the first run comes earlier,
- * so that a new check has a status soon.
+ * When a check runs. The start times of a check are multiples of its interval plus an offset, which is a hash
+ * of node name and check id: this spreads the runs of many checks evenly, and a restart does not move them.
+ * Only the first run comes earlier, so that a new check has a status soon.
  */
 import { assert } from '../proto/assert.ts';
 import { fnvMix, hashText } from '../proto/encoding/hash.ts';
@@ -10,20 +10,20 @@ import { parseCron } from '../proto/text/cron.ts';
 import type { CheckState, Now } from './status-machine.ts';
 
 /**
- * Granularity of the offsets that spread the start times of checks over their interval. Checks with the same offset
- * start together, so that the process wakes up less often.
+ * Granularity of the offsets that spread the start times of checks over their interval. Checks with the same
+ * offset start together, so that the process wakes up less often.
  */
 const slotMs = 100;
 /** Default for the longest delay before a check's first run. */
 export const firstRunMsDefault = 2_000;
 /**
- * Number of failures in a row after which the interval of a critical check doubles: after 10 failures, again after 20,
- * and so on, up to `recoveryIntervalMaxMs`.
+ * Number of failures in a row after which the interval of a critical check doubles: after 10 failures, again
+ * after 20, and so on, up to `recoveryIntervalMaxMs`.
  */
 const failuresBeforeBackOff = 10;
 /**
- * Maximum number of scheduled runs of a cron check that `staleAtMs` looks ahead to find out when the check becomes
- * stale.
+ * Maximum number of scheduled runs of a cron check that `staleAtMs` looks ahead to find out when the check
+ * becomes stale.
  */
 const cronTimesMax = 100;
 
@@ -31,7 +31,9 @@ export interface CheckSchedule {
   readonly intervalMs: number;
   /** Shift of this check's start times within the interval: at least 0, and less than `intervalMs`. */
   readonly offsetMs: number;
-  /** Longest delay before the first run. If the interval is shorter, the first run starts within the interval. */
+  /**
+   * Longest delay before the first run. If the interval is shorter, the first run starts within the interval.
+   */
   readonly firstRunMs: number;
   readonly retryIntervalMs: number;
   readonly recoveryIntervalMs: number;
@@ -40,8 +42,8 @@ export interface CheckSchedule {
   readonly staleAfterIntervals: number;
   readonly timeoutMs: number;
   /**
-   * Returns the next time of the check's cron expression, in Unix milliseconds. The field is null for a check with an
-   * interval.
+   * Returns the next time of the check's cron expression, in Unix milliseconds. The field is null for a check
+   * with an interval.
    */
   readonly nextCronWallMs: ((afterWallMs: number) => number | null) | null;
 }
@@ -85,8 +87,8 @@ export function firstStartMs(schedule: CheckSchedule, now: Now): number {
 }
 
 /**
- * Returns when the next run starts, on the monotonic clock. Call it right after the end of the run that started at
- * `startedAtMs`.
+ * Returns when the next run starts, on the monotonic clock. Call it right after the end of the run that
+ * started at `startedAtMs`.
  */
 export function nextStartMs(
   schedule: CheckSchedule,

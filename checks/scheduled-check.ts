@@ -1,6 +1,6 @@
 /**
- * One check of the runner: its state, and the loop that runs it. TTL checks, and alias checks that follow checks on
- * this node, have no loop; their status is set with `setStatus`.
+ * One check of the runner: its state, and the loop that runs it. TTL checks, and alias checks that follow
+ * checks on this node, have no loop; their status is set with `setStatus`.
  */
 
 import type { CheckMemory } from '../proto/runtime/check-host.ts';
@@ -31,15 +31,16 @@ import { type SavedTtl, TtlDeadline } from './ttl-deadline.ts';
 import type { CheckResult } from './types/check-type.ts';
 
 /**
- * Longest time between two runs of a check with a pattern while one of its mounts, units or containers fails in its start
- * period. At boot, a network mount often appears a few seconds after the first run. With `interval: 1m`, the start period
- * could otherwise end before the second run, and the mount would be notified as missing.
+ * Longest time between two runs of a check with a pattern while one of its mounts, units or containers fails
+ * in its start period. At boot, a network mount often appears a few seconds after the first run. With
+ * `interval: 1m`, the start period could otherwise end before the second run, and the mount would be notified
+ * as missing.
  */
 const startingItemPauseMs = 10_000;
 
 /**
- * Number of bytes by which a result may exceed the output limit. Check types truncate the output of the checked program
- * to the limit, and may then add a sentence of their own.
+ * Number of bytes by which a result may exceed the output limit. Check types truncate the output of the
+ * checked program to the limit, and may then add a sentence of their own.
  */
 const sentenceBytesMax = 2_048;
 
@@ -85,8 +86,8 @@ export class ScheduledCheck {
   #stopped = false;
 
   /**
-   * `isExternal` means that the check is never run and its status is set with `setStatus`, as for a TTL check.
-   * `firstRunMs` is the longest delay before the first run.
+   * `isExternal` means that the check is never run and its status is set with `setStatus`, as for a TTL
+   * check. `firstRunMs` is the longest delay before the first run.
    */
   constructor(
     host: ScheduledCheckHost,
@@ -151,8 +152,8 @@ export class ScheduledCheck {
   }
 
   /**
-   * Runs the check now, or waits for the run that is already in progress. Resolves with null if the check cannot be run
-   * or was stopped.
+   * Runs the check now, or waits for the run that is already in progress. Resolves with null if the check
+   * cannot be run or was stopped.
    */
   async runNow(): Promise<CheckResult | null> {
     return this.#loop?.runNow() ?? null;
@@ -167,7 +168,8 @@ export class ScheduledCheck {
   /** See `correctSavedStatus` of the runner. */
   correctSavedStatus(status: ResultStatus, output: string): void {
     const state = this.#state;
-    // An alias of this host's checks is computed from these checks at the start, so its status is never outdated.
+    // An alias of this host's checks is computed from these checks at the start, so its status is never
+    // outdated.
     const isLocalAlias = this.definition.spec.type === 'alias' && this.#loop === null;
     if (state.status === status || isLocalAlias) return;
     if (this.#restored || state.resultWallMs === null) {
@@ -175,7 +177,8 @@ export class ScheduledCheck {
       // Only a report gives a TTL check such a status. The time of that report was not saved.
       if (status !== 'critical') this.#ttl?.recordReport(this.#startedAtMs);
     } else if (state.result === status) {
-      // With `failures_before_critical`, a new result can agree with `status` before that result changes the saved status.
+      // With `failures_before_critical`, a new result can agree with `status` before that result changes the
+      // saved status.
       this.setStatus(status, state.output, 'check');
     }
   }
@@ -199,8 +202,8 @@ export class ScheduledCheck {
   /** Applies the result of a run to the status, according to the thresholds of the definition. */
   recordRun(report: RunReport): void {
     const { status, output, isInconclusive } = report.result;
-    // Do not keep the results of all items, such as 300 units. They would reach the old generation of the heap after
-    // each run, and V8 rarely collects that generation in an idle process.
+    // Do not keep the results of all items, such as 300 units. They would reach the old generation of the
+    // heap after each run, and V8 rarely collects that generation in an idle process.
     this.#lastRun = report.result.items === undefined ? report : withoutItems(report);
     if (report.result.cannotCheck && this.#host.skipsOwnFailures) {
       this.#setState(markStale(this.#state, this.#now()), 'stale');
@@ -241,11 +244,13 @@ export class ScheduledCheck {
     this.#host.onChange({ definition: this.definition, from, to, output, cause, wallMs, ...restart });
   }
 
-  /** Sets the timer that marks the check as stale, or expires its TTL, when the newest result becomes too old. */
+  /**
+   * Sets the timer that marks the check as stale, or expires its TTL, when the newest result becomes too old.
+   */
   #scheduleExpiry(): void {
     const atMs = this.#expiresAtMs();
-    // Usually the next run starts before the result expires, so no expiry timer is needed. If that run has to wait for
-    // the concurrency limiter, `onWaiting` starts the timer.
+    // Usually the next run starts before the result expires, so no expiry timer is needed. If that run has to
+    // wait for the concurrency limiter, `onWaiting` starts the timer.
     const runsBefore = this.#schedule.nextCronWallMs === null && (this.#loop?.nextStartMs ?? atMs) < atMs;
     this.#startExpiryTimer(runsBefore ? Number.POSITIVE_INFINITY : atMs - this.#host.clock.nowMs());
   }
@@ -270,8 +275,8 @@ export class ScheduledCheck {
   #expiresAtMs(): number {
     if (this.#ttl !== null) return this.#ttl.expiresAtMs(this.#now());
     if (this.#loop === null || this.#state.status === 'stale') return Number.POSITIVE_INFINITY;
-    // After a restart, a restored result may already be too old. Give the first run time to finish before the check
-    // becomes stale.
+    // After a restart, a restored result may already be too old. Give the first run time to finish before the
+    // check becomes stale.
     const firstResultMs = this.#startedAtMs + this.#schedule.firstRunMs + this.definition.timeoutMs;
     return Math.max(firstResultMs, staleAtMs(this.#schedule, this.#state, this.#now()));
   }
@@ -302,7 +307,10 @@ function withoutItems({ result: { items: _items, ...result }, ...report }: RunRe
 
 const expired = 'TTL expired';
 
-/** Returns Consul's output for an expired TTL. It includes the previous output, but does not add the prefix twice. */
+/**
+ * Returns Consul's output for an expired TTL. It includes the previous output, but does not add the prefix
+ * twice.
+ */
 function expiredOutput(output: string): string {
   if (output === '' || output.startsWith(expired)) return output || expired;
   return `${expired} (last output before timeout follows): ${output}`;

@@ -1,4 +1,7 @@
-/** Lets all checks that start at the same time share one timer, so that the process wakes up only once for them. */
+/**
+ * Lets all checks that start at the same time share one timer, so that the process wakes up only once for
+ * them.
+ */
 import type { Clock, Timer } from '../proto/runtime/host.ts';
 
 interface Slot {
@@ -16,8 +19,8 @@ export class SharedTimers {
   }
 
   /**
-   * Calls `run` at `atMs` on the monotonic clock, always asynchronously. Do not schedule a function again while it is
-   * still pending.
+   * Calls `run` at `atMs` on the monotonic clock, always asynchronously. Do not schedule a function again
+   * while it is still pending.
    */
   at(atMs: number, run: () => void): Timer {
     const { timer, callbacks } = this.#slots.get(atMs) ?? this.#add(atMs);

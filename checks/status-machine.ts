@@ -12,7 +12,8 @@
  * all but pending ── no result for too long ──▶ stale
  * ```
  *
- * Failures are critical results in a row. Successes are other results in a row: a warning counts as a success, as in Consul.
+ * Failures are critical results in a row. Successes are other results in a row: a warning counts as a
+ * success, as in Consul.
  */
 import type { CheckStatus } from '../proto/schema/status.ts';
 
@@ -52,8 +53,8 @@ export interface CheckState {
   readonly resultAtMs: number | null;
   readonly resultWallMs: number | null;
   /**
-   * Time of the last status change, on both clocks. `changedAtMs` is adjusted after a restart, so that the agent's
-   * downtime does not count as time in this status.
+   * Time of the last status change, on both clocks. `changedAtMs` is adjusted after a restart, so that the
+   * agent's downtime does not count as time in this status.
    */
   readonly changedAtMs: number;
   readonly changedWallMs: number;
@@ -105,14 +106,17 @@ function nextStatus({ status, result, successes, failures }: CheckState, thresho
 }
 
 /**
- * Whether an inconclusive result, such as the first reading of a rate, may be applied. Such a result must not end a
- * failure. A pending check accepts the result, or its service would stay out of service discovery for a whole interval.
+ * Whether an inconclusive result, such as the first reading of a rate, may be applied. Such a result must not
+ * end a failure. A pending check accepts the result, or its service would stay out of service discovery for a
+ * whole interval.
  */
 export function acceptsInconclusive({ status, result }: CheckState): boolean {
   return status === 'pending' || (status === 'stale' ? result : status) === 'passing';
 }
 
-/** Keeps the newest result current after an inconclusive run. A check that still runs must not become stale. */
+/**
+ * Keeps the newest result current after an inconclusive run. A check that still runs must not become stale.
+ */
 export function renewResult(state: CheckState, now: Now): CheckState {
   if (state.resultAtMs === null || state.status === 'stale') return state;
   return { ...state, resultAtMs: now.nowMs, resultWallMs: now.wallMs };
@@ -125,8 +129,8 @@ export function markStale(state: CheckState, now: Now): CheckState {
 }
 
 /**
- * Replaces a saved status with a newer one that was known elsewhere. The next result counts at once. The time of the
- * newest result stays, so that the check becomes stale no later than it would have.
+ * Replaces a saved status with a newer one that was known elsewhere. The next result counts at once. The time
+ * of the newest result stays, so that the check becomes stale no later than it would have.
  */
 export function correctStatus(state: CheckState, status: ResultStatus, output: string, now: Now): CheckState {
   return withStatus({ ...state, result: null, successes: 0, failures: 0, output }, status, now);

@@ -1,17 +1,23 @@
 /**
- * Decides when a TTL check expires: one TTL after the last report, or after the registration if there was no report.
- * Neither a restart of the agent nor a new definition starts the TTL again.
+ * Decides when a TTL check expires: one TTL after the last report, or after the registration if there was no
+ * report. Neither a restart of the agent nor a new definition starts the TTL again.
  */
 import type { Now } from './status-machine.ts';
 
-/** Longest time that a program gets to report after a restart of the agent, because reports were refused meanwhile. */
+/**
+ * Longest time that a program gets to report after a restart of the agent, because reports were refused
+ * meanwhile.
+ */
 export const ttlGraceMsMax = 30_000;
 
 export interface SavedTtl {
   readonly savedWallMs: number;
   /** Age of the last report at `savedWallMs`. */
   readonly ageMs: number;
-  /** The rest of a grace time that has begun. Repeated restarts share one grace time, so that the check does expire. */
+  /**
+   * The rest of a grace time that has begun. Repeated restarts share one grace time, so that the check does
+   * expire.
+   */
   readonly graceLeftMs?: number;
   /** Whether the check kept running after this save. An agent that starts with such a state has crashed. */
   readonly keptRunning?: boolean;
@@ -21,7 +27,10 @@ export class TtlDeadline {
   readonly #ttlMs: number;
   /** Monotonic time of the last report, as if the agent had never stopped. */
   #reportedAtMs: number;
-  /** For how long the agent was stopped since the last report, and the difference between both clocks at its start. */
+  /**
+   * For how long the agent was stopped since the last report, and the difference between both clocks at its
+   * start.
+   */
   #stop = { lengthMs: 0, wallOffsetMs: 0 };
   #graceEndMs = Number.NEGATIVE_INFINITY;
 
@@ -52,21 +61,24 @@ export class TtlDeadline {
 
   #beginMs({ nowMs, wallMs }: Now): number {
     const { lengthMs, wallOffsetMs } = this.#stop;
-    // A host may boot with a clock that is ahead. When NTP sets that clock back, the stop was shorter than it seemed.
+    // A host may boot with a clock that is ahead. When NTP sets that clock back, the stop was shorter than it
+    // seemed.
     const setBackMs = Math.max(0, wallOffsetMs - (wallMs - nowMs));
     return this.#reportedAtMs - Math.max(0, lengthMs - setBackMs);
   }
 }
 
-/** Returns for how long a check cannot expire after it was restored from a state that is `sinceSaveMs` old. */
+/**
+ * Returns for how long a check cannot expire after it was restored from a state that is `sinceSaveMs` old.
+ */
 function graceMsOf(
   ttlMs: number,
   { ageMs, graceLeftMs, keptRunning }: SavedTtl,
   sinceSaveMs: number,
 ): number {
   const graceMs = Math.min(ttlMs, graceLeftMs ?? ttlGraceMsMax);
-  // A crash can lose the newest reports, so the saved deadline may be too early. The time of the crash is unknown, so a
-  // grace time that has begun runs on. Otherwise the check would never expire in a crash loop.
+  // A crash can lose the newest reports, so the saved deadline may be too early. The time of the crash is
+  // unknown, so a grace time that has begun runs on. Otherwise the check would never expire in a crash loop.
   if (keptRunning) return graceLeftMs === undefined ? graceMs : graceMs - sinceSaveMs;
   const leftAtStopMs = ttlMs - ageMs;
   // Shortly before the deadline, the program gets back only the time in which it could not report.

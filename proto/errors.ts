@@ -3,7 +3,9 @@
 const errors = {
   NO_LEADER: { status: 500, text: 'No cluster leader' },
   NO_SERVERS: { status: 500, text: 'No known Consul servers' },
-  /** This server is not the leader. `forwardToLeader` catches this error and sends the request to the leader. */
+  /**
+   * This server is not the leader. `forwardToLeader` catches this error and sends the request to the leader.
+   */
   NOT_LEADER: { status: 500, text: 'node is not the leader' },
   /** The write may or may not have been applied. Retry with the same idempotency key. */
   OUTCOME_UNKNOWN: { status: 500, text: 'leadership lost while committing log' },
@@ -15,7 +17,10 @@ const errors = {
   BUSY: { status: 503, text: 'too many requests are waiting' },
   /** A read was rejected because it waited too long for CPU time or memory. Writes are not affected. */
   TOO_MANY_READS: { status: 429, text: 'too many large reads are waiting: try again later' },
-  /** A write exceeded a rate limit and was not applied. `data.retryAfterMs` says when the next write can succeed. */
+  /**
+   * A write exceeded a rate limit and was not applied. `data.retryAfterMs` says when the next write can
+   * succeed.
+   */
   RATE_LIMITED: { status: 429, text: 'too many writes for this node, token or cron job' },
   NODE_FULL: { status: 507, text: 'the node has reached its limit for services and checks' },
   BAD_REQUEST: { status: 400, text: 'Bad request' },
@@ -65,7 +70,9 @@ export class ExpectedError extends Error {
   readonly code: ErrorCode;
   /** Status of the HTTP response. */
   readonly status: number;
-  /** Extra data that depends on the code. For example, NOT_LEADER carries the address of the leader, if known. */
+  /**
+   * Extra data that depends on the code. For example, NOT_LEADER carries the address of the leader, if known.
+   */
   readonly data: unknown;
 
   constructor(

@@ -4,8 +4,8 @@
 export const programVersion = '1.2.0-rc.1';
 
 /**
- * The Consul version that rollcall reports, and whose API and gossip it implements. Tools check this version: for
- * example, Nomad places jobs with a service only on nodes with at least 1.8.0.
+ * The Consul version that rollcall reports, and whose API and gossip it implements. Tools check this version:
+ * for example, Nomad places jobs with a service only on nodes with at least 1.8.0.
  */
 export const consulVersion = '1.8.7';
 
@@ -13,15 +13,17 @@ export const consulVersion = '1.8.7';
 export const consulRevision = `rollcall-${programVersion}`;
 
 /**
- * The highest command level that this program supports. The level is a version number for what the servers store: a
- * release that adds a Raft command, or a key of the definitions of `rollcall apply`, raises `supported` by one and gives
- * the new command or key that level. The cluster has a level too, and refuses everything above it. The cluster's level
- * rises when an upgrade is finalized, so until then servers can go back to the previous release. See
- * docs/internals/formats.md.
+ * The highest command level that this program supports. The level is a version number for what the servers
+ * store: a release that adds a Raft command, or a key of the definitions of `rollcall apply`, raises
+ * `supported` by one and gives the new command or key that level. The cluster has a level too, and refuses
+ * everything above it. The cluster's level rises when an upgrade is finalized, so until then servers can go
+ * back to the previous release. See docs/internals/formats.md.
  */
 export const commandLevels: { readonly supported: number } = { supported: 2 };
 
-/** Compares two versions for sorting, oldest first. A prerelease such as `1.0.0-rc.2` is older than `1.0.0`. */
+/**
+ * Compares two versions for sorting, oldest first. A prerelease such as `1.0.0-rc.2` is older than `1.0.0`.
+ */
 export function compareVersions(a: string, b: string): number {
   const compare = (x: string, y: string) => x.localeCompare(y, 'en', { numeric: true });
   return (
@@ -31,7 +33,9 @@ export function compareVersions(a: string, b: string): number {
   );
 }
 
-/** What to do with a data directory, snapshot or backup that has the format of a build before release 1.0.0. */
+/**
+ * What to do with a data directory, snapshot or backup that has the format of a build before release 1.0.0.
+ */
 export const earlyFormatAdvice =
   'an early development version wrote it, and only that version can read it. To keep your definitions and keys, run that version with this data, and save them with `rollcall export > definitions.yaml` and `rollcall kv export > keys.json`. Then set up a new cluster with empty data directories, and run `rollcall apply definitions.yaml` and `rollcall kv import @keys.json`';
 

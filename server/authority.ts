@@ -17,8 +17,8 @@ export interface Authority {
   /** The enrollment data that `rollcall init` prepared for the first server. Null on all other servers. */
   readonly initial: InitialEnrollment | null;
   /**
-   * Issues a certificate for a node and returns it in PEM format. `publicKey` is the SubjectPublicKeyInfo of a P-256
-   * key, in base64.
+   * Issues a certificate for a node and returns it in PEM format. `publicKey` is the SubjectPublicKeyInfo of
+   * a P-256 key, in base64.
    */
   issue(subject: Pick<EnrolledNode, 'node' | 'role' | 'publicKey' | 'services' | 'site'>): Promise<string>;
 }
@@ -28,20 +28,24 @@ export function makeAccessorIds(random: Random): EnrolledNode['accessorIds'] {
 }
 
 /**
- * Throws NO_LEADER until the first leader has written the initial enrollment data. That takes only a moment after the
- * first election, and the error makes the caller retry.
+ * Throws NO_LEADER until the first leader has written the initial enrollment data. That takes only a moment
+ * after the first election, and the error makes the caller retry.
  */
 export function requireInitialized(state: Readonly<EnrollmentState>): void {
   if (state.caFingerprint === '') throw new ExpectedError('NO_LEADER', 'the first server is still starting');
 }
 
 /**
- * For how long after its expiry the certificate of a remote agent is accepted, so that a host that was off for months can renew it. The
- * expiry protects little there, because the remote port accepts only enrolled keys, and a new certificate has the same key.
+ * For how long after its expiry the certificate of a remote agent is accepted, so that a host that was off
+ * for months can renew it. The expiry protects little there, because the remote port accepts only enrolled
+ * keys, and a new certificate has the same key.
  */
 const expiredMsMax = 366 * 24 * 3_600_000;
 
-/** Whether our CA has issued the certificate to a remote agent, and the certificate has not expired more than a year ago. */
+/**
+ * Whether our CA has issued the certificate to a remote agent, and the certificate has not expired more than
+ * a year ago.
+ */
 export function isRemoteCertificate(
   { remote, validUntilWallMs }: PeerCertificate,
   nowWallMs: number,
@@ -52,9 +56,10 @@ export function isRemoteCertificate(
 }
 
 /**
- * Throws a `HandshakeError` if the certificate is not for this port, belongs to a removed node or to a node other than `node`, or states
- * another role or site than the host has now. `state` is null while this server is in no cluster. `remotePort` is given for a connection
- * to the remote port. Its `isBehind` says that this server may not have applied the newest enrollments.
+ * Throws a `HandshakeError` if the certificate is not for this port, belongs to a removed node or to a node
+ * other than `node`, or states another role or site than the host has now. `state` is null while this server
+ * is in no cluster. `remotePort` is given for a connection to the remote port. Its `isBehind` says that this
+ * server may not have applied the newest enrollments.
  */
 export function checkCertificate(
   state: Readonly<EnrollmentState> | null,
@@ -79,7 +84,8 @@ export function checkCertificate(
     throw refused(
       `${JSON.stringify(node)} showed the certificate of ${enrolledAs}: each host needs its own \`rollcall enroll\``,
     );
-  // A server that lags behind must accept servers and client agents whose enrollment it has not seen. A remote agent can wait.
+  // A server that lags behind must accept servers and client agents whose enrollment it has not seen. A
+  // remote agent can wait.
   const row = state?.enrolledNodes.get(node);
   const site = row?.publicKey === publicKey && row.role === 'remote' ? (row.site ?? '') : undefined;
   if (site === remote?.site) return;

@@ -43,12 +43,13 @@ export interface ServerTransport {
   /** Starts to listen. Resolves with the address. */
   start(): Promise<Endpoint>;
   /**
-   * Returns the connections of agents that claim this node ID, newest first. This includes the agent in this process.
+   * Returns the connections of agents that claim this node ID, newest first. This includes the agent in this
+   * process.
    */
   agents(nodeId: string): readonly AgentConnection[];
   /**
-   * Returns how many connections and streams are in use on the RPC port, with their limits. A transport that does not
-   * listen on a port does not have this method.
+   * Returns how many connections and streams are in use on the RPC port, with their limits. A transport that
+   * does not listen on a port does not have this method.
    */
   usages?(): ServerUsages;
   /** Called when this server has joined a cluster. */
@@ -60,8 +61,8 @@ export interface ServerTransport {
 export interface TransportHost extends Pick<HandshakeHost, 'summary' | 'onServerHello'> {
   readonly handlers: RpcHandlers;
   /**
-   * Returns this server's identity for the handshake. It is called for each connection, because the cluster ID can
-   * change.
+   * Returns this server's identity for the handshake. It is called for each connection, because the cluster
+   * ID can change.
    */
   identity(): RpcPeer;
   /** Called when the connection of an agent or a server has closed. */
@@ -76,7 +77,10 @@ export interface ServerFolder {
   update(change: Record<string, unknown>): Promise<void>;
 }
 
-/** Returns a part of the server that exists only once the server is in a cluster. Throws NO_LEADER while the part is null. */
+/**
+ * Returns a part of the server that exists only once the server is in a cluster. Throws NO_LEADER while the
+ * part is null.
+ */
 export function requireCluster<Part>(part: Part | null): Part {
   if (part !== null) return part;
   throw new ExpectedError('NO_LEADER', 'this server is still waiting for the other servers');

@@ -61,8 +61,8 @@ export interface ServerConfig extends LeaderTasksLimits {
   readonly advertise?: Endpoint;
   readonly consensus?: Partial<ConsensusLimits>;
   /**
-   * The command level (version of the set of Raft commands) that this server announces to the others. Default: the
-   * highest that it supports.
+   * The command level (version of the set of Raft commands) that this server announces to the others.
+   * Default: the highest that it supports.
    */
   readonly commandLevel?: number;
   /** The URL at which remote agents reach this server (`remote.advertise_url`). Default: none. */
@@ -70,8 +70,8 @@ export interface ServerConfig extends LeaderTasksLimits {
   /** How long a request waits for a leader, in milliseconds. Default 7,000. */
   readonly holdMs?: number;
   /**
-   * For how long the only voter waits after a restart before it elects itself, in milliseconds. If its disk is from a time
-   * when it was alone, the other servers connect in this time, and it catches up. Default 0.
+   * For how long the only voter waits after a restart before it elects itself, in milliseconds. If its disk
+   * is from a time when it was alone, the other servers connect in this time, and it catches up. Default 0.
    */
   readonly singleVoterWaitMs?: number;
 }
@@ -86,8 +86,8 @@ export interface ServerPorts {
   readonly random: Random;
   readonly gossip: GossipView;
   /**
-   * Whether the agent's first attempt to join the gossip pool has finished. Default: always true, as if there were
-   * nobody to join.
+   * Whether the agent's first attempt to join the gossip pool has finished. Default: always true, as if there
+   * were nobody to join.
    */
   readonly hasTriedToJoin?: () => boolean;
   /**
@@ -111,15 +111,18 @@ export interface ServerPorts {
   defer(run: () => void): void;
   /** Called when the server cannot continue: the agent should log the error and stop. */
   onHalt(error: Error): void;
-  /** Called with the RPC address of an enrolled server of this cluster that begins a handshake with this server. */
+  /**
+   * Called with the RPC address of an enrolled server of this cluster that begins a handshake with this
+   * server.
+   */
   onServerSeen?(address: string): void;
   /** Called after each applied Raft entry. Metrics and tests use it. */
   onApplied?(entry: Entry, applied: Applied, fsm: Fsm): void;
 }
 
 /**
- * How long a server that has left the cluster is kept from being added again. It should stop within this time. If it is
- * still running afterwards, it rejoins.
+ * How long a server that has left the cluster is kept from being added again. It should stop within this
+ * time. If it is still running afterwards, it rejoins.
  */
 const leaveMs = 60_000;
 
@@ -162,7 +165,8 @@ export class Server {
   #guard: HistoryGuard | null = null;
   #isOutdated = false;
   /**
-   * True after applying a Raft entry has thrown. The state may then be half changed, so new requests must not read it.
+   * True after applying a Raft entry has thrown. The state may then be half changed, so new requests must not
+   * read it.
    */
   #hasFailedEntry = false;
   #leftMs = Number.NEGATIVE_INFINITY;
@@ -309,8 +313,8 @@ export class Server {
   }
 
   /**
-   * Starts the server. Rejects if the port is in use, or if the data directory is unwritable, damaged or belongs to
-   * another cluster.
+   * Starts the server. Rejects if the port is in use, or if the data directory is unwritable, damaged or
+   * belongs to another cluster.
    */
   async start(): Promise<void> {
     if (isRecovering(this.#ports.folder)) {
@@ -332,9 +336,9 @@ export class Server {
   }
 
   /**
-   * Whether this server is reading its snapshot and its logs, or is applying the committed entries of its own log again. That can take a
-   * minute in a large cluster, and needs no leader. It ends early when a leader counts the silence of remote hosts, because a host may
-   * have no way to another server.
+   * Whether this server is reading its snapshot and its logs, or is applying the committed entries of its own
+   * log again. That can take a minute in a large cluster, and needs no leader. It ends early when a leader
+   * counts the silence of remote hosts, because a host may have no way to another server.
    */
   get isLoading(): boolean {
     const isReplaying = this.#consensus !== null && this.#consensus.fsm.state.index < this.#storedCommit;
@@ -354,8 +358,8 @@ export class Server {
   }
 
   /**
-   * Sends the notification that the quorum is lost, if this server reaches no other voter. Called when the agent exits
-   * because of an error, after the agent has announced its exit by gossip.
+   * Sends the notification that the quorum is lost, if this server reaches no other voter. Called when the
+   * agent exits because of an error, after the agent has announced its exit by gossip.
    */
   async reportExit(): Promise<void> {
     // An outdated server cannot know whether the real cluster has a quorum.
@@ -419,9 +423,9 @@ export class Server {
   }
 
   /**
-   * Saves the cluster's command level in `meta.json` after it has risen, so that an older version refuses this data
-   * directory before it changes anything. If the server crashes before that, the older version stops when it finds the
-   * level in the Raft log or in a snapshot.
+   * Saves the cluster's command level in `meta.json` after it has risen, so that an older version refuses
+   * this data directory before it changes anything. If the server crashes before that, the older version
+   * stops when it finds the level in the Raft log or in a snapshot.
    */
   #noteLevel(level: number): void {
     if (level <= this.#notedLevel) return;
@@ -485,8 +489,8 @@ export class Server {
           this.#noteLevel(fsm.state.level);
           this.notifyRules.update();
           this.#guard?.noteProgress();
-          // Notify the leader's tasks of the restore later, because they may propose commands, and this callback runs
-          // while Raft is applying an entry.
+          // Notify the leader's tasks of the restore later, because they may propose commands, and this
+          // callback runs while Raft is applying an entry.
           if (applied.result?.kind === 'restore.finish') defer(() => this.#leaderTasks?.onRestored());
           this.#ports.onApplied?.(entry, applied, fsm);
         },
@@ -498,8 +502,8 @@ export class Server {
     await this.notifyRules.open(identity.clusterId, () => consensus.fsm.state);
     const guard = this.#makeGuard(consensus, rpc, isNew ? 0 : (config.singleVoterWaitMs ?? 0));
     this.#guard = guard;
-    // Start monitoring the quorum before confirming the node ID. After a power cut, a server that comes back alone
-    // waits in `#confirmId` for the other servers, and must still report that there is no quorum.
+    // Start monitoring the quorum before confirming the node ID. After a power cut, a server that comes back
+    // alone waits in `#confirmId` for the other servers, and must still report that there is no quorum.
     const monitor = this.#startMonitor(consensus, rpc);
     await this.#confirmId(consensus);
     this.#consensus = consensus;
@@ -569,8 +573,8 @@ export class Server {
   }
 
   /**
-   * Stops a server whose disk is outdated. The reason is saved, so that the server does not accept writes again after the
-   * next boot.
+   * Stops a server whose disk is outdated. The reason is saved, so that the server does not accept writes
+   * again after the next boot.
    */
   #stopOutdated(consensus: Consensus, error: ExpectedError, reported: Promise<unknown>): void {
     if (this.#isOutdated || this.#stopping.signal.aborted) return;
@@ -605,8 +609,8 @@ export class Server {
   }
 
   /**
-   * Waits until it is confirmed that no other running server has this server's node ID. The data directory may be a
-   * copy of another server's, so this server must not vote or respond before that.
+   * Waits until it is confirmed that no other running server has this server's node ID. The data directory
+   * may be a copy of another server's, so this server must not vote or respond before that.
    */
   async #confirmId(consensus: Consensus): Promise<void> {
     const { voters } = consensus.raftNode.status().membership;
@@ -631,8 +635,8 @@ export class Server {
   }
 
   /**
-   * Deletes the damaged Raft log and joins as a new server. The cluster must already have removed this server from the
-   * Raft configuration.
+   * Deletes the damaged Raft log and joins as a new server. The cluster must already have removed this server
+   * from the Raft configuration.
    */
   async #replaceDamagedLog(identity: ClusterIdentity): Promise<void> {
     const consensus = this.#consensus;
@@ -699,8 +703,8 @@ export class Server {
   }
 
   /**
-   * Logs and notifies that a Raft entry could not be applied. This must happen before the process ends, because the
-   * other servers will probably stop at the same entry.
+   * Logs and notifies that a Raft entry could not be applied. This must happen before the process ends,
+   * because the other servers will probably stop at the same entry.
    */
   async #report(failure: EntryFailure): Promise<void> {
     const { logger, folder } = this.#ports;

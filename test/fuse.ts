@@ -19,7 +19,10 @@ export interface FuseMount {
   remove(): Promise<void>;
 }
 
-/** Shows the folder `source` at `path`. Both are created if they are missing. The kernel caches facts about the files for `cacheSeconds`. */
+/**
+ * Shows the folder `source` at `path`. Both are created if they are missing. The kernel caches facts about
+ * the files for `cacheSeconds`.
+ */
 export async function mountFuse(source: string, path: string, cacheSeconds = 0): Promise<FuseMount> {
   for (const folder of [source, path]) mkdirSync(folder, { recursive: true });
   const server = spawn(

@@ -82,7 +82,8 @@ test.each(Object.entries(orders))(
 );
 
 test('imports between the folders of server/state/fsm/ run in one direction', () => {
-  // Problems and uptime only read the catalog. They come before the commands that change it, and so cannot call these commands.
+  // Problems and uptime only read the catalog. They come before the commands that change it, and so cannot
+  // call these commands.
   const order = [
     'acl',
     'silences',
@@ -105,7 +106,8 @@ test('imports between the folders of server/state/fsm/ run in one direction', ()
   expect(upward.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
 });
 
-// The build of the web page replaces everything in dist/agent/ui, so compiled modules there would be missing at run time.
+// The build of the web page replaces everything in dist/agent/ui, so compiled modules there would be missing
+// at run time.
 test('only the web page imports from agent/ui', () => {
   const wrong = imports.filter(({ from, to }) => to.startsWith('agent/ui/') && !from.startsWith('agent/ui/'));
   expect(wrong.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);

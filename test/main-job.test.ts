@@ -1,4 +1,7 @@
-/** What rollcall exists for, with real processes: three servers, an agent with checks from YAML, and a subscriber. */
+/**
+ * What rollcall exists for, with real processes: three servers, an agent with checks from YAML, and a
+ * subscriber.
+ */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

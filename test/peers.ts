@@ -1,6 +1,6 @@
 /**
- * Programs such as Serf that some tests need. A test is skipped with a log line when its program is missing. CI installs all of them and
- * sets ROLLCALL_REQUIRE_PEERS, so that a missing program is a failure.
+ * Programs such as Serf that some tests need. A test is skipped with a log line when its program is missing.
+ * CI installs all of them and sets ROLLCALL_REQUIRE_PEERS, so that a missing program is a failure.
  */
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
@@ -12,8 +12,9 @@ const systemFolders = ['/usr/sbin', '/sbin', '/usr/lib/nagios/plugins'];
 /**
  * The value of LD_PRELOAD that loads the library of Debian's `faketime`. The dynamic linker replaces `$LIB`.
  *
- * Tests do not run the `faketime` command. It would stay between the test and the agent, which then survives SIGKILL. It also refuses to
- * start if a killed process with the same process ID has left its semaphore in /dev/shm, which the library tolerates.
+ * Tests do not run the `faketime` command. It would stay between the test and the agent, which then survives
+ * SIGKILL. It also refuses to start if a killed process with the same process ID has left its semaphore in
+ * /dev/shm, which the library tolerates.
  */
 export const libfaketime = '/usr/$LIB/faketime/libfaketimeMT.so.1';
 

@@ -1,6 +1,7 @@
 /**
- * Free ports for processes that a test starts. They are below the ephemeral range of the kernel, so that no outgoing connection takes
- * one before the process starts. Each worker of the test runner has its own range, so that parallel tests do not get the same port.
+ * Free ports for processes that a test starts. They are below the ephemeral range of the kernel, so that no
+ * outgoing connection takes one before the process starts. Each worker of the test runner has its own range,
+ * so that parallel tests do not get the same port.
  */
 import { createSocket } from 'node:dgram';
 import { createServer } from 'node:net';

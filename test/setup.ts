@@ -2,7 +2,8 @@
 import { afterAll, expect } from 'vitest';
 import { runningAgents } from './agent/running-agents.ts';
 
-// An agent that keeps running uses the time budget of `proto/runtime/slices/scheduler.ts`, which stalls the simulations of later files.
+// An agent that keeps running uses the time budget of `proto/runtime/slices/scheduler.ts`, which stalls the
+// simulations of later files.
 afterAll(() => {
   const { size } = runningAgents;
   runningAgents.clear();

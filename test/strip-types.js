@@ -1,6 +1,7 @@
 /**
- * Lets Node.js 20 import TypeScript, as later versions do by themselves: `node --import ./test/strip-types.js FILE.ts`.
- * Types are replaced with spaces, so lines and columns in stack traces are those of the source.
+ * Lets Node.js 20 import TypeScript, as later versions do by themselves:
+ * `node --import ./test/strip-types.js FILE.ts`. Types are replaced with spaces, so lines and columns in
+ * stack traces are those of the source.
  */
 import { readFileSync } from 'node:fs';
 import { register } from 'node:module';

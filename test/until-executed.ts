@@ -3,7 +3,10 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { vi } from 'vitest';
 
-/** Resolves when `/proc` has the arguments and the environment of a new process. At the `spawn` event, they can still be empty. */
+/**
+ * Resolves when `/proc` has the arguments and the environment of a new process. At the `spawn` event, they
+ * can still be empty.
+ */
 export async function untilExecuted(child: ChildProcess): Promise<void> {
   await once(child, 'spawn');
   // The kernel sets `startcode`, field 26 in proc_pid_stat(5), after both.

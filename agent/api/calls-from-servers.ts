@@ -11,7 +11,10 @@ import type { RunHistory } from '../link/servers/run-history.ts';
 import type { LocalServices } from '../local/local-services.ts';
 import { runCheck, setMaintenance } from '../local/operator-actions.ts';
 
-/** The size limit for all outputs and their ids in one response. For the checks that are left out, the server uses the output in the catalog. */
+/**
+ * The size limit for all outputs and their ids in one response. For the checks that are left out, the server
+ * uses the output in the catalog.
+ */
 const outputBytesMax = 1_048_576;
 
 interface CallbackPorts {

@@ -48,8 +48,8 @@ export const connectionGroup = 'Connection options:';
 
 /** Adds the connection options: `--http-addr`, and those for ACL tokens and HTTPS. */
 export function withConnection(command: Command): Command {
-  // Do not use commander's `.env()` for ROLLCALL_HTTP_ADDR: it reads `process.env`, which would make tests depend on
-  // the real environment. `apiOf` reads the variable instead.
+  // Do not use commander's `.env()` for ROLLCALL_HTTP_ADDR: it reads `process.env`, which would make tests
+  // depend on the real environment. `apiOf` reads the variable instead.
   return command
     .optionsGroup(connectionGroup)
     .option(
@@ -73,9 +73,9 @@ export function variable({ env }: Io, name: string): string {
 }
 
 /**
- * Creates the HTTP client for a command. If neither the options nor the environment give an ACL token, the client uses
- * a token file that enrollment has left on this host, provided that the user may read it. `localToken` selects which of
- * those files.
+ * Creates the HTTP client for a command. If neither the options nor the environment give an ACL token, the
+ * client uses a token file that enrollment has left on this host, provided that the user may read it.
+ * `localToken` selects which of those files.
  */
 export function apiOf(options: AgentOptions, io: Io, localToken: LocalToken = 'admin'): Api {
   const address = options.httpAddr ?? (variable(io, 'HTTP_ADDR') || defaultHttpAddress);
@@ -91,8 +91,8 @@ export function apiOf(options: AgentOptions, io: Io, localToken: LocalToken = 'a
 }
 
 /**
- * Returns the settings for HTTPS from the options or the environment. Throws `Exit` if such an option is given although
- * `url` has no TLS. The message calls the URL `urlName`.
+ * Returns the settings for HTTPS from the options or the environment. Throws `Exit` if such an option is
+ * given although `url` has no TLS. The message calls the URL `urlName`.
  */
 export function tlsOf(options: AgentOptions, io: Io, url: string, urlName: string) {
   const tlsOption = options.caFile || options.clientCert || options.clientKey || options.tlsServerName;

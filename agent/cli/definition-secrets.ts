@@ -1,11 +1,17 @@
-/** Finds and hides the secrets that are written out in fleet checks and targets, because output often ends up in Git or in a CI log. */
+/**
+ * Finds and hides the secrets that are written out in fleet checks and targets, because output often ends up
+ * in Git or in a CI log.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '../../proto/encoding/type-guards.ts';
 import { redactor } from '../../proto/text/redact.ts';
 import { credentialsIn, credentialsInArgs, credentialsInBody } from '../../proto/text/secrets.ts';
 import type { ApiApplyResult } from '../api/http/fleet/apply-schemas.ts';
 
-/** Stands for a reference. It is what `redactor` puts in place of the password of a URL, so hiding does not change it. */
+/**
+ * Stands for a reference. It is what `redactor` puts in place of the password of a URL, so hiding does not
+ * change it.
+ */
 const masked = '***';
 
 /** Whether a definition has a secret that does not come from `${file:…}` or `${env:…}`. */
@@ -22,7 +28,10 @@ function secretHider(definitions: unknown): (value: unknown) => unknown {
   return (value) => mapTexts(value, (text) => (secrets.includes(text) ? '(hidden)' : redact(text)));
 }
 
-/** Returns the function that hides the secrets of one change. The servers have already hidden those of `notify`. */
+/**
+ * Returns the function that hides the secrets of one change. The servers have already hidden those of
+ * `notify`.
+ */
 export function changeHider({ Kind, Before, After }: ApiApplyResult['Changes'][number]) {
   return Kind === 'receivers' || Kind === 'notify' ? (value: unknown) => value : secretHider([Before, After]);
 }

@@ -8,8 +8,9 @@ const pathPlaceholder = /[<[](file|path|folder|directory)\b/;
 const optionsForPipes = ['--token-file', '--identity'];
 
 /**
- * Makes a command and its subcommands refuse `-` as a path, so that none uses a file with that name. An argument that gives `-` a
- * meaning says so in its help, after a semicolon: "new file; - writes to standard output".
+ * Makes a command and its subcommands refuse `-` as a path, so that none uses a file with that name. An
+ * argument that gives `-` a meaning says so in its help, after a semicolon: "new file; - writes to standard
+ * output".
  */
 export function refuseDashAsPath(command: Command): Command {
   const refuses = (usage: string, help: string) => pathPlaceholder.test(usage) && !help.includes('; - ');
@@ -32,7 +33,10 @@ export function refuseDashAsPath(command: Command): Command {
   });
 }
 
-/** Throws `Exit` unless a new file may be renamed to this path. As root, the rename would replace /dev/null or the link /dev/stdout. */
+/**
+ * Throws `Exit` unless a new file may be renamed to this path. As root, the rename would replace /dev/null or
+ * the link /dev/stdout.
+ */
 export async function requireReplaceable(path: string): Promise<void> {
   if ((await lstat(path).catch(() => null))?.isFile() === false)
     throw new Exit(exitUsage, `${path} is a folder, a link or a device: name a regular file`);

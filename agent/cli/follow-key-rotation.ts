@@ -11,7 +11,10 @@ const steps: Readonly<Record<string, string>> = {
   remove: 'Removing the old keys …',
 };
 
-/** Prints each step, and each reason for a delay, once. Resolves when the rotation has ended or was interrupted. */
+/**
+ * Prints each step, and each reason for a delay, once. Resolves when the rotation has ended or was
+ * interrupted.
+ */
 export async function followRotation(
   read: () => Promise<Rotation>,
   print: (line: string) => Promise<void>,

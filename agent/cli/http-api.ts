@@ -25,8 +25,8 @@ export const defaultHttpAddress = 'http://127.0.0.1:8500';
 const defaultPort = 8500;
 const defaultTlsPort = 8501;
 /**
- * How long a command waits for a response. It must exceed the 7 s or so that a server may hold a request while there is
- * no leader.
+ * How long a command waits for a response. It must exceed the 7 s or so that a server may hold a request
+ * while there is no leader.
  */
 const responseTimeoutMs = 30_000;
 
@@ -55,8 +55,8 @@ export interface ApiOptions {
   /** Secret of an ACL token. */
   readonly token?: string;
   /**
-   * If set, a request is sent only after the program at the address has proved that it is this host's agent. By default
-   * requests go to whatever listens at the address.
+   * If set, a request is sent only after the program at the address has proved that it is this host's agent.
+   * By default requests go to whatever listens at the address.
    */
   readonly ownAgent?: OwnAgent | undefined;
   readonly tls?: TlsSettings;
@@ -65,7 +65,10 @@ export interface ApiOptions {
   readonly progress?: Io['progress'];
 }
 
-/** `open` opens one connection, with TLS if the address asks for it. `send` keeps such connections for later requests. */
+/**
+ * `open` opens one connection, with TLS if the address asks for it. `send` keeps such connections for later
+ * requests.
+ */
 interface Connections {
   open(): Promise<Socket>;
   send(url: URL, request: HttpRequest): Promise<HttpResponse>;
@@ -96,23 +99,23 @@ export class Api {
   }
 
   /**
-   * Whether any response so far has reported that ACLs hid some rows. The agent never reports that to the anonymous
-   * token.
+   * Whether any response so far has reported that ACLs hid some rows. The agent never reports that to the
+   * anonymous token.
    */
   get wasFiltered(): boolean {
     return this.#wasFiltered;
   }
 
   /**
-   * Sends one request, and returns the response whatever its status is. Rejects with an error for `unreachable`, or with `Exit`
-   * for wrong TLS files.
+   * Sends one request, and returns the response whatever its status is. Rejects with an error for
+   * `unreachable`, or with `Exit` for wrong TLS files.
    */
   async send(url: string, request: HttpRequest): Promise<HttpResponse> {
     this.#connections ??= this.#prepareConnections();
     const { open, send } = await this.#connections;
     if (this.#ownAgent === undefined) return send(new URL(url), request);
-    // Use a new connection for each request, so that the request's AbortSignal can also end the wait for the agent's
-    // proof of identity.
+    // Use a new connection for each request, so that the request's AbortSignal can also end the wait for the
+    // agent's proof of identity.
     const socket = await open();
     try {
       await requireProof(socket, this.#ownAgent, request.signal, responseTimeoutMs);
@@ -134,13 +137,19 @@ export class Api {
     return { open, send: isTls ? takingTurns(send) : send };
   }
 
-  /** Sends later requests on the connections of `other`, which must have the same address and TLS settings. Returns this client. */
+  /**
+   * Sends later requests on the connections of `other`, which must have the same address and TLS settings.
+   * Returns this client.
+   */
   onConnectionsOf(other: Api): this {
     if (this.#ownAgent === undefined && other.#ownAgent === undefined) this.#connections = other.#connections;
     return this;
   }
 
-  /** Returns a client for the same agent and connections that shows no progress line. `signal` cancels its requests. */
+  /**
+   * Returns a client for the same agent and connections that shows no progress line. `signal` cancels its
+   * requests.
+   */
   inBackground(signal = this.#signal): Api {
     const api = new Api(this.base, {
       token: this.headers['X-Consul-Token'] ?? '',
@@ -157,8 +166,8 @@ export class Api {
   }
 
   /**
-   * Sends a PUT request and returns the response body. A streamed body may have any size. `timeoutMs` limits the time
-   * until the response starts, and 0 means no limit.
+   * Sends a PUT request and returns the response body. A streamed body may have any size. `timeoutMs` limits
+   * the time until the response starts, and 0 means no limit.
    */
   put(path: string, query: Query = {}, body: Body = '', timeoutMs = responseTimeoutMs): Promise<string> {
     return this.#requestText('PUT', path, query, body, timeoutMs);
@@ -253,8 +262,8 @@ export function pathSegment(text: string): string {
 }
 
 /**
- * Converts an agent's address to a URL with scheme, host, port and the path prefix of a proxy, if any. The URL of the web
- * page (`…/ui`) is accepted too.
+ * Converts an agent's address to a URL with scheme, host, port and the path prefix of a proxy, if any. The
+ * URL of the web page (`…/ui`) is accepted too.
  */
 export function baseUrl(address: string): string {
   const [, scheme = 'http', plain = ''] = /^(?:(https?):\/\/)?(.*?)(?:\/ui\b.*|\/*)$/i.exec(address) ?? [];
@@ -314,8 +323,8 @@ export function problemOf(error: unknown, isTls: boolean): ConnectionProblem {
       advice: 'check that the agent runs and that this is its HTTP port; a port with TLS needs https://',
     };
   }
-  // Look for the real error inside: a host name with several addresses gives a list of `errors`, and `fetch` gives a
-  // `cause`.
+  // Look for the real error inside: a host name with several addresses gives a list of `errors`, and `fetch`
+  // gives a `cause`.
   const inner = errors?.[0] ?? cause;
   if (reasons[code] === undefined && inner !== undefined) return problemOf(inner, isTls);
   return {

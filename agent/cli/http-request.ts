@@ -1,6 +1,6 @@
 /**
- * Connections and HTTP requests of the commands, with timeouts. It uses `node:http`, because loading undici and compiling its
- * WebAssembly parser takes longer than all other work of a short command.
+ * Connections and HTTP requests of the commands, with timeouts. It uses `node:http`, because loading undici
+ * and compiling its WebAssembly parser takes longer than all other work of a short command.
  */
 import type { Agent, ClientRequest, IncomingHttpHeaders } from 'node:http';
 import { connect, Socket } from 'node:net';
@@ -9,9 +9,15 @@ import type { ConnectionOptions } from 'node:tls';
 import { nodeHttp } from '../../proto/runtime/network/node-http.ts';
 
 const connectTimeoutMs = 10_000;
-/** How long a pool keeps an unused connection. An agent keeps it longer, so it does not close one that is about to be used. */
+/**
+ * How long a pool keeps an unused connection. An agent keeps it longer, so it does not close one that is
+ * about to be used.
+ */
 const unusedTimeoutMs = 30_000;
-/** How long a request waits for the connection of the request before it. A new TLS connection would not take much longer. */
+/**
+ * How long a request waits for the connection of the request before it. A new TLS connection would not take
+ * much longer.
+ */
 const turnMsMax = 30;
 const tcpKeepAliveMs = 60_000;
 
@@ -38,7 +44,10 @@ export function connectionError(code: string, message: string): Error {
   return Object.assign(new Error(message), { code });
 }
 
-/** Opens a connection, with TLS unless `tls` is null. Rejects with the error of Node.js, or with the code CONNECT_TIMEOUT. */
+/**
+ * Opens a connection, with TLS unless `tls` is null. Rejects with the error of Node.js, or with the code
+ * CONNECT_TIMEOUT.
+ */
 export function openConnection(host: string, port: number, tls: ConnectionOptions | null): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const socket: Socket =
@@ -56,7 +65,9 @@ export function openConnection(host: string, port: number, tls: ConnectionOption
   });
 }
 
-/** Returns a pool that gets its connections from `open`. Unused connections do not keep the process running. */
+/**
+ * Returns a pool that gets its connections from `open`. Unused connections do not keep the process running.
+ */
 export function connectionPool(open: () => Promise<Socket>): Agent {
   return Object.assign(new nodeHttp.Agent({ keepAlive: true, timeout: unusedTimeoutMs }), {
     createConnection(_options: unknown, done: (error: Error | null, socket?: Socket) => void) {
@@ -67,7 +78,10 @@ export function connectionPool(open: () => Promise<Socket>): Agent {
 
 type Send = (url: URL, request: HttpRequest) => Promise<HttpResponse>;
 
-/** Makes concurrent requests through a pool share a connection, as long as the responses are quick. That saves TLS handshakes. */
+/**
+ * Makes concurrent requests through a pool share a connection, as long as the responses are quick. That saves
+ * TLS handshakes.
+ */
 export function takingTurns(send: Send): Send {
   let lastEnded: Promise<unknown> = Promise.resolve();
   return (url, request) => {
@@ -84,8 +98,9 @@ export function takingTurns(send: Send): Send {
 }
 
 /**
- * Sends a request through a pool, or on one connection, which it closes afterwards. Resolves when the response starts, whatever
- * its status is. The promise or the body fails with the error of Node.js, or with the code RESPONSE_TIMEOUT or CONNECTION_LOST.
+ * Sends a request through a pool, or on one connection, which it closes afterwards. Resolves when the
+ * response starts, whatever its status is. The promise or the body fails with the error of Node.js, or with
+ * the code RESPONSE_TIMEOUT or CONNECTION_LOST.
  */
 export function sendRequest(via: Agent | Socket, url: URL, options: HttpRequest): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
@@ -99,7 +114,8 @@ export function sendRequest(via: Agent | Socket, url: URL, options: HttpRequest)
       request.destroy();
     };
     const onError = (error: NodeJS.ErrnoException) => {
-      // Node.js reports ECONNRESET also when the other side has closed the connection in order, but then without a system call.
+      // Node.js reports ECONNRESET also when the other side has closed the connection in order, but then
+      // without a system call.
       const isClosed = request.socket !== null && error.code === 'ECONNRESET' && error.syscall === undefined;
       fail(isClosed ? connectionError('CONNECTION_LOST', 'other side closed') : error);
     };
@@ -121,7 +137,8 @@ export function sendRequest(via: Agent | Socket, url: URL, options: HttpRequest)
       request.off('error', onError).on('error', (error) => response.complete || onError(error));
       response.on('error', onError).pipe(body);
       body.once('close', () => {
-        // The caller has stopped reading, or the agent has answered without waiting for the rest of an upload.
+        // The caller has stopped reading, or the agent has answered without waiting for the rest of an
+        // upload.
         if (!response.readableEnded || !request.writableFinished) request.destroy();
       });
       resolve({ statusCode: response.statusCode!, headers: response.headers, body });
@@ -147,7 +164,8 @@ function createRequest(
   const options = {
     method,
     path: url.pathname + url.search,
-    // Without keep-alive, an agent that refuses an upload would close the connection, and its response could be lost.
+    // Without keep-alive, an agent that refuses an upload would close the connection, and its response could
+    // be lost.
     headers: { Host: url.host, Connection: 'keep-alive', ...length, ...headers },
   };
   if (!(via instanceof Socket)) return nodeHttp.request({ ...options, agent: via });

@@ -19,12 +19,15 @@ const reader: PemReader = {
   bundle: (path) => reader.named(path).catch(() => ''),
 };
 
-/** Building a context is slow, and a command may create several clients, or new ones for each update of `--watch`. */
+/**
+ * Building a context is slow, and a command may create several clients, or new ones for each update of
+ * `--watch`.
+ */
 let latest: { readonly pems: Pems; readonly context: SecureContext } | undefined;
 
 /**
- * Returns the TLS options for connecting to `host`. Without a CA file, the authorities that this host trusts are used.
- * Throws `Exit` if a file cannot be read.
+ * Returns the TLS options for connecting to `host`. Without a CA file, the authorities that this host trusts
+ * are used. Throws `Exit` if a file cannot be read.
  */
 export async function tlsConnectOptions(tls: TlsSettings, host: string): Promise<ConnectionOptions> {
   const { createContext, readPems, verifyOptions } = await import('../../checks/host/network/tls-context.ts');
@@ -67,7 +70,8 @@ const problems: Readonly<Record<string, ConnectionProblem>> = {
   },
   ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED: closed,
   ERR_SSL_TLSV1_ALERT_UNKNOWN_CA: closed,
-  // Node.js can also reject a client certificate by closing the connection after the handshake, without a TLS alert.
+  // Node.js can also reject a client certificate by closing the connection after the handshake, without a TLS
+  // alert.
   CONNECTION_LOST: closed,
 };
 

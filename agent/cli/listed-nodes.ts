@@ -1,6 +1,7 @@
 /**
- * Reads what Consul's endpoints do not say about nodes: which of them are targets, cron jobs or sites, and which hosts are
- * expected back. This only adds to the output of a command, so a failed request gives an empty result.
+ * Reads what Consul's endpoints do not say about nodes: which of them are targets, cron jobs or sites, and
+ * which hosts are expected back. This only adds to the output of a command, so a failed request gives an
+ * empty result.
  */
 import { isMaintenanceId } from '../../proto/schema/built-in-checks.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
@@ -30,8 +31,8 @@ export async function readKinds(api: Api): Promise<Map<string, NodeKind>> {
 }
 
 /**
- * Returns the column `Kind` for a table about these nodes, as arrays to spread into the header and into each row. The
- * arrays are empty if all of the nodes are hosts.
+ * Returns the column `Kind` for a table about these nodes, as arrays to spread into the header and into each
+ * row. The arrays are empty if all of the nodes are hosts.
  */
 export async function kindColumn(api: Api, names: readonly string[]) {
   const kinds = names.length === 0 ? new Map<string, NodeKind>() : await readKinds(api);
@@ -50,8 +51,8 @@ const commandOfKind: Readonly<Record<NodeKind, string>> = {
 };
 
 /**
- * Returns the error for a name that is not a node of the kind `wanted`. If a node of another kind has the name, the
- * error names the command for that kind. Otherwise it suggests a similar name.
+ * Returns the error for a name that is not a node of the kind `wanted`. If a node of another kind has the
+ * name, the error names the command for that kind. Otherwise it suggests a similar name.
  */
 export async function notOfKind(api: Api, wanted: NodeKind, name: string): Promise<Exit> {
   const other = (await readNodes(api, { node: name })).find(
@@ -67,8 +68,8 @@ export async function notOfKind(api: Api, wanted: NodeKind, name: string): Promi
 
 /** Returns the hosts that were shut down and have not returned, or only the one named `node`. */
 export function readAwayHosts(api: Api, node: string | undefined): Promise<ListedNode[]> {
-  // If the user asks about one node, also return that node if it has failed. The catalog drops a failed node and its checks
-  // after `reconnect_timeout`, so the command would otherwise show nothing about the node.
+  // If the user asks about one node, also return that node if it has failed. The catalog drops a failed node
+  // and its checks after `reconnect_timeout`, so the command would otherwise show nothing about the node.
   return readNodes(api, { node, status: ['shutdown', 'missing', ...(node === undefined ? [] : ['failed'])] });
 }
 
@@ -87,7 +88,10 @@ export function readExpectedHosts(api: Api): Promise<ListedNode[]> {
   return readNodes(api, { status: 'shutdown' });
 }
 
-/** For example: `web-1 was shut down at 08:51:07 (3m ago) and is expected back. It is reported as missing in 6m.` */
+/**
+ * For example: `web-1 was shut down at 08:51:07 (3m ago) and is expected back. It is reported as missing in
+ * 6m.`
+ */
 function awaySentence({ Name, Status, Since, ExpectedBy, ShutdownUnconfirmed }: ListedNode): string {
   const name = stripControlChars(Name);
   const when = Since === '' ? '' : ` at ${clockTime(Since)} (${ago(Since)})`;

@@ -1,7 +1,7 @@
 /**
- * The members that `rollcall members` and `rollcall top` show: the gossip members of the agent, completed by what only
- * the servers know. The servers know the remote hosts, the revoked hosts, and the hosts that run although gossip
- * cannot reach them.
+ * The members that `rollcall members` and `rollcall top` show: the gossip members of the agent, completed by
+ * what only the servers know. The servers know the remote hosts, the revoked hosts, and the hosts that run
+ * although gossip cannot reach them.
  */
 import { listedNamesMax } from '../../proto/schema/limits.ts';
 import type { ListedNode, RemoteHost } from '../../proto/schema/lists.ts';
@@ -12,20 +12,32 @@ import { type Api, HttpError } from './http-api.ts';
 
 /** The names of the numbers in `Status`. */
 export const memberStates = ['none', 'alive', 'leaving', 'left', 'failed'];
-/** How long each request to the servers may take. It is short, because the list is most needed while no server responds. */
+/**
+ * How long each request to the servers may take. It is short, because the list is most needed while no server
+ * responds.
+ */
 const timeoutMs = 1_000;
-/** The same for a page of remote hosts, for which a server asks the other servers, and which may cross a slow link. */
+/**
+ * The same for a page of remote hosts, for which a server asks the other servers, and which may cross a slow
+ * link.
+ */
 const pageTimeoutMs = 3_000;
 const pageRows = 1_000;
 
 export interface ListedMember extends Pick<ApiMember, 'Name' | 'Addr' | 'Port' | 'Status' | 'Tags'> {
   readonly Revoked?: true;
-  /** Set if gossip lists the member as failed, but the servers have it as alive. `Status` is then that of alive. */
+  /**
+   * Set if gossip lists the member as failed, but the servers have it as alive. `Status` is then that of
+   * alive.
+   */
   readonly Unreachable?: true;
   readonly Remote?: RemoteHost;
 }
 
-/** Returns the answer to a request about gossip, or null if the agent refuses the request because it is a remote agent. */
+/**
+ * Returns the answer to a request about gossip, or null if the agent refuses the request because it is a
+ * remote agent.
+ */
 export async function unlessRemote<Answer>(request: Promise<Answer>): Promise<Answer | null> {
   try {
     return await request;
@@ -35,7 +47,10 @@ export async function unlessRemote<Answer>(request: Promise<Answer>): Promise<An
   }
 }
 
-/** Returns the gossip members with the corrections of the servers, and without those that have become remote hosts. */
+/**
+ * Returns the gossip members with the corrections of the servers, and without those that have become remote
+ * hosts.
+ */
 export async function correctMembers(
   members: readonly ApiMember[],
   remoteHosts: Promise<readonly ListedMember[] | null>,
@@ -63,8 +78,8 @@ export async function correctMembers(
 }
 
 /**
- * Returns those of the failed gossip members that the servers have as alive. The set is empty if no leader answers,
- * because the catalog may then have missed a failure.
+ * Returns those of the failed gossip members that the servers have as alive. The set is empty if no leader
+ * answers, because the catalog may then have missed a failure.
  */
 export async function readUnreachable(api: Api, failed: readonly string[]): Promise<Set<string>> {
   const alive = new Set<string>();
@@ -98,7 +113,9 @@ export async function readRemoteHosts(api: Api): Promise<ListedMember[] | null> 
   }
 }
 
-/** Converts the remote hosts among these nodes to members. A remote host has no address and no gossip port. */
+/**
+ * Converts the remote hosts among these nodes to members. A remote host has no address and no gossip port.
+ */
 export function asMembers(nodes: readonly ListedNode[]): ListedMember[] {
   return nodes.flatMap(({ Name, Address, State, Remote }) => {
     if (Remote === undefined) return [];
@@ -115,14 +132,16 @@ export function stateOf({ Status }: Pick<ApiMember, 'Status'>): string {
   return memberStates[Status] ?? String(Status);
 }
 
-/** The catalog has no address of a remote host. The dash keeps the other columns in their places for scripts. */
+/**
+ * The catalog has no address of a remote host. The dash keeps the other columns in their places for scripts.
+ */
 export function addressOf({ Addr, Port, Remote }: ListedMember): string {
   return Remote === undefined ? formatAddress({ host: Addr, port: Port }) : '-';
 }
 
 /**
- * Returns "revoked" or "remote", or else "server", "agent" or '' from a member's tags. rollcall servers have the tag
- * `rc_port`, and Consul agents have the tag `role`. Plain Serf agents have neither.
+ * Returns "revoked" or "remote", or else "server", "agent" or '' from a member's tags. rollcall servers have
+ * the tag `rc_port`, and Consul agents have the tag `role`. Plain Serf agents have neither.
  */
 export function typeOf(member: ListedMember): string {
   if (member.Revoked) return 'revoked';
@@ -134,7 +153,10 @@ export function typeOf(member: ListedMember): string {
 /** The headings of the columns that `remoteCells` fills. */
 export const remoteHeader = ['Site', 'Server', 'Heard'];
 
-/** Returns the site of a remote host, and which server last heard from it at what time. `timeText` formats that time. */
+/**
+ * Returns the site of a remote host, and which server last heard from it at what time. `timeText` formats
+ * that time.
+ */
 export function remoteCells(member: ListedMember, timeText: (time: string) => string): string[] {
   const { Remote } = member;
   if (Remote === undefined) return ['', '', ''];

@@ -1,6 +1,6 @@
 /**
- * Resolves the node, service and check names that users type. A misspelled name is an error with a suggestion. A
- * service's name stands for all its checks.
+ * Resolves the node, service and check names that users type. A misspelled name is an error with a
+ * suggestion. A service's name stands for all its checks.
  */
 import type { NameQuery } from '../../proto/rpc/rpc.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
@@ -21,9 +21,9 @@ export type NameField = NameQuery['fields'][number];
 export const checkNameFields: readonly NameField[] = ['CheckID', 'ServiceID', 'ServiceName'];
 
 /**
- * Throws `Exit` if there is no node with this name. While no server responds, the gossip members are used instead of
- * the catalog. Returns true if the node exists. Returns false if the name cannot be verified, because no node names can
- * be read at all.
+ * Throws `Exit` if there is no node with this name. While no server responds, the gossip members are used
+ * instead of the catalog. Returns true if the node exists. Returns false if the name cannot be verified,
+ * because no node names can be read at all.
  */
 export async function requireNode(api: Api, name: string): Promise<boolean> {
   if ((await findMember(api, name)) !== undefined) return true;
@@ -33,8 +33,8 @@ export async function requireNode(api: Api, name: string): Promise<boolean> {
   });
   if (nodes?.some(({ Node }) => Node === name)) return true;
   const similar = nodes && (await similarNames(api, ['Node'], name));
-  // The servers remember a host that was shut down or has failed, even after gossip and `/v1/catalog/nodes` have dropped
-  // the host. The name of such a host is found only by the search for similar names.
+  // The servers remember a host that was shut down or has failed, even after gossip and `/v1/catalog/nodes`
+  // have dropped the host. The name of such a host is found only by the search for similar names.
   if (similar?.includes(name)) return true;
   const known = similar ?? (await memberNames(api)) ?? [];
   if (similar === undefined && known.length === 0) return false;
@@ -44,8 +44,8 @@ export async function requireNode(api: Api, name: string): Promise<boolean> {
 }
 
 /**
- * Warns if ACLs hide all nodes from the token. Call it for an empty result, which could otherwise look like a healthy
- * cluster. An agent always knows itself, so an empty member list means that nodes are hidden.
+ * Warns if ACLs hide all nodes from the token. Call it for an empty result, which could otherwise look like a
+ * healthy cluster. An agent always knows itself, so an empty member list means that nodes are hidden.
  */
 export async function warnIfHidden(api: Api, io: Io): Promise<void> {
   const gossip = await unlessFailed(api.json('/v1/status/gossip'));
@@ -68,8 +68,8 @@ export function anyEquals(fields: readonly string[], value: string): string {
 }
 
 /**
- * Looks up `near` among the catalog's names. Returns a list with that name if it exists, otherwise with the most
- * similar name, if any. Returns undefined if no names can be read.
+ * Looks up `near` among the catalog's names. Returns a list with that name if it exists, otherwise with the
+ * most similar name, if any. Returns undefined if no names can be read.
  */
 export async function similarNames(
   api: Api,
@@ -89,8 +89,8 @@ export function namesOf({ CheckID, ServiceID = '', ServiceName = '' }: CheckName
 }
 
 /**
- * Returns the checks whose id is `name`, which may also be SERVICE/CHECK as `rollcall events` prints it. If there are
- * none, returns the checks of the service with that id or name.
+ * Returns the checks whose id is `name`, which may also be SERVICE/CHECK as `rollcall events` prints it. If
+ * there are none, returns the checks of the service with that id or name.
  */
 export function checksNamed<Check extends CheckNames>(checks: readonly Check[], name: string): Check[] {
   const exact = checks.filter(
@@ -107,8 +107,9 @@ export async function checksOfNode(api: Api, node: string): Promise<CheckNames[]
 }
 
 /**
- * Resolves `NODE`, `NODE/CHECK` or `NODE/SERVICE` to a list of checks. For the node itself, `CheckID` is ''. The text
- * is split at its first slash, because only check ids may contain slashes. Throws `Exit` for an unknown name.
+ * Resolves `NODE`, `NODE/CHECK` or `NODE/SERVICE` to a list of checks. For the node itself, `CheckID` is ''.
+ * The text is split at its first slash, because only check ids may contain slashes. Throws `Exit` for an
+ * unknown name.
  */
 export async function findTargets(api: Api, text: string): Promise<CheckNames[]> {
   const [, Node = '', name] = /^([^/]*)(?:\/(.*))?$/s.exec(text)!;
@@ -151,8 +152,8 @@ export async function list<Item>(
 }
 
 /**
- * Returns the result of a request, or undefined if it fails. It is for optional lookups, such as suggestions, that
- * should not fail the command.
+ * Returns the result of a request, or undefined if it fails. It is for optional lookups, such as suggestions,
+ * that should not fail the command.
  */
 export async function unlessFailed<Value>(request: Promise<Value>): Promise<Value | undefined> {
   try {

@@ -1,19 +1,24 @@
 /**
- * Runs a user's command so that its true exit status is known. Node.js reports death by a real-time signal as exit code 0. So the
- * command is the child of a shell, which exits with 128 plus the number of any signal that has ended the command.
+ * Runs a user's command so that its true exit status is known. Node.js reports death by a real-time signal as
+ * exit code 0. So the command is the child of a shell, which exits with 128 plus the number of any signal
+ * that has ended the command.
  */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 
 /**
- * With `trap`, the shell outlives the signals for its process group, which the command may handle. The shell's own standard error is
- * discarded, because it would print words such as "Terminated". Without `exit`, the shell could replace itself with the command.
+ * With `trap`, the shell outlives the signals for its process group, which the command may handle. The
+ * shell's own standard error is discarded, because it would print words such as "Terminated". Without `exit`,
+ * the shell could replace itself with the command.
  */
 const script =
   'trap : HUP INT QUIT ABRT USR1 USR2 ALRM TERM; exec 9>&2 2>/dev/null; (exec "$@" 2>&9 9>&-); exit $?';
 
-/** Returns the arguments with which `/bin/sh` runs `argv`. If the program cannot be started, the shell says why and exits with 126 or 127. */
+/**
+ * Returns the arguments with which `/bin/sh` runs `argv`. If the program cannot be started, the shell says
+ * why and exits with 126 or 127.
+ */
 export function parentShellArgs(argv: readonly string[]): string[] {
   return ['-c', script, 'rollcall', ...argv];
 }
@@ -23,7 +28,10 @@ export function statusOfSignal(name: NodeJS.Signals): number {
   return 128 + constants.signals[name];
 }
 
-/** Resolves with the exit status of a shell that was just spawned. Rejects with the error of the system if the shell did not start. */
+/**
+ * Resolves with the exit status of a shell that was just spawned. Rejects with the error of the system if the
+ * shell did not start.
+ */
 export async function exitStatusOf(shell: ChildProcess): Promise<number> {
   const [code, signal] = await once(shell, 'exit');
   return code ?? statusOfSignal(signal);

@@ -83,7 +83,9 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
   ],
 };
 
-/** The sections of `rollcall --help`, with the daily commands first. Commands that no section names come last. */
+/**
+ * The sections of `rollcall --help`, with the daily commands first. Commands that no section names come last.
+ */
 const sections = {
   'See what is happening:': 'status problems checks members top events history why report',
   'Respond to a problem:': 'ack silence maint notify retire',
@@ -168,7 +170,10 @@ async function requireCommand(argv: readonly string[]): Promise<void> {
   }
 }
 
-/** Adds the command that the user probably wants to an error about the command line. Returns other errors unchanged. */
+/**
+ * Adds the command that the user probably wants to an error about the command line. Returns other errors
+ * unchanged.
+ */
 async function withRightCommand(error: unknown, argv: readonly string[]): Promise<unknown> {
   if (error instanceof UsageError) {
     const advice = (await loadGuesses()).usageAdvice(error.command, error.refusal, argv);
@@ -186,8 +191,8 @@ async function completeWords(words: readonly string[], io: Io): Promise<void> {
 }
 
 /**
- * Builds the command tree. Only commands for which `isLoaded` is true are imported. The rest get just their name and
- * summary.
+ * Builds the command tree. Only commands for which `isLoaded` is true are imported. The rest get just their
+ * name and summary.
  */
 export async function buildProgram(io: Io, isLoaded: (name: string) => boolean): Promise<Command> {
   const program = withIo(new Command('rollcall'), io)
@@ -215,7 +220,10 @@ export async function buildProgram(io: Io, isLoaded: (name: string) => boolean):
   return refuseDashAsPath(program);
 }
 
-/** Makes commander print through `io`, enforce the rules for arguments, and throw where it would exit the process. */
+/**
+ * Makes commander print through `io`, enforce the rules for arguments, and throw where it would exit the
+ * process.
+ */
 function withIo(command: Command, io: Io): Command {
   for (const inner of command.commands) withIo(inner, io);
   enforceArgumentRules(command);

@@ -27,7 +27,10 @@ export function withSelection(command: Command, rows: string): Command {
     .option('--check <id>', `only ${rows} with this check id or name`);
 }
 
-/** Whether a row matches all options. `--check disks` also matches the items of that check, such as `disks:/var`. */
+/**
+ * Whether a row matches all options. `--check disks` also matches the items of that check, such as
+ * `disks:/var`.
+ */
 export function isSelected(row: CheckNames, { node, service, check }: Selection): boolean {
   const { Node, ServiceID, ServiceName, CheckID, Name = '' } = row;
   const checkNames = [CheckID, Name, shownCheckName(Name), ServiceID, ServiceName];
@@ -62,7 +65,10 @@ export async function selectionOfPath(
   return isPath ? { node, check: await withoutService(api, node, check) } : undefined;
 }
 
-/** `rollcall events` prints a check as NODE/SERVICE/CHECK. Returns the id of the check for the part after NODE. */
+/**
+ * `rollcall events` prints a check as NODE/SERVICE/CHECK. Returns the id of the check for the part after
+ * NODE.
+ */
 async function withoutService(api: Api, node: string, name: string): Promise<string> {
   const named = name.includes('/') ? checksNamed(await checksOfNode(api, node), name) : [];
   return named.length === 1 ? named[0]!.CheckID : name;

@@ -9,8 +9,8 @@ import { folderLock } from '../run/daemon/folder-lock.ts';
 import { Exit, exitFailed, exitUsage } from './terminal.ts';
 
 /**
- * Opens and locks the data directory, which the caller must release. Throws `Exit` if the path is not a data directory,
- * is in use, or belongs to another user.
+ * Opens and locks the data directory, which the caller must release. Throws `Exit` if the path is not a data
+ * directory, is in use, or belongs to another user.
  */
 export async function openStoppedServer(dataDir: string): Promise<DataFolder> {
   const { uid } = await stat(`${dataDir}/meta.json`).catch((error: NodeJS.ErrnoException) => {

@@ -9,18 +9,21 @@ export interface Io {
   readonly display: Display;
   /** An AbortSignal that cancels the HTTP requests of the command. */
   readonly signal?: AbortSignal;
-  /** Writes to standard output and resolves when the text is written. Rejects with `OutputClosedError`. See `withPrintableOutput`. */
+  /**
+   * Writes to standard output and resolves when the text is written. Rejects with `OutputClosedError`. See
+   * `withPrintableOutput`.
+   */
   print(text: string | Buffer): Promise<void>;
   /** Writes to standard error. */
   printError(text: string): Promise<void>;
   /**
-   * Shows `text` as a progress line on standard error while a slow operation runs. Shows nothing if the output is a
-   * pipe or a file.
+   * Shows `text` as a progress line on standard error while a slow operation runs. Shows nothing if the
+   * output is a pipe or a file.
    */
   progress<T>(text: ProgressText, work: () => Promise<T>): Promise<T>;
   /**
-   * Returns an AbortSignal that aborts on SIGINT or SIGTERM, so that the command can finish cleanly. A second SIGINT or
-   * SIGTERM exits at once.
+   * Returns an AbortSignal that aborts on SIGINT or SIGTERM, so that the command can finish cleanly. A second
+   * SIGINT or SIGTERM exits at once.
    */
   stopSignal(): AbortSignal;
 }
@@ -43,8 +46,8 @@ export function isTerminal({ columns }: Display): boolean {
 }
 
 /**
- * Thrown when the reader has closed the pipe, as in `rollcall events --follow | head -1`. The command then ends with
- * exit code 0.
+ * Thrown when the reader has closed the pipe, as in `rollcall events --follow | head -1`. The command then
+ * ends with exit code 0.
  */
 export class OutputClosedError extends Error {
   override readonly name = 'OutputClosed';
@@ -71,8 +74,8 @@ export function processIo(): Io {
   // Without a handler, a closed pipe would end the process with a stack trace.
   process.stdout.on('error', () => {});
   process.stderr.on('error', () => {});
-  // Show progress only if standard output is a terminal too. A program at the end of a pipe, such as a pager, may write
-  // to the same terminal.
+  // Show progress only if standard output is a terminal too. A program at the end of a pipe, such as a pager,
+  // may write to the same terminal.
   const hasProgress = process.stdout.isTTY && process.stderr.isTTY && process.env.TERM !== 'dumb';
   const line = new ProgressLine(process.stderr);
   const print = (stream: NodeJS.WriteStream, text: string | Buffer) => {
@@ -92,8 +95,8 @@ export function processIo(): Io {
 }
 
 /**
- * Returns a stream's size and color support. Some terminals report a size of 0, which becomes 80 by 24. `hasColors`
- * honors `NO_COLOR`.
+ * Returns a stream's size and color support. Some terminals report a size of 0, which becomes 80 by 24.
+ * `hasColors` honors `NO_COLOR`.
  */
 function displayOf(stream: NodeJS.WriteStream): Display {
   if (!stream.isTTY) return plainDisplay;
@@ -117,9 +120,9 @@ function write(stream: NodeJS.WriteStream, text: string | Buffer): Promise<void>
 }
 
 /**
- * Wraps an `Io` so that it escapes control characters in all output. Text from other hosts then cannot send commands to
- * the terminal. Output to a pipe is escaped too, because it often ends up on a terminal. The only exception is a
- * `Buffer` written to a pipe or file.
+ * Wraps an `Io` so that it escapes control characters in all output. Text from other hosts then cannot send
+ * commands to the terminal. Output to a pipe is escaped too, because it often ends up on a terminal. The only
+ * exception is a `Buffer` written to a pipe or file.
  */
 export function withPrintableOutput(io: Io): Io {
   return {
@@ -137,8 +140,8 @@ export function withPrintableOutput(io: Io): Io {
 }
 
 /**
- * Replaces tabs and newlines with spaces, and other control characters with U+FFFD. The result is a single line whose
- * width can be measured for a table.
+ * Replaces tabs and newlines with spaces, and other control characters with U+FFFD. The result is a single
+ * line whose width can be measured for a table.
  */
 export function stripControlChars(text: string): string {
   return replaceControlChars(text, (character) =>

@@ -1,4 +1,7 @@
-/** Runs a check with the check types, timeouts and thresholds of an agent, and prints how the status would change. */
+/**
+ * Runs a check with the check types, timeouts and thresholds of an agent, and prints how the status would
+ * change.
+ */
 
 import { runOnce } from '../../checks/run-once.ts';
 import { applyResult, initialState } from '../../checks/status-machine.ts';
@@ -69,8 +72,8 @@ export function formatTestRun(run: TestRun, definition: CheckDefinition, display
 }
 
 /**
- * Explains why a result did not change the check's status, such as " (1 of 3 bad results in a row)". Returns '' if the
- * result equals the status.
+ * Explains why a result did not change the check's status, such as " (1 of 3 bad results in a row)". Returns
+ * '' if the result equals the status.
  */
 function reason({ result, to, successes, failures }: TestRun, definition: CheckDefinition): string {
   if (result.status === to) return '';

@@ -18,8 +18,8 @@ export interface WatchOptions {
 
 const watchMs = 2_000;
 /**
- * Time after which the screen says that it is waiting for a response. A request to a frozen agent would fail only after
- * 30 s.
+ * Time after which the screen says that it is waiting for a response. A request to a frozen agent would fail
+ * only after 30 s.
  */
 const lateMs = 4_000;
 
@@ -28,8 +28,9 @@ export function withWatch(command: Command): Command {
 }
 
 /**
- * Runs `show` once, or with `--watch` repeatedly until a signal arrives. On a terminal each output replaces the
- * previous one, and an error is shown above the last successful output. In a pipe the outputs follow each other.
+ * Runs `show` once, or with `--watch` repeatedly until a signal arrives. On a terminal each output replaces
+ * the previous one, and an error is shown above the last successful output. In a pipe the outputs follow each
+ * other.
  */
 export async function watch(
   options: WatchOptions & Pick<SharedOptions, 'format'>,

@@ -12,13 +12,16 @@ export type { WatchConfig, WatchHandler } from './settings/watches.ts';
 
 /** The agent's configuration. It has one field for each setting in `settings/`, plus the fields below. */
 export interface AgentConfig extends ValuesOf<typeof settings> {
-  /** The values of secret settings and of `${env:…}` and `${file:…}` references. They must not appear in any output. */
+  /**
+   * The values of secret settings and of `${env:…}` and `${file:…}` references. They must not appear in any
+   * output.
+   */
   readonly secrets: readonly string[];
   /** Files and folders to read again on reload, in order. */
   readonly configPaths: readonly string[];
   /**
-   * How the agent chose its advertised address automatically. Null if `advertise_addr` or `bind_addr` names the
-   * address.
+   * How the agent chose its advertised address automatically. Null if `advertise_addr` or `bind_addr` names
+   * the address.
    */
   readonly addressChoice: AddressChoice | null;
   /** The warnings about the files, one line each. */

@@ -1,6 +1,6 @@
 /**
- * Converts configuration files, including Consul's, to YAML with the same meaning. The endpoints in files of the
- * monitoring tool Gatus become rollcall targets, that is, nodes without an agent that other agents check.
+ * Converts configuration files, including Consul's, to YAML with the same meaning. The endpoints in files of
+ * the monitoring tool Gatus become rollcall targets, that is, nodes without an agent that other agents check.
  */
 import { basename, extname } from 'node:path';
 import { Document } from 'yaml';
@@ -29,9 +29,9 @@ export interface Conversion {
 }
 
 /**
- * Converts a file, or each file of a folder, to YAML. A file that is already YAML stays as it is. Only errors that
- * prevent the conversion are reported, such as syntax errors. Unknown keys are kept, and `rollcall validate` finds
- * them. A folder of Gatus files becomes a single file.
+ * Converts a file, or each file of a folder, to YAML. A file that is already YAML stays as it is. Only errors
+ * that prevent the conversion are reported, such as syntax errors. Unknown keys are kept, and
+ * `rollcall validate` finds them. A folder of Gatus files becomes a single file.
  */
 export async function convertFiles(path: string): Promise<Conversion> {
   const problems = new Problems();
@@ -58,9 +58,9 @@ function yamlName({ path }: ConfigFile): string {
 }
 
 /**
- * Checks the new file name `name` against the new name of the preceding file `previous`, and returns the conflict as
- * text, or null. The new names must be unique and sort in the same order as the old names, because later files override
- * earlier ones.
+ * Checks the new file name `name` against the new name of the preceding file `previous`, and returns the
+ * conflict as text, or null. The new names must be unique and sort in the same order as the old names,
+ * because later files override earlier ones.
  */
 function nameConflict(previous: ConfigFile, name: string): string | null {
   const other = basename(previous.path);
@@ -85,8 +85,8 @@ export function toYaml(value: unknown): string {
 }
 
 /**
- * Rewrites keys in the schema's spelling, and durations as text with a unit. In JSON, a duration may be a number of
- * nanoseconds.
+ * Rewrites keys in the schema's spelling, and durations as text with a unit. In JSON, a duration may be a
+ * number of nanoseconds.
  */
 function inYamlForm(schema: unknown, value: unknown): unknown {
   if (typeof value === 'number' && isDuration(schema)) return formatDuration(durationFromNanoseconds(value));

@@ -1,6 +1,6 @@
 /**
- * Builds `enrollment.yaml`, the configuration file that `rollcall init` and `rollcall enroll` write. Values that an
- * operator has added to the file are kept.
+ * Builds `enrollment.yaml`, the configuration file that `rollcall init` and `rollcall enroll` write. Values
+ * that an operator has added to the file are kept.
  */
 import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
@@ -36,8 +36,8 @@ const heading = `# Written by \`rollcall init\` or \`rollcall enroll\`. Put chec
 `;
 
 /**
- * Keys that the other configuration files must not set, because they would override the identity and keys that the host
- * gets by enrolling.
+ * Keys that the other configuration files must not set, because they would override the identity and keys
+ * that the host gets by enrolling.
  */
 const reservedKeys = [
   ...['encrypt', 'bootstrap', 'bootstrap_expect', 'tls.internal_rpc', 'enrollment.directory'],
@@ -59,21 +59,29 @@ export interface EnrollmentPlan {
   readonly wasRemote: boolean;
   /** The `applied_checks.allow` of the existing `enrollment.yaml`. */
   readonly allowedBefore: readonly string[];
-  /** Returns the new text of the file, or null if the file already has these settings. If `cluster` is null, only `--meta` and `--allow` apply. */
+  /**
+   * Returns the new text of the file, or null if the file already has these settings. If `cluster` is null,
+   * only `--meta` and `--allow` apply.
+   */
   textWith(cluster: ClusterSettings | null): string | null;
 }
 
 export interface ClusterSettings {
   /**
-   * Gossip addresses of the servers to join. Null for the first server, which creates the cluster. If undefined, the
-   * addresses that are already in `enrollment.yaml` are kept.
+   * Gossip addresses of the servers to join. Null for the first server, which creates the cluster. If
+   * undefined, the addresses that are already in `enrollment.yaml` are kept.
    */
   readonly join: readonly string[] | null | undefined;
-  /** Whether the addresses in `enrollment.yaml` are removed, because those servers are lost. Default: false. */
+  /**
+   * Whether the addresses in `enrollment.yaml` are removed, because those servers are lost. Default: false.
+   */
   readonly dropsJoin?: boolean;
   /** Whether a remote agent has a saved proxy. Default: false. */
   readonly hasProxy?: boolean;
-  /** Lifetime of the certificates that a server signs, such as `2160h`. By default the file's current value is kept. */
+  /**
+   * Lifetime of the certificates that a server signs, such as `2160h`. By default the file's current value is
+   * kept.
+   */
   readonly certificateTtl?: string | undefined;
 }
 
@@ -89,13 +97,16 @@ export interface ProfileChange {
 
 export interface PlanRequest {
   readonly configDir: string;
-  /** The command's flags, which override those saved by an earlier run. Without `server`, the host must be enrolled, and keeps its role and its servers. */
+  /**
+   * The command's flags, which override those saved by an earlier run. Without `server`, the host must be
+   * enrolled, and keeps its role and its servers.
+   */
   readonly flags: AgentFlags;
   /** Default: no change. */
   readonly profile?: ProfileChange;
   /**
-   * HOST[:PORT] of the servers. This host advertises the local address through which it reaches them. The first server
-   * of a cluster has no such list.
+   * HOST[:PORT] of the servers. This host advertises the local address through which it reaches them. The
+   * first server of a cluster has no such list.
    */
   readonly servers?: readonly string[] | undefined;
   /** The URLs of the servers, if the host becomes a remote agent. */
@@ -106,8 +117,8 @@ export interface PlanRequest {
 }
 
 /**
- * Works out what `enrollment.yaml` should contain, without writing anything. Rejects with BAD_REQUEST if the agent
- * would not start with these flags and the other files in the folder.
+ * Works out what `enrollment.yaml` should contain, without writing anything. Rejects with BAD_REQUEST if the
+ * agent would not start with these flags and the other files in the folder.
  */
 export async function planEnrollment(request: PlanRequest): Promise<EnrollmentPlan> {
   const { own, others, paths } = await readFolder(request.configDir);
@@ -134,8 +145,8 @@ export async function planEnrollment(request: PlanRequest): Promise<EnrollmentPl
   const { config, problems } = loaded;
   if (config === null) throw errorOf(problems);
   const dataDir = config.dataDir!;
-  // Always write the node name. The certificate and the tokens are issued for that name, so it must not change with the
-  // host name.
+  // Always write the node name. The certificate and the tokens are issued for that name, so it must not
+  // change with the host name.
   const ofFlags = toPlain(flagLayer({ ...flags, node: config.nodeName })) as Settings;
   return {
     config: { ...config, dataDir },
@@ -189,8 +200,9 @@ async function readFolder(folder: string) {
 
 /**
  * Throws if another file in the folder contradicts the flags. That file could otherwise silently override
- * `enrollment.yaml`, because files are merged in the order of their names. The ACL defaults and `reservedKeys` are
- * checked only on the first run of the command, because an operator may override them later.
+ * `enrollment.yaml`, because files are merged in the order of their names. The ACL defaults and
+ * `reservedKeys` are checked only on the first run of the command, because an operator may override them
+ * later.
  */
 function requireAgreement(others: SourceObject, flags: AgentFlags, isFirstRun: boolean): void {
   const secure = { acl: { enabled: true, default_policy: 'deny' } };
@@ -214,7 +226,10 @@ function refuse(others: SourceObject, key: string, reason: string): never {
   throw new ExpectedError('BAD_REQUEST', `${place}: ${key} ${reason}: remove it there`);
 }
 
-/** Returns the settings after `--meta` and `--allow`. Throws if another file would keep an option from having its effect. */
+/**
+ * Returns the settings after `--meta` and `--allow`. Throws if another file would keep an option from having
+ * its effect.
+ */
 function withProfile(
   before: Settings,
   { meta, allow, dropsAllowed }: ProfileChange,
@@ -242,7 +257,9 @@ function withEntry(settings: Settings, key: string, value: object): Settings {
   return Object.keys(value).length === 0 ? rest : { ...settings, [key]: value };
 }
 
-/** Returns the settings without these keys, which may contain dots, and without the blocks that become empty. */
+/**
+ * Returns the settings without these keys, which may contain dots, and without the blocks that become empty.
+ */
 function without(settings: Settings, keys: readonly string[]): Settings {
   return keys.reduce((rest, key) => {
     const [first, ...inner] = key.split('.') as [string, ...string[]];
@@ -314,7 +331,9 @@ function ttlLayer(ttl: string): SourceObject {
   return fromPlain({ enrollment: { certificate_ttl: ttl } }, at) as SourceObject;
 }
 
-/** Merges two settings objects recursively. Unlike in `mergeLayers`, a later list replaces an earlier list. */
+/**
+ * Merges two settings objects recursively. Unlike in `mergeLayers`, a later list replaces an earlier list.
+ */
 function merged(earlier: Settings, later: Settings): Settings {
   const result = { ...earlier };
   for (const [key, value] of Object.entries(later)) {

@@ -4,7 +4,8 @@ import { enrollmentFolder } from '../../proto/enrollment/folder.ts';
 import type { Role } from '../../proto/enrollment/join-token.ts';
 
 /**
- * Names of the files in the configuration directory: the enrollment settings, the admin token and the recovery token.
+ * Names of the files in the configuration directory: the enrollment settings, the admin token and the
+ * recovery token.
  */
 export const enrollmentFileName = 'enrollment.yaml';
 export const adminTokenNames: Readonly<Record<Role, string>> = {
@@ -32,7 +33,10 @@ export function filesIn(directory: string) {
     agentToken: join(directory, 'agent.token'),
     dnsToken: join(directory, 'dns.token'),
     recoveryToken: join(directory, 'recovery.token'),
-    /** The hashes of this host's three ACL tokens. The agent cannot read the token of the administrator itself. */
+    /**
+     * The hashes of this host's three ACL tokens. The agent cannot read the token of the administrator
+     * itself.
+     */
     tokenHashes: join(directory, 'token-hashes.json'),
     /** The HTTP proxy of a remote agent. It has its own file, because it may contain a password. */
     proxy: join(directory, 'proxy'),

@@ -21,11 +21,13 @@ export interface Explained {
 }
 
 /**
- * Maps each configuration key to whether its value is wholly or partly secret. Secrets are masked, because a person who
- * may see the configuration may not be allowed to see its secrets.
+ * Maps each configuration key to whether its value is wholly or partly secret. Secrets are masked, because a
+ * person who may see the configuration may not be allowed to see its secrets.
  */
 const marks = new Map(allKeys.map(({ key, secret }) => [key, secret]));
-/** Names of keys, headers and variables whose values are hidden inside a setting that is only partly secret. */
+/**
+ * Names of keys, headers and variables whose values are hidden inside a setting that is only partly secret.
+ */
 const credentialName =
   /^(authorization|encrypt|password|routing_key|secret|snmp_?(community|(auth|priv)_?password)|tokens?|x-consul-token)$/i;
 const hidden = '(hidden)';
@@ -34,8 +36,8 @@ const hidden = '(hidden)';
 const expandedKeys = new Set(['defaults', 'templates']);
 
 /**
- * Lists every value of the configuration, including defaults. The result is sorted by key, but list items keep their
- * order.
+ * Lists every value of the configuration, including defaults. The result is sorted by key, but list items
+ * keep their order.
  */
 export function explain(tree: SourceObject): readonly Explained[] {
   const given = rows(tree, [], undefined).filter(({ key }) => !expandedKeys.has(topOf(key)));
@@ -75,8 +77,8 @@ function rows(located: SourceNode, path: Path, secret: FileKey['secret']): Expla
 }
 
 /**
- * Returns whether the value at `path` is wholly secret, partly secret or not secret. `outer` is the same answer for the
- * map that contains the value.
+ * Returns whether the value at `path` is wholly secret, partly secret or not secret. `outer` is the same
+ * answer for the map that contains the value.
  */
 function markOf(path: Path, outer: FileKey['secret']): FileKey['secret'] {
   if (outer === undefined) return marks.get(formatPath(path));
@@ -84,7 +86,8 @@ function markOf(path: Path, outer: FileKey['secret']): FileKey['secret'] {
 }
 
 /**
- * Hides passwords in URLs. In the URLs of notification receivers it hides the whole path, which often contains a token.
+ * Hides passwords in URLs. In the URLs of notification receivers it hides the whole path, which often
+ * contains a token.
  */
 function withoutSecrets(text: string, [top, ...path]: Path): string {
   if (top === 'notify' && /^urls?$/.test(String(path.findLast((step) => typeof step === 'string')))) {
@@ -93,7 +96,10 @@ function withoutSecrets(text: string, [top, ...path]: Path): string {
   return hideUrlPasswords(text);
 }
 
-/** Whether `path` points to a check definition, such as `checks[0]`, `services[0].check` or `services[0].checks[1]`. */
+/**
+ * Whether `path` points to a check definition, such as `checks[0]`, `services[0].check` or
+ * `services[0].checks[1]`.
+ */
 function isCheck(path: Path): boolean {
   const names = path.filter((step) => typeof step === 'string').map((step) => step.toLowerCase());
   const last = path.at(-1);

@@ -15,8 +15,9 @@ const identityKeys = ['node_name', 'node_id', 'data_dir'];
 const addressKeys = ['bind_addr', 'advertise_addr', 'client_addr'];
 
 /**
- * Removes the settings that were true only for the old server from a configuration file: its name, id and data directory, the IP addresses
- * that this host does not have, and whatever `flags` set anew. Returns the new text, and each removed setting as `key: value`.
+ * Removes the settings that were true only for the old server from a configuration file: its name, id and
+ * data directory, the IP addresses that this host does not have, and whatever `flags` set anew. Returns the
+ * new text, and each removed setting as `key: value`.
  */
 export function withoutHostSettings(
   { path, text }: { readonly path: string; readonly text: string },

@@ -21,20 +21,21 @@ export interface ChildResult extends LoadedConfig {
 }
 
 /**
- * Node.js flags for the child process. A large young generation of the V8 heap avoids garbage collection, which would
- * only slow down the short-lived process.
+ * Node.js flags for the child process. A large young generation of the V8 heap avoids garbage collection,
+ * which would only slow down the short-lived process.
  */
 const childFlags = ['--min-semi-space-size=16'];
 
 /**
- * Maximum size of the child's output. It is larger than the result for any configuration within the file size limits.
+ * Maximum size of the child's output. It is larger than the result for any configuration within the file size
+ * limits.
  */
 const answerBytesMax = 1024 * 1024 * 1024;
 
 /**
- * Runs `loadConfig` in a child process. If no child can be started (process limit, no memory, Node.js replaced on
- * disk), it loads the configuration in this process, which only costs memory. Rejects if the program on disk has a
- * different version than this process, because that version's configuration may differ.
+ * Runs `loadConfig` in a child process. If no child can be started (process limit, no memory, Node.js
+ * replaced on disk), it loads the configuration in this process, which only costs memory. Rejects if the
+ * program on disk has a different version than this process, because that version's configuration may differ.
  */
 export async function loadConfigInChild(
   request: LoadRequest,
@@ -54,8 +55,8 @@ function checked({ version, ...loaded }: ChildResult): LoadedConfig {
 }
 
 /**
- * Runs the child process and returns its result, or undefined if it failed for any reason. The caller then loads the
- * configuration itself, and so gets the right result or the right error.
+ * Runs the child process and returns its result, or undefined if it failed for any reason. The caller then
+ * loads the configuration itself, and so gets the right result or the right error.
  */
 function ask(program: string, request: LoadRequest): Promise<ChildResult | undefined> {
   return new Promise((resolve) => {

@@ -1,7 +1,7 @@
 /**
- * Loads a configuration from files and flags. Each source is one layer, and later layers override earlier ones:
- * defaults, the host name, `--dev`, the files in the given order, flags. Loading does not stop at the first error, but
- * reports the errors and warnings of all layers.
+ * Loads a configuration from files and flags. Each source is one layer, and later layers override earlier
+ * ones: defaults, the host name, `--dev`, the files in the given order, flags. Loading does not stop at the
+ * first error, but reports the errors and warnings of all layers.
  */
 import { type HostNetwork, hostNetwork } from './address/host-network.ts';
 import type { AgentConfig } from './agent-config.ts';
@@ -38,10 +38,14 @@ export interface LoadRequest {
   readonly paths: readonly string[];
   readonly flags: AgentFlags;
   /**
-   * Extra settings that a CLI command supplies and for which the agent has no flag. They override all other sources.
+   * Extra settings that a CLI command supplies and for which the agent has no flag. They override all other
+   * sources.
    */
   readonly extra?: SourceObject | undefined;
-  /** HOST[:PORT] of the servers, used to choose the advertised address. Default: `retry_join` and `start_join`. */
+  /**
+   * HOST[:PORT] of the servers, used to choose the advertised address. Default: `retry_join` and
+   * `start_join`.
+   */
   readonly servers?: readonly string[] | undefined;
   /** True to validate only a part of a configuration; the result then has no `config`. */
   readonly partial?: boolean;
@@ -53,7 +57,8 @@ export interface LoadResult {
   /** The resulting configuration. Null if there are errors, or if only a part was validated. */
   readonly config: AgentConfig | null;
   /**
-   * The valid check and service definitions. They are returned even if other parts of the configuration have errors.
+   * The valid check and service definitions. They are returned even if other parts of the configuration have
+   * errors.
    */
   readonly definitions: Definitions;
   /** Errors and warnings, ordered by file, line and column. */
@@ -124,8 +129,8 @@ export async function loadConfig(
 }
 
 /**
- * Parses one configuration file. Returns undefined if the file has errors. The other files are then still validated,
- * but the agent does not start.
+ * Parses one configuration file. Returns undefined if the file has errors. The other files are then still
+ * validated, but the agent does not start.
  */
 export function readTree(
   { path, text, isInFolder }: ConfigFile,
@@ -153,9 +158,9 @@ export function readTree(
 const topKeys = new Set([...(keysAt([]) ?? []), ...consulKeysOf(''), ...oldTlsKeys]);
 
 /**
- * Top-level keys that hold check and service definitions rather than settings. Their `${env:…}` and `${file:…}`
- * references are resolved only after templates are expanded, so that a `${` inside a secret is not mistaken for a
- * template parameter.
+ * Top-level keys that hold check and service definitions rather than settings. Their `${env:…}` and
+ * `${file:…}` references are resolved only after templates are expanded, so that a `${` inside a secret is
+ * not mistaken for a template parameter.
  */
 const definitionKeys = new Set(['checks', 'services', 'templates', 'defaults']);
 

@@ -32,8 +32,8 @@ export class Problems {
   }
 
   /**
-   * Returns the problems ordered by file, line and column. A problem in a default or template is listed once, even if
-   * it affects many definitions.
+   * Returns the problems ordered by file, line and column. A problem in a default or template is listed once,
+   * even if it affects many definitions.
    */
   sorted(files: readonly string[]): readonly Problem[] {
     const rank = (place: Place) => {
@@ -47,14 +47,14 @@ export class Problems {
 }
 
 function identityOf({ at, key, level, message }: Problem): string {
-  // Errors without a line number, such as those about flags or defaults, can have the same position. Include the
-  // configuration key to tell them apart.
+  // Errors without a line number, such as those about flags or defaults, can have the same position. Include
+  // the configuration key to tell them apart.
   return JSON.stringify([at.line === 0 ? key : '', level, formatPlace(at), message]);
 }
 
 /**
- * Formats a problem as one line, such as `web.yaml:3:7: error: services[0].prot: is not a known key (did you mean
- * "port"?)`.
+ * Formats a problem as one line, such as `web.yaml:3:7: error: services[0].prot: is not a known key (did you
+ * mean "port"?)`.
  */
 export function formatProblem(problem: Problem): string {
   const key = problem.key === '' ? '' : `${problem.key}: `;

@@ -14,7 +14,10 @@ export function isRemoteAgent(tree: SourceObject): boolean {
   return valueAt(tree, ['remote', 'urls']) !== undefined;
 }
 
-/** The settings that replace the defaults on a remote agent. It needs no address, so it also starts without a network. */
+/**
+ * The settings that replace the defaults on a remote agent. It needs no address, so it also starts without a
+ * network.
+ */
 export function remoteLayer(): SourceObject {
   const at = { ...defaultPlace, file: derivedFile };
   return fromPlain(

@@ -1,4 +1,7 @@
-/** Finds metadata that `--meta` and another source set to different values. The wrong value would select the wrong fleet checks. */
+/**
+ * Finds metadata that `--meta` and another source set to different values. The wrong value would select the
+ * wrong fleet checks.
+ */
 import { basename } from 'node:path';
 import { enrollmentFileName } from './enrollment-paths.ts';
 import type { Problems } from './problems.ts';

@@ -1,6 +1,7 @@
 /**
- * Validates the rules that involve several configuration keys, and derives settings from other settings. It works on
- * the merged tree of all files, which keeps the source of each value, so each error names the file that set the value.
+ * Validates the rules that involve several configuration keys, and derives settings from other settings. It
+ * works on the merged tree of all files, which keeps the source of each value, so each error names the file
+ * that set the value.
  */
 import { isIPv6 } from 'node:net';
 import { isLoopback, isUnspecified } from '../../proto/text/address.ts';
@@ -36,8 +37,8 @@ export interface RuleContext {
 }
 
 /**
- * Returns the settings that come from the host itself: the host name as `node_name`. Configuration files and flags
- * override it.
+ * Returns the settings that come from the host itself: the host name as `node_name`. Configuration files and
+ * flags override it.
  */
 export function hostLayer(host: HostFacts): SourceObject {
   const name = host.hostname.replaceAll(/[^A-Za-z0-9._-]/g, '-').slice(0, 128);
@@ -129,8 +130,8 @@ function checkRemotePort(tree: SourceObject, context: RuleContext, problems: Pro
 }
 
 /**
- * Reports keys that are set but have no effect on this agent. These keys do not exist in Consul, so they can be errors
- * instead of warnings without breaking a file that was copied from Consul.
+ * Reports keys that are set but have no effect on this agent. These keys do not exist in Consul, so they can
+ * be errors instead of warnings without breaking a file that was copied from Consul.
  */
 function checkUnusedKeys(tree: SourceObject, problems: Problems): void {
   const refuse = (path: Path, reason: string) => {
@@ -194,8 +195,8 @@ function overlap(some: readonly string[], others: readonly string[]): boolean {
 }
 
 /**
- * Whether `wide` is a wildcard address that includes `host`. A listener on `::` also occupies the port on IPv4, whereas
- * `0.0.0.0` covers only IPv4.
+ * Whether `wide` is a wildcard address that includes `host`. A listener on `::` also occupies the port on
+ * IPv4, whereas `0.0.0.0` covers only IPv4.
  */
 function coversAll(wide: string, host: string): boolean {
   return isUnspecified(wide) && (isIPv6(wide) || !isIPv6(host));

@@ -7,12 +7,15 @@ import { z } from 'zod';
 import { allKeys } from './settings/index.ts';
 
 /**
- * Schema with all keys of a configuration file. The contents of check and service definitions are validated separately.
+ * Schema with all keys of a configuration file. The contents of check and service definitions are validated
+ * separately.
  */
 export const fileKeys = blockSchema('');
 export const fileSchema = fileKeys.partial();
 
-/** Builds the schema of one block. `prefix` is the block's path with a trailing dot, or '' for the top level. */
+/**
+ * Builds the schema of one block. `prefix` is the block's path with a trailing dot, or '' for the top level.
+ */
 function blockSchema(prefix: string): z.ZodObject<Record<string, z.ZodType>, z.core.$strict> {
   const entries = allKeys
     .filter(({ key }) => key.startsWith(prefix) && !key.includes('.', prefix.length))
@@ -24,8 +27,8 @@ function blockSchema(prefix: string): z.ZodObject<Record<string, z.ZodType>, z.c
 }
 
 /**
- * Returns the valid keys of the map at `path`, or undefined if any key is allowed. If the map has several variants, the
- * keys of all variants are returned.
+ * Returns the valid keys of the map at `path`, or undefined if any key is allowed. If the map has several
+ * variants, the keys of all variants are returned.
  */
 export function keysAt(path: ReadonlyArray<string | number>): readonly string[] | undefined {
   let schema: unknown = fileKeys;

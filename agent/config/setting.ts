@@ -1,6 +1,6 @@
 /**
- * Functions that define settings. The schema of files, the defaults, `AgentConfig`, reloads and the hiding of secrets are
- * all derived from the definitions in `settings/`.
+ * Functions that define settings. The schema of files, the defaults, `AgentConfig`, reloads and the hiding of
+ * secrets are all derived from the definitions in `settings/`.
  */
 import type { z } from 'zod';
 import { assert } from '../../proto/assert.ts';
@@ -8,7 +8,9 @@ import type { Definitions } from './definitions/definitions.ts';
 import { type SourceObject, toPlain, valueAt } from './sources/source-tree.ts';
 
 export interface ReadContext {
-  /** The merged settings of all sources: defaults, files and flags. Each source has already been validated. */
+  /**
+   * The merged settings of all sources: defaults, files and flags. Each source has already been validated.
+   */
   readonly tree: SourceObject;
   readonly definitions: Definitions;
   readonly dev: boolean;
@@ -23,8 +25,8 @@ export interface FileKey {
   /** Text for the configuration reference and for the JSON Schema that editors use. */
   readonly description: string;
   /**
-   * Schema of the value. A key that only groups other keys, such as `ports`, has no schema, because its inner keys are
-   * defined separately.
+   * Schema of the value. A key that only groups other keys, such as `ports`, has no schema, because its inner
+   * keys are defined separately.
    */
   readonly schema?: z.ZodType;
   /** The default value, in the form in which it would be written in a file. */
@@ -32,8 +34,8 @@ export interface FileKey {
   /** The default that applies instead when the agent runs with `--dev`. */
   readonly devDefault?: unknown;
   /**
-   * Marks the key as secret: `all` for the whole value, `parts` for a list or map that has credentials among other
-   * values.
+   * Marks the key as secret: `all` for the whole value, `parts` for a list or map that has credentials among
+   * other values.
    */
   readonly secret?: 'all' | 'parts';
 }
@@ -50,8 +52,8 @@ export interface ReloadRule {
   /** The key that a reload reports when the value has changed. */
   readonly key: string;
   /**
-   * What a reload does with a changed value. `live`: applies it. `restart`: keeps the old value until a restart.
-   * `items`: applies it, and `diffDefinitions` reports each changed check or service.
+   * What a reload does with a changed value. `live`: applies it. `restart`: keeps the old value until a
+   * restart. `items`: applies it, and `diffDefinitions` reports each changed check or service.
    */
   readonly reload: 'live' | 'restart' | 'items';
 }
@@ -70,21 +72,21 @@ type Given<Schema, Default> = z.output<Schema> | (undefined extends Default ? un
 
 interface ValueOptions<Schema, Default, T> extends Pick<FileKey, 'key' | 'description'> {
   /**
-   * The zod schema that validates the value. It does not change the value: zod's own defaults and transforms have no
-   * effect.
+   * The zod schema that validates the value. It does not change the value: zod's own defaults and transforms
+   * have no effect.
    */
   readonly schema: Schema;
   readonly default?: Default;
   readonly devDefault?: z.output<Schema>;
   /**
-   * Converts the value from the file to its form in `AgentConfig`. By default the value is used unchanged. The result
-   * must be plain data, because a child process loads the configuration and sends it to the agent.
+   * Converts the value from the file to its form in `AgentConfig`. By default the value is used unchanged.
+   * The result must be plain data, because a child process loads the configuration and sends it to the agent.
    */
   readonly convert?: (given: Given<Schema, Default>, context: ReadContext) => T;
   /**
-   * Marks the value as secret. It is then hidden in `/v1/agent/self` and `config explain`, and its strings are added to
-   * `AgentConfig.secrets`. If only parts are secret, pass a function that returns those parts. `config explain` then
-   * hides the inner keys that are named like credentials.
+   * Marks the value as secret. It is then hidden in `/v1/agent/self` and `config explain`, and its strings
+   * are added to `AgentConfig.secrets`. If only parts are secret, pass a function that returns those parts.
+   * `config explain` then hides the inner keys that are named like credentials.
    */
   readonly secret?: true | ((converted: T) => readonly string[]);
 }
@@ -106,8 +108,8 @@ export function value<
 >({ convert, secret, ...fileKey }: ValueOptions<Schema, Default, T>): NoInfer<Value<T>> {
   const given = ({ tree }: ReadContext) => {
     const found = valueAt(tree, fileKey.key.split('.'));
-    // Validate only scalars again. Size limits of lists and maps apply to each file, so the merged value may exceed
-    // them.
+    // Validate only scalars again. Size limits of lists and maps apply to each file, so the merged value may
+    // exceed them.
     const isUsable = found?.kind !== 'scalar' || fileKey.schema.safeParse(found.value).success;
     assert(isUsable, `the configuration has no usable ${fileKey.key}`);
     return (found && toPlain(found)) as Given<Schema, Default>;
@@ -121,8 +123,8 @@ export function value<
 }
 
 /**
- * Defines a field of `AgentConfig` that is built from the several values in `from`. Without `convert`, the field is an
- * object with these values.
+ * Defines a field of `AgentConfig` that is built from the several values in `from`. Without `convert`, the
+ * field is an object with these values.
  */
 export function combined<From extends Values, T = ValuesOf<From>>({
   key,
@@ -143,8 +145,8 @@ export function combined<From extends Values, T = ValuesOf<From>>({
 }
 
 /**
- * Declares a configuration block, such as `ports`, that contains the keys of `values`. Returns the same values, each
- * with the block added to its list of keys.
+ * Declares a configuration block, such as `ports`, that contains the keys of `values`. Returns the same
+ * values, each with the block added to its list of keys.
  */
 export function block<V extends Values>(key: string, description: string, values: V): V {
   const entries = Object.entries(values).map(([name, each]) => [

@@ -15,8 +15,8 @@ export interface UnsetKeys {
 }
 
 /**
- * Top-level keys that `config explain` never lists as unset: the checks and services, and the defaults and templates
- * for them.
+ * Top-level keys that `config explain` never lists as unset: the checks and services, and the defaults and
+ * templates for them.
  */
 const listed = new Set(['check', 'checks', 'service', 'services', 'defaults', 'templates']);
 
@@ -38,8 +38,8 @@ export function unsetKeys(tree: SourceObject): readonly UnsetKeys[] {
 }
 
 /**
- * Returns the keys that a check does not set, with their default values. The list is empty if the definition is
- * invalid.
+ * Returns the keys that a check does not set, with their default values. The list is empty if the definition
+ * is invalid.
  */
 export function checkDefaults(check: SourceObject): ReadonlyArray<readonly [key: string, value: Scalar]> {
   const parsed = parseCheckDefinition({ name: 'unnamed', ...(toPlain(check) as object) });

@@ -1,6 +1,6 @@
 /**
- * Validates the settings of one source, such as a file or the flags, and converts zod's issues to errors with a file
- * position.
+ * Validates the settings of one source, such as a file or the flags, and converts zod's issues to errors with
+ * a file position.
  */
 import type { z } from 'zod';
 import { explainUnknownKey } from '../../proto/text/unknown-key.ts';
@@ -22,9 +22,9 @@ import {
 } from './sources/source-tree.ts';
 
 /**
- * Reports invalid settings and returns the tree without them, so that later rules can be checked in the same pass. Keys
- * that only Consul has are removed silently, because `reportConsulKeys` reports them. Values for which `isUnknown`
- * returns true are not reported, because their real value is filled in later.
+ * Reports invalid settings and returns the tree without them, so that later rules can be checked in the same
+ * pass. Keys that only Consul has are removed silently, because `reportConsulKeys` reports them. Values for
+ * which `isUnknown` returns true are not reported, because their real value is filled in later.
  */
 export function validateSettings(
   settings: SourceObject,
@@ -57,8 +57,8 @@ function reportUnknownKey(path: Path, settings: SourceObject, problems: Problems
   const group = formatPath(block);
   if (isConsulKey(group, key)) return;
   const old = block.length === 0 ? oldTlsKeys : [];
-  // Never suggest the unknown key itself. It can be among the known keys, because the list for a notification receiver
-  // contains the keys of all receiver types.
+  // Never suggest the unknown key itself. It can be among the known keys, because the list for a notification
+  // receiver contains the keys of all receiver types.
   const own = (keysAt(block) ?? []).filter((name) => name !== key);
   const known = [...own, ...consulKeysOf(group), ...old];
   const { message, suggestion } = explainUnknownKey(key, known);
@@ -75,7 +75,9 @@ const typeNames: Readonly<Record<string, string>> = {
   record: 'a map',
 };
 
-/** Converts a zod issue to a message that starts with the requirement ("must be …") and does not name the key. */
+/**
+ * Converts a zod issue to a message that starts with the requirement ("must be …") and does not name the key.
+ */
 export function describe(issue: z.core.$ZodIssue): string {
   switch (issue.code) {
     case 'invalid_type':
@@ -94,8 +96,8 @@ export function describe(issue: z.core.$ZodIssue): string {
 }
 
 /**
- * Returns a suffix such as ", not a number" for the type that was found. Zod reports that type only in its message
- * text.
+ * Returns a suffix such as ", not a number" for the type that was found. Zod reports that type only in its
+ * message text.
  */
 function received(issue: z.core.$ZodIssueInvalidType): string {
   const found = /received (\w+)$/.exec(issue.message)?.[1];

@@ -2,8 +2,8 @@ import { type Document, Scalar, type ToStringOptions, visit } from 'yaml';
 import { escapeControlChars } from '../../proto/text/control-chars.ts';
 
 /**
- * Formats a YAML document without folding long lines. Strings with control characters are double-quoted, because
- * commands print such characters as escapes, and YAML reads escapes only in double quotes.
+ * Formats a YAML document without folding long lines. Strings with control characters are double-quoted,
+ * because commands print such characters as escapes, and YAML reads escapes only in double quotes.
  */
 export function yamlText(document: Document, options: ToStringOptions = {}): string {
   visit(document, {

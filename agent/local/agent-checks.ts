@@ -1,6 +1,6 @@
 /**
- * Built-in checks that report problems of the agent itself. Each check is created when its problem first occurs, and
- * passes once the problem is solved.
+ * Built-in checks that report problems of the agent itself. Each check is created when its problem first
+ * occurs, and passes once the problem is solved.
  */
 import type { Clock, Timer } from '../../proto/runtime/host.ts';
 import { builtInChecks, builtInRow, isAboutSecondAgent } from '../../proto/schema/built-in-checks.ts';
@@ -10,8 +10,8 @@ import type { LocalState } from './local-state.ts';
 import type { LocalCheck } from './types.ts';
 
 /**
- * How each check recovers. `output` is its text when it passes. If `afterMs` is set, the check passes by itself that
- * long after the problem was last reported.
+ * How each check recovers. `output` is its text when it passes. If `afterMs` is set, the check passes by
+ * itself that long after the problem was last reported.
  */
 const recoveries = {
   certificate: { output: 'The certificate was renewed.', afterMs: null },
@@ -22,8 +22,8 @@ const recoveries = {
   },
   disk: { output: 'The agent can write to data_dir.', afterMs: null },
   stalled: { output: 'The agent runs again.', afterMs: 60_000 },
-  // A name conflict counts as solved only after 10 minutes. The other agent with this node name fails to start, and may
-  // only be restarted every few minutes, so a shorter quiet period would prove nothing.
+  // A name conflict counts as solved only after 10 minutes. The other agent with this node name fails to
+  // start, and may only be restarted every few minutes, so a shorter quiet period would prove nothing.
   nameConflict: { output: 'No other agent has used this node name for 10 minutes.', afterMs: 10 * 60_000 },
 };
 
@@ -44,7 +44,10 @@ export class AgentChecks {
     this.#state = state;
   }
 
-  /** Continues the report of a second agent after a restart. The 10 minutes begin again, because a stopped agent notices no attempts. */
+  /**
+   * Continues the report of a second agent after a restart. The 10 minutes begin again, because a stopped
+   * agent notices no attempts.
+   */
   restore(): void {
     if (!this.hasSecondAgent()) return;
     const { output, status } = this.#state.check(builtInChecks.nameConflict.id)!;
@@ -79,12 +82,13 @@ export class AgentChecks {
       resultAtWallMs: nowWallMs,
       changedAtWallMs: isSame ? before.changedAtWallMs : nowWallMs,
     });
-    // Add a new check as `pending` and then change its status, because only status changes are also sent by gossip. The
-    // exception is a check that the leader also writes. It is added with its real status, so that `pending` does not
-    // overwrite the status that the leader has set.
+    // Add a new check as `pending` and then change its status, because only status changes are also sent by
+    // gossip. The exception is a check that the leader also writes. It is added with its real status, so that
+    // `pending` does not overwrite the status that the leader has set.
     const isShared = check.writers.length > 1;
     const row = isShared ? builtInRow(check, status, output) : builtInRow(check, 'pending', '');
-    // The servers get a new output only with a new status, and the old output describes the problem that had the labels.
+    // The servers get a new output only with a new status, and the old output describes the problem that had
+    // the labels.
     if (isSame && labels === undefined && this.#state.check(id)?.definition.Labels !== undefined)
       this.#state.changeStatus(id, 'pending', '', 'check');
     this.#state.putCheck({ ...row, ...(labels && { definition: { Labels: labels } }) });
@@ -96,8 +100,8 @@ export class AgentChecks {
   }
 
   /**
-   * Returns the last report of a built-in check. Returns undefined for other checks, and if there was no report since
-   * the agent started.
+   * Returns the last report of a built-in check. Returns undefined for other checks, and if there was no
+   * report since the agent started.
    */
   lastReport(id: string): LastReport | undefined {
     return this.#reports.get(id);

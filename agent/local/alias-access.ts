@@ -1,6 +1,6 @@
 /**
- * Enforces ACLs for alias checks that follow checks on this node: an alias only shows what its token may read. For
- * aliases of other nodes, the servers enforce the ACLs.
+ * Enforces ACLs for alias checks that follow checks on this node: an alias only shows what its token may
+ * read. For aliases of other nodes, the servers enforce the ACLs.
  */
 import { type CheckResult, critical } from '../../checks/types/check-type.ts';
 import type { Access } from '../../proto/acl/access.ts';
@@ -41,8 +41,8 @@ export class AliasAccess {
   }
 
   /**
-   * Reports a new result of an alias once the permissions of its token are known. Until then, the alias keeps its
-   * status.
+   * Reports a new result of an alias once the permissions of its token are known. Until then, the alias keeps
+   * its status.
    */
   update(id: string, update: AliasUpdate): void {
     this.cancel(id);
@@ -69,10 +69,10 @@ export class AliasAccess {
   }
 
   /**
-   * Applies the permissions of an alias check's token to the result of that check. If the token may not read the aliased
-   * service or node, the result becomes critical. If the token only lacks `node:read`, the output of a failure is hidden.
-   * Returns null if the token could not be resolved, because a lost connection to the servers says nothing about the
-   * health of the service.
+   * Applies the permissions of an alias check's token to the result of that check. If the token may not read
+   * the aliased service or node, the result becomes critical. If the token only lacks `node:read`, the output
+   * of a failure is hidden. Returns null if the token could not be resolved, because a lost connection to the
+   * servers says nothing about the health of the service.
    */
   async #readable({ token, serviceName, result }: AliasUpdate): Promise<CheckResult | null> {
     const { node } = this.#host;

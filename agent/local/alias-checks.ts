@@ -1,7 +1,7 @@
 /**
- * An alias check takes on the worst status of other checks. An alias for a service on this node is not run on a
- * schedule, but updated whenever a check that it follows changes. As in Consul, the alias of a service also follows the
- * checks of the service's node.
+ * An alias check takes on the worst status of other checks. An alias for a service on this node is not run on
+ * a schedule, but updated whenever a check that it follows changes. As in Consul, the alias of a service also
+ * follows the checks of the service's node.
  */
 import { aliasResult, type FollowedCheck } from '../../checks/types/alias.ts';
 import type { CheckResult } from '../../checks/types/check-type.ts';
@@ -14,8 +14,8 @@ import type { SpecOf } from '../../proto/schema/definitions.ts';
 type Spec = Pick<SpecOf<'alias'>, 'service'>;
 
 /**
- * The checks of one service, grouped by status. This keeps the cost of a status change independent of the number of
- * checks.
+ * The checks of one service, grouped by status. This keeps the cost of a status change independent of the
+ * number of checks.
  */
 type ChecksByStatus = Readonly<Record<'critical' | 'pending' | 'warning' | 'passing', Map<string, OwnCheck>>>;
 
@@ -23,12 +23,17 @@ export class LocalAliases {
   /** Called with each new result of an alias. It may call `receive` synchronously. */
   readonly #onResult: (id: string, result: CheckResult) => void;
   readonly #specs = new Map<string, Spec>();
-  /** The checks of each service, keyed by service id. The key '' holds the node's checks, except for aliases. */
+  /**
+   * The checks of each service, keyed by service id. The key '' holds the node's checks, except for aliases.
+   */
   readonly #services = new Map<string, ChecksByStatus>();
   readonly #checks = new Map<string, OwnCheck>();
   /** Services whose aliases must be updated; '' means all aliases. */
   readonly #due = new Set<string>();
-  /** Summary of the node-level checks, as `#nodeHealth()` last returned it. Kept to detect when the summary changes. */
+  /**
+   * Summary of the node-level checks, as `#nodeHealth()` last returned it. Kept to detect when the summary
+   * changes.
+   */
   #lastNodeHealth: OwnCheck | string = '';
   #isBatch = false;
 
@@ -37,8 +42,8 @@ export class LocalAliases {
   }
 
   /**
-   * Marks a check as an alias for a service on this node, or removes that mark if `spec` is null. Call it before
-   * passing the check to `receive`.
+   * Marks a check as an alias for a service on this node, or removes that mark if `spec` is null. Call it
+   * before passing the check to `receive`.
    */
   define(id: string, spec: Spec | null): void {
     const check = this.#checks.get(id);
@@ -48,15 +53,18 @@ export class LocalAliases {
     if (check !== undefined) this.#add(check);
   }
 
-  /** Computes the result of an alias and reports it. Does nothing if the check is not an alias or has no result yet. */
+  /**
+   * Computes the result of an alias and reports it. Does nothing if the check is not an alias or has no
+   * result yet.
+   */
   update(id: string): void {
     const result = this.#specs.has(id) && this.#checks.has(id) ? this.result(id) : null;
     if (result !== null) this.#onResult(id, result);
   }
 
   /**
-   * Records a change of any check and updates the aliases that follow it. `after` is undefined if the check was
-   * removed.
+   * Records a change of any check and updates the aliases that follow it. `after` is undefined if the check
+   * was removed.
    */
   receive(id: string, after: OwnCheck | undefined): void {
     const before = this.#checks.get(id);
@@ -72,8 +80,8 @@ export class LocalAliases {
   }
 
   /**
-   * Calls the function `work` and updates the alias checks only afterwards, so that no alias shows an intermediate
-   * status.
+   * Calls the function `work` and updates the alias checks only afterwards, so that no alias shows an
+   * intermediate status.
    */
   batch<Result>(work: () => Result): Result {
     if (this.#isBatch) return work();
@@ -92,9 +100,9 @@ export class LocalAliases {
   }
 
   /**
-   * Computes the result of an alias. Returns null while a followed check is still pending and none is critical.
-   * Node-level checks that are aliases themselves are not followed: two such aliases would keep each other pending or
-   * critical forever.
+   * Computes the result of an alias. Returns null while a followed check is still pending and none is
+   * critical. Node-level checks that are aliases themselves are not followed: two such aliases would keep
+   * each other pending or critical forever.
    */
   result(id: string): CheckResult | null {
     const { service } = this.#specs.get(id)!;
@@ -112,8 +120,9 @@ export class LocalAliases {
   }
 
   /**
-   * Summarizes the node's own checks: the first critical check, else 'pending', else the first warning check, else
-   * 'passing'. Every alias follows the node's checks, so all aliases must be updated when this value changes.
+   * Summarizes the node's own checks: the first critical check, else 'pending', else the first warning check,
+   * else 'passing'. Every alias follows the node's checks, so all aliases must be updated when this value
+   * changes.
    */
   #nodeHealth(): OwnCheck | string {
     const checks = this.#services.get('');
@@ -154,8 +163,9 @@ function statusGroup(check: OwnCheck): keyof ChecksByStatus {
 }
 
 /**
- * Reads from the catalog the checks that an alias check follows on another node. Rejects with PERMISSION_DENIED if the
- * ACL token of `rpc` may not read them, because an empty list would make the alias pass.
+ * Reads from the catalog the checks that an alias check follows on another node. Rejects with
+ * PERMISSION_DENIED if the ACL token of `rpc` may not read them, because an empty list would make the alias
+ * pass.
  */
 export async function aliasChecksFromCatalog(
   rpc: Rpc,

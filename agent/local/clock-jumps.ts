@@ -1,6 +1,6 @@
 /**
- * Reports when the wall clock jumps, because the time was set or the host was suspended. The event log uses wall clock
- * times, so this event explains why times may be out of order.
+ * Reports when the wall clock jumps, because the time was set or the host was suspended. The event log uses
+ * wall clock times, so this event explains why times may be out of order.
  */
 
 import type { Clock } from '../../proto/runtime/host.ts';

@@ -1,6 +1,7 @@
 /**
- * Sends a new output to the servers when a disk, unit or container keeps failing for another reason. For example, an unhealthy container
- * can be exited after a reboot. Its status stays critical, so its problem would otherwise keep the first reason.
+ * Sends a new output to the servers when a disk, unit or container keeps failing for another reason. For
+ * example, an unhealthy container can be exited after a reboot. Its status stays critical, so its problem
+ * would otherwise keep the first reason.
  */
 import type { CheckRunner } from '../../checks/runner.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
@@ -8,7 +9,10 @@ import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import type { LocalState } from './local-state.ts';
 
 const checkTypes: ReadonlySet<string> = new Set(['disk', 'os_service', 'container']);
-/** The pause between two updates of one failure doubles, because the output of a crash loop can change in every run. */
+/**
+ * The pause between two updates of one failure doubles, because the output of a crash loop can change in
+ * every run.
+ */
 const firstPauseMs = 10_000;
 const pauseMsMax = 15 * 60_000;
 

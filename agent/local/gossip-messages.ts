@@ -1,6 +1,6 @@
 /**
- * Handles the gossip thread's reports other than membership changes. It logs them, records events, and sets the agent's
- * built-in checks for a blocked main thread or a name conflict.
+ * Handles the gossip thread's reports other than membership changes. It logs them, records events, and sets
+ * the agent's built-in checks for a blocked main thread or a name conflict.
  */
 
 import { createHash } from 'node:crypto';
@@ -12,25 +12,25 @@ import { type NameConflictPorts, reportNameConflict, reportSecondAgent } from '.
 type EventDraft = Extract<JournalDraft, { kind: 'event' }>;
 
 /**
- * If the gossip thread was blocked for at least this long, a warning is logged. Shorter pauses are normal on a busy
- * host.
+ * If the gossip thread was blocked for at least this long, a warning is logged. Shorter pauses are normal on
+ * a busy host.
  */
 const stallWarningMs = 1_000;
 const observedAddressesMax = 16;
 /**
- * Maximum number of characters that are logged of the name of whoever requested a gossip key change. The sender of a
- * gossip query can put any text there.
+ * Maximum number of characters that are logged of the name of whoever requested a gossip key change. The
+ * sender of a gossip query can put any text there.
  */
 const sourceLengthMax = 200;
 /**
- * Minimum time between two reports of one kind. Other hosts can cause these reports, and could otherwise flood the log
- * with false addresses or dropped messages, and the event log with claims to this node's name.
+ * Minimum time between two reports of one kind. Other hosts can cause these reports, and could otherwise
+ * flood the log with false addresses or dropped messages, and the event log with claims to this node's name.
  */
 const reportPauseMs = 60_000;
 
 /**
- * An address from which another member receives this agent's packets, although this agent advertises a different
- * address.
+ * An address from which another member receives this agent's packets, although this agent advertises a
+ * different address.
  */
 export interface ObservedAddress {
   readonly address: string;
@@ -153,8 +153,8 @@ export class GossipThreadMessages {
   }
 
   /**
-   * Remembers that the member `by` receives this agent's packets from `address` instead of the advertised address. Only
-   * new addresses are logged, because every member repeats its report every few minutes.
+   * Remembers that the member `by` receives this agent's packets from `address` instead of the advertised
+   * address. Only new addresses are logged, because every member repeats its report every few minutes.
    */
   #onObservedAddress(address: string, by: string): void {
     const { clock, logger } = this.#ports;
@@ -185,7 +185,9 @@ function fingerprintOf(key: Uint8Array): string {
   return createHash('sha256').update(key).digest('hex').slice(0, 8);
 }
 
-/** Describes a keyring change for the log. Both lists contain key fingerprints, starting with the primary key. */
+/**
+ * Describes a keyring change for the log. Both lists contain key fingerprints, starting with the primary key.
+ */
 function describeKeyChange(before: readonly string[], after: readonly string[]): string {
   const steps = [
     ...after.filter((key) => !before.includes(key)).map((key) => `installed the gossip key ${key}`),

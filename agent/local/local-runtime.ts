@@ -1,6 +1,6 @@
 /**
- * Loads this host's services and checks, with their saved state, from the data directory, and saves them again at
- * intervals.
+ * Loads this host's services and checks, with their saved state, from the data directory, and saves them
+ * again at intervals.
  */
 
 import { basename } from 'node:path';
@@ -27,16 +27,16 @@ import { type ApiRegistrations, Registrations } from './registrations.ts';
 import { JournalReplay, reconcileCheckStates } from './restore-state.ts';
 
 /**
- * How often the check states are saved. A crash loses the success and failure counts since the last save. It loses no
- * status change, because each change is also written to the journal, the agent's on-disk queue of changes for the
- * servers.
+ * How often the check states are saved. A crash loses the success and failure counts since the last save. It
+ * loses no status change, because each change is also written to the journal, the agent's on-disk queue of
+ * changes for the servers.
  */
 const saveMs = 15_000;
 /** Minimum time between two additional saves for the reports of TTL checks. */
 const extraSaveMs = 1_000;
 /**
- * Limits for the file that keeps changes of this agent that the servers refused: how many of the newest changes are
- * kept, and how many characters of each.
+ * Limits for the file that keeps changes of this agent that the servers refused: how many of the newest
+ * changes are kept, and how many characters of each.
  */
 const refusedRecordsMax = 16;
 const refusedLengthMax = 8_192;
@@ -86,7 +86,9 @@ export class LocalRuntime {
   readonly #logger: Logger;
   readonly #stopping = new AbortController();
   #keepsResults = true;
-  /** Version of the services and checks that were saved last, used to skip the write when nothing has changed. */
+  /**
+   * Version of the services and checks that were saved last, used to skip the write when nothing has changed.
+   */
   #rowsVersion = '';
   #extraSave: Timer | null = null;
   #nextExtraSaveMs = 0;
@@ -123,7 +125,8 @@ export class LocalRuntime {
           `removed service ${serviceId}: its check ${checkId} was critical for ${formatDuration(criticalMs)}`,
         ),
       onTtlReport: (pauseMs) => {
-        // A crash must not lose the only report of a nightly job. The grace time after a restart covers frequent reports.
+        // A crash must not lose the only report of a nightly job. The grace time after a restart covers
+        // frequent reports.
         if (pauseMs > ttlGraceMsMax) this.#saveSoon();
       },
       makeRunner: (onChange, onRun) => {
@@ -169,7 +172,10 @@ export class LocalRuntime {
     this.journal.append(draft);
   }
 
-  /** Writes the changes of this agent that the servers refused to a file, and reports the problem to the operator. */
+  /**
+   * Writes the changes of this agent that the servers refused to a file, and reports the problem to the
+   * operator.
+   */
   setAside(refused: readonly RefusedRecord[]): void {
     const added = refused.map(({ record, reason }) => ({
       reason,
@@ -188,9 +194,9 @@ export class LocalRuntime {
   }
 
   /**
-   * Drops the saved check results when the data directory was copied from another host, because some results belong to
-   * that host. Call it before the agent takes a new node id. The check definitions are kept, as are the changes that
-   * this process has queued for the servers.
+   * Drops the saved check results when the data directory was copied from another host, because some results
+   * belong to that host. Call it before the agent takes a new node id. The check definitions are kept, as are
+   * the changes that this process has queued for the servers.
    */
   dropResults(): void {
     this.#keepsResults = false;
@@ -234,8 +240,8 @@ export class LocalRuntime {
 
   #save(): void {
     const { id: journalId, lastRevision: revision } = this.journal;
-    // The journal's revision rises with every change of a service or check. If the revision is the same as at the last
-    // save, there is nothing new to write.
+    // The journal's revision rises with every change of a service or check. If the revision is the same as at
+    // the last save, there is nothing new to write.
     const version = `${journalId} ${revision} ${this.#keepsResults}`;
     if (version !== this.#rowsVersion) {
       this.#rowsVersion = version;

@@ -1,6 +1,6 @@
 /**
- * Services and checks of this host. Combines the definitions from files and from the API, the runner of the checks, the catalog
- * entries that anti-entropy sends to the servers, and maintenance mode.
+ * Services and checks of this host. Combines the definitions from files and from the API, the runner of the
+ * checks, the catalog entries that anti-entropy sends to the servers, and maintenance mode.
  */
 
 import type { RunReport, StatusChange } from '../../checks/reports.ts';
@@ -32,8 +32,8 @@ export type LocalSettings = Pick<AgentConfig, 'services' | 'checks' | 'enableScr
 /** Additional permissions of the API client that registers a service or check. */
 export interface ClientRights {
   /**
-   * Whether the client's token has `node:write` for this node. If so, the client's checks override fleet checks (checks
-   * distributed with `rollcall apply`) that have the same id. Default: false.
+   * Whether the client's token has `node:write` for this node. If so, the client's checks override fleet
+   * checks (checks distributed with `rollcall apply`) that have the same id. Default: false.
    */
   readonly hasNodeWrite?: boolean;
 }
@@ -49,14 +49,15 @@ export interface LocalServicesPorts extends MaintenancePorts {
    */
   onOverride(id: string): void;
   /**
-   * Whether many hosts have failed or no server responds. During such an outage, no service is removed automatically.
+   * Whether many hosts have failed or no server responds. During such an outage, no service is removed
+   * automatically.
    */
   isOutage(): Promise<boolean>;
   /** Called before a service is removed because of `deregister_critical_service_after`. */
   onServiceRemoved(serviceId: string, checkId: string, criticalMs: number): void;
   /**
-   * Called after a report for a TTL check. `pauseMs` is the time since its last result; Infinity for the first result
-   * since the agent started.
+   * Called after a report for a TTL check. `pauseMs` is the time since its last result; Infinity for the
+   * first result since the agent started.
    */
   onTtlReport?(pauseMs: number): void;
   /** Resolves the token of an alias check to its permissions. Undefined while access control is off. */
@@ -74,8 +75,8 @@ export class LocalServices {
   readonly #maintenance: Maintenance;
   readonly #items: ItemChecks;
   /**
-   * The fleet checks (checks distributed with `rollcall apply`) that are meant for this host, keyed by id. This
-   * includes fleet checks that a local check overrides.
+   * The fleet checks (checks distributed with `rollcall apply`) that are meant for this host, keyed by id.
+   * This includes fleet checks that a local check overrides.
    */
   #fleet: ReadonlyMap<string, CheckDefinition> = new Map();
   /** The default checks of the package, keyed by id, including those that another check replaces. */
@@ -121,10 +122,14 @@ export class LocalServices {
     ports.state.subscribeToChecks((id, check) => this.#aliases.receive(id, check));
   }
 
-  /** Restores what API clients registered before the restart, then applies the configuration and the fleet checks. */
+  /**
+   * Restores what API clients registered before the restart, then applies the configuration and the fleet
+   * checks.
+   */
   start(settings: LocalSettings, fleet: readonly CheckDefinition[] = []): void {
     const { registrations, state } = this.#ports;
-    // `#runApiChecks` adds the other services, each next to its checks, so that both reach the servers in one batch.
+    // `#runApiChecks` adds the other services, each next to its checks, so that both reach the servers in one
+    // batch.
     const checked = new Set(registrations.apiChecks().map(({ serviceId }) => serviceId));
     for (const service of registrations.services())
       if (!checked.has(service.id)) state.putService(rowOf(service));
@@ -137,8 +142,8 @@ export class LocalServices {
   }
 
   /**
-   * Applies a configuration: services and checks that are no longer in the files are removed. Returns all changes, including
-   * those of services and checks that API clients registered.
+   * Applies a configuration: services and checks that are no longer in the files are removed. Returns all
+   * changes, including those of services and checks that API clients registered.
    */
   apply(settings: LocalSettings): readonly DefinitionChange[] {
     return this.#aliases.batch(() => this.#apply(settings));
@@ -165,16 +170,19 @@ export class LocalServices {
   }
 
   /**
-   * Replaces this host's fleet checks, the checks distributed with `rollcall apply`. A fleet check that names a service
-   * only runs while this host has that service. A fleet check does not run if the host's administrator has defined a
-   * check with the same id.
+   * Replaces this host's fleet checks, the checks distributed with `rollcall apply`. A fleet check that names
+   * a service only runs while this host has that service. A fleet check does not run if the host's
+   * administrator has defined a check with the same id.
    */
   setFleetChecks(checks: readonly CheckDefinition[]): void {
     this.#fleet = byId(checks);
     this.#runSharedChecks();
   }
 
-  /** Starts, replaces and removes fleet checks and default checks. A replaced check keeps its status until its next run. */
+  /**
+   * Starts, replaces and removes fleet checks and default checks. A replaced check keeps its status until its
+   * next run.
+   */
   #runSharedChecks({ hasNewDefaults = false } = {}): void {
     const { registrations } = this.#ports;
     const mayRun = ({ id, serviceId }: CheckDefinition) =>
@@ -192,7 +200,8 @@ export class LocalServices {
       if (registrations.check(id) === definition && !hasNewDefaults) continue;
       if (registrations.sourceOf(id) === 'api') {
         this.#ports.onDropped(id, `a ${source} check has this id, and the client did not have node:write`);
-        // Remove the client's check first. Otherwise the fleet check would inherit the status that the client had set.
+        // Remove the client's check first. Otherwise the fleet check would inherit the status that the client
+        // had set.
         this.#removeCheck(id);
       }
       this.#putCheck(definition, source);
@@ -235,16 +244,16 @@ export class LocalServices {
   }
 
   /**
-   * Whether the service that a check belongs to is registered on this host. Always true for '', which stands for the
-   * node.
+   * Whether the service that a check belongs to is registered on this host. Always true for '', which stands
+   * for the node.
    */
   #hasOwner(serviceId: string): boolean {
     return serviceId === '' || this.#ports.registrations.service(serviceId) !== undefined;
   }
 
   /**
-   * Whether a fleet check (a check distributed with `rollcall apply`) with this id applies to this host, either now or
-   * once the service `addedService` is registered.
+   * Whether a fleet check (a check distributed with `rollcall apply`) with this id applies to this host,
+   * either now or once the service `addedService` is registered.
    */
   hasFleetCheck(id: string, addedService = ''): boolean {
     const serviceId = this.#fleet.get(id)?.serviceId;
@@ -276,9 +285,9 @@ export class LocalServices {
   }
 
   /**
-   * Returns the secret of the ACL token with which an alias check reads other checks: the token that the check was
-   * registered with, or else the token of the check's service. Undefined means that the check uses the agent's
-   * permissions.
+   * Returns the secret of the ACL token with which an alias check reads other checks: the token that the
+   * check was registered with, or else the token of the check's service. Undefined means that the check uses
+   * the agent's permissions.
    */
   tokenOf(id: string): string | undefined {
     const { registrations } = this.#ports;
@@ -286,7 +295,10 @@ export class LocalServices {
     return check?.token || registrations.service(check?.serviceId ?? '')?.token || undefined;
   }
 
-  /** Registers a check for an API client. Throws BAD_REQUEST if a check of another service already has this id. */
+  /**
+   * Registers a check for an API client. Throws BAD_REQUEST if a check of another service already has this
+   * id.
+   */
   registerCheck(definition: CheckDefinition, { hasNodeWrite }: ClientRights = {}): void {
     this.#assertIdIsFree(definition);
     this.#putCheck(definition, 'api', hasNodeWrite);
@@ -294,8 +306,8 @@ export class LocalServices {
   }
 
   /**
-   * Removes a check, and returns false if there is no such check. Throws BAD_REQUEST for a built-in check, for an item
-   * that a pattern found, and for a check distributed with `rollcall apply`.
+   * Removes a check, and returns false if there is no such check. Throws BAD_REQUEST for a built-in check,
+   * for an item that a pattern found, and for a check distributed with `rollcall apply`.
    */
   deregisterCheck(id: string): boolean {
     if (isReservedCheckId(id)) throw new ExpectedError('BAD_REQUEST', reservedIdText('check', id));
@@ -325,7 +337,10 @@ export class LocalServices {
     return this.#ports.registrations.removeCheck(id);
   }
 
-  /** Runs the check now, or waits for the run in progress. For an item that a pattern found, runs the check with the pattern. */
+  /**
+   * Runs the check now, or waits for the run in progress. For an item that a pattern found, runs the check
+   * with the pattern.
+   */
   async runCheck(id: string): Promise<CheckRun | 'unknown' | 'not run'> {
     const before = this.runner.view(id);
     if (before === undefined) return 'unknown';
@@ -353,9 +368,10 @@ export class LocalServices {
   }
 
   /**
-   * Takes the catalog's status for a check whose own status may be outdated. A full or hanging disk does not keep a
-   * result from reaching the servers, so after a restart the saved status can be older than the catalog's. Sending the
-   * saved status would report a recovery or a failure that never happened. A result of this run takes precedence.
+   * Takes the catalog's status for a check whose own status may be outdated. A full or hanging disk does not
+   * keep a result from reaching the servers, so after a restart the saved status can be older than the
+   * catalog's. Sending the saved status would report a recovery or a failure that never happened. A result of
+   * this run takes precedence.
    */
   takeCatalogStatus({ id, serviceId, status, output }: CatalogStatus): void {
     if (this.#ports.state.check(id)?.serviceId !== serviceId) return;
@@ -364,8 +380,9 @@ export class LocalServices {
   }
 
   /**
-   * Registers a service for an API client. Existing checks of the service that are not in the definition are kept,
-   * unless `replaceChecks` is set. Throws BAD_REQUEST if a check has the same id as a check of another service.
+   * Registers a service for an API client. Existing checks of the service that are not in the definition are
+   * kept, unless `replaceChecks` is set. Throws BAD_REQUEST if a check has the same id as a check of another
+   * service.
    */
   registerService(definition: ServiceDefinition, options: ClientRights & { replaceChecks: boolean }): void {
     for (const check of definition.checks) this.#assertIdIsFree(check);
@@ -394,8 +411,8 @@ export class LocalServices {
   }
 
   /**
-   * Enables or disables maintenance mode for a service, or for the whole node if `serviceId` is null. An empty `reason`
-   * selects the default text.
+   * Enables or disables maintenance mode for a service, or for the whole node if `serviceId` is null. An
+   * empty `reason` selects the default text.
    */
   setMaintenance(serviceId: string | null, enable: boolean, reason: string, durationMs?: number): void {
     this.#maintenance.set(serviceId, enable, reason, durationMs);
@@ -417,8 +434,8 @@ export class LocalServices {
   }
 
   /**
-   * Throws BAD_REQUEST if the check's id belongs to a check of another service. Consul would move the check to the new
-   * service, but the old service would then lose its check, and its failure would go unnoticed.
+   * Throws BAD_REQUEST if the check's id belongs to a check of another service. Consul would move the check
+   * to the new service, but the old service would then lose its check, and its failure would go unnoticed.
    */
   #assertIdIsFree({ id, serviceId }: CheckDefinition): void {
     const owner = this.#ports.registrations.check(id)?.serviceId ?? '';
@@ -428,8 +445,9 @@ export class LocalServices {
   }
 
   /**
-   * Calls `onDropped` for each API-registered check that a configuration file is about to replace with a check of the
-   * same id but of another service. The file always wins, even if that leaves a service without its check.
+   * Calls `onDropped` for each API-registered check that a configuration file is about to replace with a
+   * check of the same id but of another service. The file always wins, even if that leaves a service without
+   * its check.
    */
   #reportReplacedChecks(checks: readonly CheckDefinition[]): void {
     const apiChecks = new Map(this.#ports.registrations.apiChecks().map((check) => [check.id, check]));
@@ -449,8 +467,8 @@ export class LocalServices {
   }
 
   /**
-   * Starts the checks that API clients have registered. Checks that run programs or read containers are removed
-   * instead if the operator has since disabled script checks.
+   * Starts the checks that API clients have registered. Checks that run programs or read containers are
+   * removed instead if the operator has since disabled script checks.
    */
   #runApiChecks({ enableScriptChecks }: LocalSettings): void {
     const { registrations, state } = this.#ports;
@@ -469,16 +487,16 @@ export class LocalServices {
   }
 
   /**
-   * Adds or updates a check in the local state and in the runner. The local state comes first, because the runner may
-   * change the check's status at once.
+   * Adds or updates a check in the local state and in the runner. The local state comes first, because the
+   * runner may change the check's status at once.
    */
   #run(definition: CheckDefinition): void {
     const { state, node } = this.#ports;
     const { spec } = definition;
     this.#items.define(definition);
     const isLocalAlias = spec.type === 'alias' && (spec.node === '' || spec.node === node);
-    // The type `refused` is a placeholder for a check that this host refuses to run. Start from scratch when a check
-    // changes to or from that type, because the old status says nothing about the new check.
+    // The type `refused` is a placeholder for a check that this host refuses to run. Start from scratch when
+    // a check changes to or from that type, because the old status says nothing about the new check.
     const known = state.check(definition.id);
     if (known !== undefined && (known.type === 'refused') !== (spec.type === 'refused')) {
       this.runner.remove(definition.id);

@@ -1,7 +1,7 @@
 /**
- * Holds this host's services and checks as they should appear in the catalog. Each change is appended to the journal,
- * the on-disk queue of changes to send to the servers. A result with the same status does not count as a change, even
- * if its output differs; `failure-outputs.ts` has the one exception.
+ * Holds this host's services and checks as they should appear in the catalog. Each change is appended to the
+ * journal, the on-disk queue of changes to send to the servers. A result with the same status does not count
+ * as a change, even if its output differs; `failure-outputs.ts` has the one exception.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -21,15 +21,15 @@ export interface LocalStatePorts {
 }
 
 /**
- * This host's services and checks as saved on disk. After a restart, the agent only reports to the servers what differs
- * from this saved state.
+ * This host's services and checks as saved on disk. After a restart, the agent only reports to the servers
+ * what differs from this saved state.
  */
 export interface PersistedRows {
   readonly services: readonly OwnService[];
   readonly checks: readonly OwnCheck[];
   /**
-   * Identifies the newest change that these services and checks include: the id of the journal (the queue of changes
-   * for the servers), and the change's revision in that journal. Unset if there is no such change.
+   * Identifies the newest change that these services and checks include: the id of the journal (the queue of
+   * changes for the servers), and the change's revision in that journal. Unset if there is no such change.
    */
   readonly journalId?: string;
   readonly revision?: number;
@@ -80,8 +80,8 @@ export class LocalState {
   }
 
   /**
-   * Removes a service and its checks. Only the removal of the service is reported to the servers, because they remove
-   * the checks along with the service.
+   * Removes a service and its checks. Only the removal of the service is reported to the servers, because
+   * they remove the checks along with the service.
    */
   removeService(id: string): void {
     if (!this.#services.delete(id)) return;
@@ -93,7 +93,8 @@ export class LocalState {
 
   /** Adds or replaces a check. A known check keeps its status and output. */
   putCheck(given: OwnCheck): void {
-    // Truncate long notes as the servers do. Otherwise anti-entropy would find a difference in every comparison.
+    // Truncate long notes as the servers do. Otherwise anti-entropy would find a difference in every
+    // comparison.
     const check = { ...given, notes: cutToLength(given.notes) };
     const before = this.#checks.get(check.id);
     const next = before === undefined ? check : { ...check, status: before.status, output: before.output };

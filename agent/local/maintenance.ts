@@ -1,10 +1,10 @@
 /**
- * Maintenance mode of the node and of its services, as in Consul: a check that is critical until maintenance is disabled. It
- * survives restarts.
+ * Maintenance mode of the node and of its services, as in Consul: a check that is critical until maintenance
+ * is disabled. It survives restarts.
  *
- * Maintenance can have a time limit, which the agent measures with its monotonic clock. That clock does not tell for how long the agent
- * was stopped, and the wall clock may be wrong after a boot. So the agent asks the servers, which measure the time too
- * (`server/state/fsm/catalog/maintenance-limits.ts`).
+ * Maintenance can have a time limit, which the agent measures with its monotonic clock. That clock does not
+ * tell for how long the agent was stopped, and the wall clock may be wrong after a boot. So the agent asks
+ * the servers, which measure the time too (`server/state/fsm/catalog/maintenance-limits.ts`).
  */
 
 import { isExpected } from '../../proto/errors.ts';
@@ -38,7 +38,10 @@ const toleranceMs = 5_000;
 
 export class Maintenance {
   readonly #ports: MaintenancePorts;
-  /** When each maintenance with a limit ends on the monotonic clock, by check id. Null after a restart, until the servers have answered. */
+  /**
+   * When each maintenance with a limit ends on the monotonic clock, by check id. Null after a restart, until
+   * the servers have answered.
+   */
   readonly #endsMs = new Map<string, number | null>();
   /** From this time on, the agent believes its own wall clock about the time for which it was stopped. */
   #trustsClockMs = 0;
@@ -51,8 +54,9 @@ export class Maintenance {
   }
 
   /**
-   * Enables or disables maintenance for a service, or for the whole node if `serviceId` is null. Unknown services are
-   * ignored. The maintenance ends after `durationMs`, by default never. Enabling it again replaces the reason and the limit.
+   * Enables or disables maintenance for a service, or for the whole node if `serviceId` is null. Unknown
+   * services are ignored. The maintenance ends after `durationMs`, by default never. Enabling it again
+   * replaces the reason and the limit.
    */
   set(serviceId: string | null, enable: boolean, reason: string, durationMs?: number): void {
     const { clock, state } = this.#ports;
@@ -70,7 +74,9 @@ export class Maintenance {
     this.save();
   }
 
-  /** Re-enables the maintenance that was active before the restart. Call it after all services are registered. */
+  /**
+   * Re-enables the maintenance that was active before the restart. Call it after all services are registered.
+   */
   restore(): void {
     const { clock, maintenance } = this.#ports;
     this.#trustsClockMs = clock.nowMs() + clockSetMs;
@@ -89,7 +95,10 @@ export class Maintenance {
     return this.#ports.maintenance.saved();
   }
 
-  /** Saves what is in maintenance. Also call it after a service was removed, so that the service's entry is dropped. */
+  /**
+   * Saves what is in maintenance. Also call it after a service was removed, so that the service's entry is
+   * dropped.
+   */
   save(): void {
     const rows = this.#ports.state.ownChecks().filter(({ id }) => isMaintenanceId(id));
     const entries = rows.map(({ serviceId, notes: reason, definition: { TimeLimit: limit } }) => [
@@ -126,7 +135,10 @@ export class Maintenance {
     });
   }
 
-  /** Ends a maintenance whose time is over, or corrects its end after the clock was set. Returns whether the check has changed. */
+  /**
+   * Ends a maintenance whose time is over, or corrects its end after the clock was set. Returns whether the
+   * check has changed.
+   */
   #update(id: string): boolean {
     const { clock, state } = this.#ports;
     const row = state.check(id);

@@ -38,9 +38,10 @@ export function reportNameConflict(
     output: `${address} uses the name ${name}`,
     evidence: { Address: address, Id: id },
   });
-  // The check outlasts the conflict, and restored servers would take the time at which they learn of the check for that of the conflict.
+  // The check outlasts the conflict, and restored servers would take the time at which they learn of the
+  // check for that of the conflict.
   const dated = `${output}\nSeen at ${new Date(clock.wallMs()).toISOString()}. The check passes 10 minutes after the last attempt.`;
-  // With ACLs, the check for the name conflict is only a warning. Any member can claim this node's name without a
-  // token, and must not be able to make a healthy node critical.
+  // With ACLs, the check for the name conflict is only a warning. Any member can claim this node's name
+  // without a token, and must not be able to make a healthy node critical.
   checks.report('nameConflict', dated, hasAccessControl ? 'warning' : 'critical', labels);
 }

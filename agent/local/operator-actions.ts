@@ -7,8 +7,8 @@ import type { RpcCalls } from '../../proto/rpc/rpc.ts';
 import type { LocalServices } from './local-services.ts';
 
 /**
- * Runs a check now. Rejects with NOT_FOUND for an unknown check, and with BAD_REQUEST for a check that cannot be run,
- * such as a TTL check.
+ * Runs a check now. Rejects with NOT_FOUND for an unknown check, and with BAD_REQUEST for a check that cannot
+ * be run, such as a TTL check.
  */
 export async function runCheck(
   local: Pick<LocalServices, 'runCheck'>,
@@ -26,7 +26,8 @@ export async function runCheck(
 }
 
 /**
- * Starts or ends maintenance, and resolves when the change is on disk. Rejects with NOT_FOUND for an unknown service.
+ * Starts or ends maintenance, and resolves when the change is on disk. Rejects with NOT_FOUND for an unknown
+ * service.
  */
 export async function setMaintenance(
   local: Pick<LocalServices, 'services' | 'setMaintenance' | 'saved'>,

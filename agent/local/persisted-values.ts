@@ -1,8 +1,9 @@
 /**
- * Stores small values that must survive a restart, such as API registrations and check states. Each value is a JSON
- * file that is replaced atomically. A value that changes often is written at most once per interval, unless a caller
- * forces the write with `saved`. If the disk fails, the agent keeps running and retries once per interval.
- * While the disk hangs, callers do not wait for it, and the newest values are written when it responds again.
+ * Stores small values that must survive a restart, such as API registrations and check states. Each value is
+ * a JSON file that is replaced atomically. A value that changes often is written at most once per interval,
+ * unless a caller forces the write with `saved`. If the disk fails, the agent keeps running and retries once
+ * per interval. While the disk hangs, callers do not wait for it, and the newest values are written when it
+ * responds again.
  */
 import { assert } from '../../proto/assert.ts';
 import type { ExpectedError } from '../../proto/errors.ts';
@@ -80,8 +81,8 @@ export class PersistedValues {
   }
 
   /**
-   * Returns the handle for reading and writing one value. `key` becomes the file name, and may only contain lower-case
-   * letters, digits and dashes.
+   * Returns the handle for reading and writing one value. `key` becomes the file name, and may only contain
+   * lower-case letters, digits and dashes.
    */
   value<T>(key: string): StoredValue<T> {
     assert(/^[a-z0-9-]+$/.test(key), `"${key}" is a file name`);
@@ -118,8 +119,8 @@ export class PersistedValues {
   }
 
   async #save(key: string, entry: Entry): Promise<void> {
-    // A write in progress may contain an older value, so wait for it and then write again. Concurrent callers share
-    // that next write.
+    // A write in progress may contain an older value, so wait for it and then write again. Concurrent callers
+    // share that next write.
     if (entry.isDue) await entry.writing;
     if (entry.isDue && entry.writing === null) void this.#write(key, entry);
     await entry.writing;

@@ -1,6 +1,6 @@
 /**
- * Hides secrets in the output of checks: the secrets of the agent's configuration, and the credentials in the check's
- * own definition.
+ * Hides secrets in the output of checks: the secrets of the agent's configuration, and the credentials in the
+ * check's own definition.
  */
 
 import { cutLine } from '../../checks/output-buffer.ts';
@@ -11,9 +11,9 @@ import { type Redact, redactor } from '../../proto/text/redact.ts';
 import { credentialsIn, credentialsInArgs } from '../../proto/text/secrets.ts';
 
 /**
- * Wraps the check types so that secrets are removed from their output. `secrets` is called on every run, because a
- * reload may change the secrets. After a change, `secrets` must return a new array, because arrays are compared by
- * identity.
+ * Wraps the check types so that secrets are removed from their output. `secrets` is called on every run,
+ * because a reload may change the secrets. After a change, `secrets` must return a new array, because arrays
+ * are compared by identity.
  */
 export function redactCheckOutput(checkTypes: CheckTypes, secrets: () => readonly string[]): CheckTypes {
   let redactors = new Redactors(secrets());
@@ -48,8 +48,8 @@ function redactResult<Result extends { readonly output: string }>(result: Result
 }
 
 /**
- * Caches the redact function of each check, for one version of the configuration's secrets. Checks without credentials
- * of their own share one function.
+ * Caches the redact function of each check, for one version of the configuration's secrets. Checks without
+ * credentials of their own share one function.
  */
 class Redactors {
   readonly secrets: readonly string[];
@@ -73,8 +73,9 @@ class Redactors {
 }
 
 /**
- * Collects the credentials in a check's definition, so that they can be hidden in its output. The list of secrets from
- * the agent's configuration lacks these credentials if the check was registered through the HTTP API.
+ * Collects the credentials in a check's definition, so that they can be hidden in its output. The list of
+ * secrets from the agent's configuration lacks these credentials if the check was registered through the HTTP
+ * API.
  */
 function credentialsOf(spec: CheckSpec): string[] {
   return [

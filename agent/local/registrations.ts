@@ -1,6 +1,6 @@
 /**
- * Holds the definitions of this host's services and checks, each with its source: a configuration file, an API client
- * or `rollcall apply`. Definitions from API clients are saved, so that they survive a restart.
+ * Holds the definitions of this host's services and checks, each with its source: a configuration file, an
+ * API client or `rollcall apply`. Definitions from API clients are saved, so that they survive a restart.
  */
 
 import type { StoredValue } from '../../proto/runtime/host.ts';
@@ -53,7 +53,10 @@ export class Registrations {
     return this.#checks.get(checkId)?.source;
   }
 
-  /** Whether the administrator of the host has defined this check: in a file, or through the API with `node:write`. */
+  /**
+   * Whether the administrator of the host has defined this check: in a file, or through the API with
+   * `node:write`.
+   */
   isOfAdministrator(checkId: string): boolean {
     return this.sourceOf(checkId) === 'file' || this.#byNodeWriter.has(checkId);
   }
@@ -103,8 +106,8 @@ export class Registrations {
   }
 
   /**
-   * Returns the ids of services and checks that came from configuration files, but are missing from the newly loaded
-   * `files`.
+   * Returns the ids of services and checks that came from configuration files, but are missing from the newly
+   * loaded `files`.
    */
   missingFrom(files: ApiRegistrations): { readonly services: string[]; readonly checks: string[] } {
     const missing = (known: ReadonlyMap<string, Registered<unknown>>, loaded: readonly { id: string }[]) => {
@@ -152,8 +155,8 @@ export class Registrations {
   }
 
   /**
-   * Saves the definitions from API clients, but only if they have changed. Otherwise the agent would save them again at
-   * startup for each of the possibly thousands of checks that it loads from files.
+   * Saves the definitions from API clients, but only if they have changed. Otherwise the agent would save
+   * them again at startup for each of the possibly thousands of checks that it loads from files.
    */
   #save(): void {
     if (!this.#isDue) return;

@@ -1,8 +1,8 @@
 /**
- * Restores services and checks after a crash. The agent saves them only at intervals, but appends every change at once
- * to the journal, its on-disk queue of changes for the servers. The saved state may therefore be older than what the
- * servers know, so the journal is replayed on top of it. Otherwise anti-entropy would revert the newest changes in the
- * catalog.
+ * Restores services and checks after a crash. The agent saves them only at intervals, but appends every
+ * change at once to the journal, its on-disk queue of changes for the servers. The saved state may therefore
+ * be older than what the servers know, so the journal is replayed on top of it. Otherwise anti-entropy would
+ * revert the newest changes in the catalog.
  */
 import type { SavedCheck } from '../../checks/saved-check.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
@@ -23,8 +23,8 @@ export class JournalReplay {
   }
 
   /**
-   * Replays one record; call it for each record in the journal file, in order. Records that the saved state already
-   * includes are skipped.
+   * Replays one record; call it for each record in the journal file, in order. Records that the saved state
+   * already includes are skipped.
    */
   apply(journalId: string, record: JournalRecord): void {
     this.#enter(journalId);
@@ -39,9 +39,9 @@ export class JournalReplay {
   }
 
   /**
-   * Notes which journal the following records belong to. The file can hold several journals in a row, each with its own
-   * id. When the replay reaches the journal that was in use when the services and checks were saved, it discards the
-   * changes replayed from earlier journals, because the saved state is newer.
+   * Notes which journal the following records belong to. The file can hold several journals in a row, each
+   * with its own id. When the replay reaches the journal that was in use when the services and checks were
+   * saved, it discards the changes replayed from earlier journals, because the saved state is newer.
    */
   #enter(journalId: string): void {
     if (journalId === this.#saved.journalId && journalId !== this.#journalId) this.#begin();
@@ -86,9 +86,9 @@ export class JournalReplay {
 }
 
 /**
- * Corrects the check runner's saved states, so that each check has the status that was last reported to the servers (in
- * `rows`). Suppose the runner had saved `passing` but the servers know `critical`: the next passing result would not
- * count as a change, and the catalog would stay critical.
+ * Corrects the check runner's saved states, so that each check has the status that was last reported to the
+ * servers (in `rows`). Suppose the runner had saved `passing` but the servers know `critical`: the next
+ * passing result would not count as a change, and the catalog would stay critical.
  */
 export function reconcileCheckStates(
   states: readonly SavedCheck[],
@@ -102,7 +102,8 @@ export function reconcileCheckStates(
     const { output } = row;
     const status = row.status as CheckStatus;
     const counts = { result: null, successes: 0, failures: 0, statusForMs: 0 };
-    // Only a report gives a TTL check another status than critical, so a report has arrived since the state was saved.
+    // Only a report gives a TTL check another status than critical, so a report has arrived since the state
+    // was saved.
     const report = state.ttl &&
       status !== 'critical' && { ttl: { savedWallMs: state.ttl.savedWallMs, ageMs: 0, keptRunning: true } };
     return { ...state, status, output, ...counts, ...report };

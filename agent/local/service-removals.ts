@@ -1,6 +1,6 @@
 /**
- * Deregisters a service when its check has been critical for longer than `deregister_critical_service_after`. During an
- * outage of many hosts the removal is postponed, because those services are expected to come back.
+ * Deregisters a service when its check has been critical for longer than `deregister_critical_service_after`.
+ * During an outage of many hosts the removal is postponed, because those services are expected to come back.
  */
 
 import type { CheckView } from '../../checks/reports.ts';
@@ -17,8 +17,8 @@ export interface ServiceRemovalsPorts {
 }
 
 /**
- * While an outage of many hosts postpones a service's removal, the agent asks the servers at this interval whether the
- * outage is over.
+ * While an outage of many hosts postpones a service's removal, the agent asks the servers at this interval
+ * whether the outage is over.
  */
 const outageRetryMs = 60_000;
 
@@ -31,12 +31,16 @@ export class ServiceRemovals {
     this.#ports = ports;
   }
 
-  /** Starts or cancels the removal timer of a check. Call it after each change of the check's status or definition. */
+  /**
+   * Starts or cancels the removal timer of a check. Call it after each change of the check's status or
+   * definition.
+   */
   update(definition: CheckDefinition, view: CheckView | undefined): void {
     const { id, serviceId, deregisterServiceAfterMs, timeoutMs } = definition;
     this.cancel(id);
     if (view?.status !== 'critical' || serviceId === '' || deregisterServiceAfterMs === null) return;
-    // If the critical status is from before a restart, the service may have recovered. Leave time for a new result.
+    // If the critical status is from before a restart, the service may have recovered. Leave time for a new
+    // result.
     const leftMsMin = view.restored ? firstRunMsDefault + timeoutMs : 0;
     const leftMs = Math.max(leftMsMin, deregisterServiceAfterMs - view.statusForMs);
     this.#removeIn(leftMs, id, () => this.#ports.remove(serviceId, id, deregisterServiceAfterMs));

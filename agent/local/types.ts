@@ -8,7 +8,10 @@ import type { CheckStatus } from '../../proto/schema/status.ts';
 export interface LocalCheck extends OwnCheck {
   readonly serviceName: string;
   readonly serviceTags: readonly string[];
-  /** Time of the last status change, in Unix milliseconds; 0 for a check that is never run, such as maintenance. */
+  /**
+   * Time of the last status change, in Unix milliseconds; 0 for a check that is never run, such as
+   * maintenance.
+   */
   readonly changedAtWallMs: number;
   /** Time of the newest result, in Unix milliseconds; 0 if there is none. */
   readonly resultAtWallMs: number;

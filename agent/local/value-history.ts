@@ -1,7 +1,7 @@
 /**
- * Keeps one day of measurements of this agent's checks, for charts: the duration of each run, and the metrics in its
- * output. The history is only in memory, so a restart of the agent clears it. One series takes 3 KB, and all together
- * take at most 1.6 MB.
+ * Keeps one day of measurements of this agent's checks, for charts: the duration of each run, and the metrics
+ * in its output. The history is only in memory, so a restart of the agent clears it. One series takes 3 KB,
+ * and all together take at most 1.6 MB.
  */
 
 import { LRUCache } from 'lru-cache';
@@ -12,18 +12,20 @@ import type { Clock } from '../../proto/runtime/host.ts';
 import { violatesRange } from '../../proto/text/nagios-range.ts';
 
 /**
- * Maximum number of time series per check: one for the run duration, and one for each metric. Further metrics are not
- * kept.
+ * Maximum number of time series per check: one for the run duration, and one for each metric. Further metrics
+ * are not kept.
  */
 const valuesPerCheckMax = 20;
 const valuesMax = 500;
 /**
- * How long a series must have gone without a measurement before a new series may replace it in a full cache. Without
- * this rule, the series of an agent with too many checks would keep evicting each other, and none would build up a
- * history.
+ * How long a series must have gone without a measurement before a new series may replace it in a full cache.
+ * Without this rule, the series of an agent with too many checks would keep evicting each other, and none
+ * would build up a history.
  */
 const unusedMsMin = 3_600_000;
-/** The two resolutions of each series: two hours in steps of one minute, and one day in steps of ten minutes. */
+/**
+ * The two resolutions of each series: two hours in steps of one minute, and one day in steps of ten minutes.
+ */
 const resolutions = [
   { stepMs: 60_000, steps: 120 },
   { stepMs: 600_000, steps: 144 },
@@ -35,8 +37,8 @@ interface Value {
   readonly rings: readonly Ring[];
   latest: Pick<Metric, 'unit' | 'warning' | 'critical'> & { readonly last: number };
   /**
-   * Whether a result has contradicted the thresholds in `latest`, which are then not shown. For example, check_disk 3.0.3
-   * reports used bytes with thresholds for free bytes.
+   * Whether a result has contradicted the thresholds in `latest`, which are then not shown. For example,
+   * check_disk 3.0.3 reports used bytes with thresholds for free bytes.
    */
   hasWrongThresholds: boolean;
   measuredWallMs: number;
@@ -113,7 +115,8 @@ export class ValueHistory {
 }
 
 /**
- * Ring buffer that keeps the lowest, mean and highest value for each time step. The newest step overwrites the oldest.
+ * Ring buffer that keeps the lowest, mean and highest value for each time step. The newest step overwrites
+ * the oldest.
  */
 class Ring {
   readonly stepMs: number;
@@ -131,8 +134,8 @@ class Ring {
 
   add(wallMs: number, value: number): void {
     const step = Math.floor(wallMs / this.stepMs);
-    // Start over if the clock was set back by more than the whole ring covers. After a smaller jump, the existing steps
-    // stay until the clock has caught up.
+    // Start over if the clock was set back by more than the whole ring covers. After a smaller jump, the
+    // existing steps stay until the clock has caught up.
     if (step <= this.#newest - this.#steps) this.#newest = 0;
     for (let next = Math.max(this.#newest + 1, step - this.#steps + 1); next <= step; next++) {
       this.#numbers.fill(0, 4 * (next % this.#steps), 4 * (next % this.#steps) + 4);

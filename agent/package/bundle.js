@@ -1,7 +1,8 @@
 /**
- * The step of `npm run build` and `npm pack` after the compiler: writes the program to `dist/agent` as a bundle, because Node.js takes
- * about a millisecond to load a module. Code behind `import()` goes into chunks, so a command or an agent loads only what it uses.
- * The gossip thread and the child process that reads the configuration have one file each, which `agent/program-files.ts` names.
+ * The step of `npm run build` and `npm pack` after the compiler: writes the program to `dist/agent` as a
+ * bundle, because Node.js takes about a millisecond to load a module. Code behind `import()` goes into
+ * chunks, so a command or an agent loads only what it uses. The gossip thread and the child process that
+ * reads the configuration have one file each, which `agent/program-files.ts` names.
  */
 import { chmod, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { pathToFileURL } from 'node:url';
@@ -35,7 +36,8 @@ const options = {
   legalComments: 'none',
   // The file `main` of jsonc-parser cannot be bundled.
   mainFields: ['module', 'main'],
-  // The bundles contain the paths of libraries. In the build of the packages, node_modules is a link to a path of that machine.
+  // The bundles contain the paths of libraries. In the build of the packages, node_modules is a link to a
+  // path of that machine.
   preserveSymlinks: true,
   lineLimit: 120,
   external: Object.keys(dependencies).filter((name) => !bundledLibraries.includes(name)),
@@ -72,7 +74,10 @@ await chmod('dist/agent/cli/main.js', 0o755);
 await writeOpenApiDocument();
 await writeBundledPackages(bundles.flatMap(({ metafile }) => Object.keys(metafile.inputs)));
 
-/** Runs the step as a temporary bundle, because Node.js 20 cannot run TypeScript and `npm pack` compiles no modules. */
+/**
+ * Runs the step as a temporary bundle, because Node.js 20 cannot run TypeScript and `npm pack` compiles no
+ * modules.
+ */
 async function writeOpenApiDocument() {
   const file = 'dist/agent/programs/write-document.js';
   await build({
@@ -86,7 +91,10 @@ async function writeOpenApiDocument() {
   await rm(file);
 }
 
-/** Writes the list of the bundled packages for the SBOM, and their licenses, which must accompany each copy of their code. */
+/**
+ * Writes the list of the bundled packages for the SBOM, and their licenses, which must accompany each copy of
+ * their code.
+ */
 async function writeBundledPackages(sourceFiles) {
   const folderOf = (path) => /(node_modules\/(@[^/]+\/)?[^/]+\/)+/.exec(path)?.[0].slice(0, -1) ?? [];
   const folders = [...new Set(sourceFiles.flatMap(folderOf))].sort();

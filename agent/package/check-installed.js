@@ -1,6 +1,7 @@
 /**
- * Fails if `node_modules` in the current folder has other versions than `package-lock.json`, as after a `git pull` without `npm ci`.
- * The compiler, the bundlers and the libraries of the web page come from there, so the packages would differ from those of the commit.
+ * Fails if `node_modules` in the current folder has other versions than `package-lock.json`, as after a
+ * `git pull` without `npm ci`. The compiler, the bundlers and the libraries of the web page come from there,
+ * so the packages would differ from those of the commit.
  */
 import { existsSync, readFileSync } from 'node:fs';
 

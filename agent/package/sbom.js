@@ -4,10 +4,11 @@
  *     node sbom.js FOLDER         the npm package, which contains neither its dependencies nor Node.js
  *     node sbom.js FOLDER ARCH    a package for x64 or arm64, with FOLDER/node_modules and FOLDER/bin/node
  *
- * FOLDER has `package.json`, `package-lock.json` and the built `dist`. SOURCE_DATE_EPOCH gives the date, in seconds since 1970.
+ * FOLDER has `package.json`, `package-lock.json` and the built `dist`. SOURCE_DATE_EPOCH gives the date, in
+ * seconds since 1970.
  *
- * `npm sbom` cannot do this: it knows nothing of Node.js and the web page, and with `--omit dev` it leaves out `yaml`
- * (see findings/npm-sbom-omits-a-production-dependency.sh).
+ * `npm sbom` cannot do this: it knows nothing of Node.js and the web page, and with `--omit dev` it leaves
+ * out `yaml` (see findings/npm-sbom-omits-a-production-dependency.sh).
  */
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
@@ -22,7 +23,10 @@ function readJson(path) {
   return JSON.parse(readFileSync(join(root, path), 'utf8'));
 }
 
-/** The package URL, such as `pkg:npm/%40preact/signals@2.0.0`. It is also the id of a component within the document. */
+/**
+ * The package URL, such as `pkg:npm/%40preact/signals@2.0.0`. It is also the id of a component within the
+ * document.
+ */
 function purlOf(name, version) {
   return `pkg:npm/${name.replace('@', '%40')}${version === undefined ? '' : `@${version}`}`;
 }

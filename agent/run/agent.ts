@@ -6,8 +6,8 @@
  *
  * A remote agent has no gossip, server port or DNS, and checks its node id on its first connection.
  *
- * The parts stop in reverse order. Errors of this host (a port in use, an unreadable folder, a copied data directory) end the
- * start before gossip announces the agent.
+ * The parts stop in reverse order. Errors of this host (a port in use, an unreadable folder, a copied data
+ * directory) end the start before gossip announces the agent.
  */
 
 import { lazyImport } from '../../proto/runtime/lazy-import.ts';
@@ -29,25 +29,25 @@ export const loadRemoteCluster = lazyImport(() => import('./start/remote-cluster
 
 export interface Agent {
   /**
-   * Stops the agent, after leaving the cluster if `leave_on_terminate` is set. If `failure` is given, the agent
-   * announces that failure instead of leaving.
+   * Stops the agent, after leaving the cluster if `leave_on_terminate` is set. If `failure` is given, the
+   * agent announces that failure instead of leaving.
    */
   stop(failure?: Error | null): Promise<void>;
   /**
-   * Reads the configuration again. Rejects with its errors, and then nothing changes. Settings that need a restart keep
-   * their value and are listed in the result.
+   * Reads the configuration again. Rejects with its errors, and then nothing changes. Settings that need a
+   * restart keep their value and are listed in the result.
    */
   reload(): Promise<ConfigDifference>;
   /**
-   * Leaves the cluster for good (`rollcall leave`). A server first leaves Raft, and rejects with QUORUM if that would
-   * lose the quorum.
+   * Leaves the cluster for good (`rollcall leave`). A server first leaves Raft, and rejects with QUORUM if
+   * that would lose the quorum.
    */
   leave(): Promise<void>;
 }
 
 /**
- * Starts an agent. If it cannot run on this host, stops the parts that were already started and rejects with a one-line
- * error.
+ * Starts an agent. If it cannot run on this host, stops the parts that were already started and rejects with
+ * a one-line error.
  */
 export async function startAgent(options: AgentOptions): Promise<Agent> {
   const context = agentContext(options);
@@ -55,8 +55,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const autoReload = new AutoReload({
     clock: host.clock,
     signature: configSignature,
-    // Wait for the start to finish, because a file may change during it. Errors are ignored here because the reloader
-    // logs them.
+    // Wait for the start to finish, because a file may change during it. Errors are ignored here because the
+    // reloader logs them.
     onChange: () => void starting.then((agent) => agent.reload()).catch(() => {}),
   });
   running.onStop(() => autoReload.stop());
@@ -76,8 +76,9 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
     config.remote === null
       ? (await loadGossipCluster()).startGossipCluster
       : (await loadRemoteCluster()).startRemoteCluster;
-  // The local checks and the server connection depend on each other: servers ask this agent for check outputs, and some
-  // checks query the servers. `connection` does not exist yet, so it is passed as a function.
+  // The local checks and the server connection depend on each other: servers ask this agent for check
+  // outputs, and some checks query the servers. `connection` does not exist yet, so it is passed as a
+  // function.
   const local = await openLocal(context, () => connection);
   const cluster = await startCluster(context, local);
   const connection: ServerConnection = useServers(context, local, cluster);
@@ -92,7 +93,8 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
   const reloader = makeReloader(context, local, cluster, watches, autoReload);
   let hasLeft = false;
   const leave = async (forGood: boolean) => {
-    // Do not leave if another agent has the same node id, because the cluster would take this leave for that of the other agent.
+    // Do not leave if another agent has the same node id, because the cluster would take this leave for that
+    // of the other agent.
     if (hasLeft || cluster.nodeId.isInUse) return;
     hasLeft = true;
     await cluster.leave(forGood);
@@ -117,8 +119,8 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
       };
     },
     leave: async () => {
-      // First tell the leader to stop expecting this node back. That must come first, because a server that has left
-      // Raft no longer knows the leader.
+      // First tell the leader to stop expecting this node back. That must come first, because a server that
+      // has left Raft no longer knows the leader.
       if (!cluster.nodeId.isInUse) await announceRetirement(context, connection.rpc);
       await cluster.server?.leave();
       await leave(true);

@@ -37,7 +37,8 @@ const menu = {
 
 function View() {
   const [list = '', name, part, id] = path.value;
-  // The cluster page is shown even without catalog data. It needs none, and it matters most when the servers are down.
+  // The cluster page is shown even without catalog data. It needs none, and it matters most when the servers
+  // are down.
   if (list === 'cluster') return <Cluster />;
   if (!hasData.value) return <NoData />;
   if (list === 'nodes' && name !== undefined && part === 'checks' && id !== undefined) {
@@ -62,8 +63,8 @@ function View() {
 }
 
 /**
- * Renders nothing, but keeps the problem counts in the tab's title current. The overview does not need it, because it
- * loads the counts with its problems.
+ * Renders nothing, but keeps the problem counts in the tab's title current. The overview does not need it,
+ * because it loads the counts with its problems.
  */
 function ProblemCounter() {
   useAllProblems({ limit: 0 });

@@ -20,8 +20,8 @@ export function query(name: string): string {
 }
 
 /**
- * Sets a parameter in the page's URL. It adds no entry to the browser's history, because it is called for each key
- * press.
+ * Sets a parameter in the page's URL. It adds no entry to the browser's history, because it is called for
+ * each key press.
  */
 export function setQuery(name: string, value: string): void {
   const next = new URL(url.peek());

@@ -3,8 +3,9 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vite';
 
 /**
- * Writes `bundled-packages.json` for the SBOM: the folders of the packages whose code is in the page, such as `node_modules/preact`.
- * Vite's option `build.license` would list `preact/hooks` as a package "preact-hooks", which is not what the page contains.
+ * Writes `bundled-packages.json` for the SBOM: the folders of the packages whose code is in the page, such as
+ * `node_modules/preact`. Vite's option `build.license` would list `preact/hooks` as a package "preact-hooks",
+ * which is not what the page contains.
  */
 const listBundledPackages = {
   name: 'list-bundled-packages',

@@ -1,6 +1,7 @@
 /**
- * Asks systemd about the host and about Docker's service. A check needs the answers for two reasons: a connection to
- * `docker.socket` starts a stopped Docker, and the engines do not record that a shutdown has ended a container.
+ * Asks systemd about the host and about Docker's service. A check needs the answers for two reasons: a
+ * connection to `docker.socket` starts a stopped Docker, and the engines do not record that a shutdown has
+ * ended a container.
  */
 import { posix } from 'node:path';
 import type { Sandbox } from '../script/sandbox.ts';

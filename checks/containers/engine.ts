@@ -1,4 +1,7 @@
-/** Reads containers and their events through Docker's HTTP API, which Podman offers too. It only sends GET requests. */
+/**
+ * Reads containers and their events through Docker's HTTP API, which Podman offers too. It only sends GET
+ * requests.
+ */
 import {
   type HttpClient,
   type HttpRequest,
@@ -21,7 +24,10 @@ import {
 /** Maximum size of a response from Docker or Podman. This is enough for a list of about 5,000 containers. */
 const responseBytesMax = 16_777_216;
 const attemptsMax = 3;
-/** For how long a boot excuses what does not run. One unit that hangs keeps systemd in the state `starting` for ever. */
+/**
+ * For how long a boot excuses what does not run. One unit that hangs keeps systemd in the state `starting`
+ * for ever.
+ */
 const bootMsMax = 180_000;
 /** After this time, the stream of events is closed, and the next run opens a new stream. */
 const followMsMax = 7 * 86_400_000;
@@ -35,7 +41,9 @@ export interface ContainerState {
   readonly Error: string;
   readonly StartedAt: string;
   readonly FinishedAt: string;
-  /** The result of the container's own health check. Without one, the field is missing or its status is ''. */
+  /**
+   * The result of the container's own health check. Without one, the field is missing or its status is ''.
+   */
   readonly Health?: {
     readonly Status: string;
     readonly FailingStreak?: number;
@@ -181,7 +189,8 @@ export class Engine {
     type Row = { Id?: string; Names?: string[]; Labels?: Labels | null; State: string; Created: number };
     const rows = jsonOf<Array<Row | null>>(await this.#getWithRetries('/containers/json?all=1'));
     if (!Array.isArray(rows)) throw notTheApi();
-    // The request has waited for a Docker that was starting, so the time at which Docker became ready has changed.
+    // The request has waited for a Docker that was starting, so the time at which Docker became ready has
+    // changed.
     if (this.dockerService?.isReady === false) await this.#readDockerService();
     return rows.map((row) => {
       if (typeof row?.Id !== 'string') throw notTheApi();
@@ -244,8 +253,8 @@ export class Engine {
   }
 
   /**
-   * Returns the events of a container that the engine still has, oldest first. Docker keeps only the last 256 events of
-   * the whole host, in memory. Podman can be configured to keep none.
+   * Returns the events of a container that the engine still has, oldest first. Docker keeps only the last 256
+   * events of the whole host, in memory. Podman can be configured to keep none.
    */
   async events(id: string, sinceWallMs: number): Promise<ContainerEvent[]> {
     const seconds = (wallMs: number) => (Math.max(1_000, wallMs) / 1_000).toFixed(3);
@@ -269,8 +278,9 @@ export class Engine {
   }
 
   /**
-   * Passes each event to `onEvent`, also after the run, until `onEvent` resolves with false, the connection ends or the check
-   * is stopped. Does nothing if the check runs only once. A failed request does not reject, because the next run reports it.
+   * Passes each event to `onEvent`, also after the run, until `onEvent` resolves with false, the connection
+   * ends or the check is stopped. Does nothing if the check runs only once. A failed request does not reject,
+   * because the next run reports it.
    */
   async followEvents(onEvent: (event: FollowedEvent) => Promise<boolean>): Promise<void> {
     const signal = this.#context.stopSignal;
@@ -291,7 +301,10 @@ export class Engine {
     );
   }
 
-  /** Whether neither the host nor Docker has begun to shut down since the run. False if that cannot be found out. */
+  /**
+   * Whether neither the host nor Docker has begun to shut down since the run. False if that cannot be found
+   * out.
+   */
   async isStillRunning(): Promise<boolean> {
     const context = { ...this.#context, signal: this.#context.stopSignal ?? this.#context.signal };
     const before = this.dockerService;
@@ -301,7 +314,8 @@ export class Engine {
     ]);
     if (host?.isShuttingDown) return false;
     if (this.isPodman) return host !== null;
-    // A Docker that became ready later is another process. The first process may still have been starting in the run.
+    // A Docker that became ready later is another process. The first process may still have been starting in
+    // the run.
     if (before?.downReason === null)
       return (
         host !== null &&
@@ -339,7 +353,9 @@ export class Engine {
     return { ...this.#context, timeoutMs: Math.max(1, Math.ceil(this.remainingMs)) };
   }
 
-  /** Repeats a request after status 500, with which Podman answers if a container ends while Podman reads it. */
+  /**
+   * Repeats a request after status 500, with which Podman answers if a container ends while Podman reads it.
+   */
   async #getWithRetries(path: string): Promise<HttpResponse> {
     for (let attempt = 1; ; attempt++) {
       const response = await this.#get(path);

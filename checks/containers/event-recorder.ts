@@ -1,7 +1,7 @@
 /**
- * Follows the events of an engine between the runs of a check, and keeps those that explain an exit in the memory of the
- * check. The next run would be too late: Docker keeps only 256 events and loses them when it restarts, and the events of
- * neither engine show afterwards whether a shutdown was in progress.
+ * Follows the events of an engine between the runs of a check, and keeps those that explain an exit in the
+ * memory of the check. The next run would be too late: Docker keeps only 256 events and loses them when it
+ * restarts, and the events of neither engine show afterwards whether a shutdown was in progress.
  */
 import type { CheckMemory } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
@@ -23,8 +23,8 @@ export class EventRecorder {
   }
 
   /**
-   * Starts to record, unless the recording is in progress. Call it in each run, directly after the engine has responded. The
-   * recorder never reconnects by itself, because a connection would start a stopped Docker.
+   * Starts to record, unless the recording is in progress. Call it in each run, directly after the engine has
+   * responded. The recorder never reconnects by itself, because a connection would start a stopped Docker.
    */
   start(engine: Engine, memory: CheckMemory): void {
     if (this.#followedSockets.has(engine.socketPath)) return;
@@ -33,7 +33,8 @@ export class EventRecorder {
   }
 
   #follow(engine: Engine, memory: CheckMemory): Promise<void> {
-    // A shutdown begins with this event for each container. Docker sends the signal itself, and for Podman systemd does.
+    // A shutdown begins with this event for each container. Docker sends the signal itself, and for Podman
+    // systemd does.
     const firstShutdownAction = engine.isPodman ? 'die' : 'kill';
     let confirmedWallMs = 0;
     return engine.followEvents(async (event) => {
@@ -51,7 +52,10 @@ export class EventRecorder {
   }
 }
 
-/** Returns the newest `kill`, `die` and `stop` event since the container was started. No shutdown has caused these events. */
+/**
+ * Returns the newest `kill`, `die` and `stop` event since the container was started. No shutdown has caused
+ * these events.
+ */
 export function recordedEventsOf({ Id, State }: Container, memory: CheckMemory): RecordedEvent[] {
   return eventsAt(keyPrefix + Id, memory).filter(({ atWallMs }) => atWallMs >= Date.parse(State.StartedAt));
 }

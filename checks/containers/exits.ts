@@ -42,7 +42,9 @@ interface KnownExit {
 
 /** The events that prove a stop arrive up to this long after the exit. */
 export const stopEventsDelayMs = 2_000;
-/** For how long after an exit each run reads the events again, because they can arrive late on a busy host. */
+/**
+ * For how long after an exit each run reads the events again, because they can arrive late on a busy host.
+ */
 const lateEventsMsMax = 60_000;
 /** Docker records this exit code for the containers that it no longer finds after a power cut. */
 const lostExitCode = 255;
@@ -56,7 +58,9 @@ const stopExitCodes = [130, 137, 143];
  */
 const killToExitMsMax = 10_000;
 const betweenCleanupsMsMax = 5_000;
-/** A run that is at least this long counts as a successful start. Docker's restart policies use the same time. */
+/**
+ * A run that is at least this long counts as a successful start. Docker's restart policies use the same time.
+ */
 const successfulRunMsMin = 10_000;
 /** A container that has run for longer than this before its failure counts as a service. */
 const jobMsMax = 30 * 60_000;
@@ -64,8 +68,8 @@ const jobMsMax = 30 * 60_000;
 const jobPauseMsMin = 60_000;
 
 /**
- * Returns why a container has exited `ageMs` ago. The cause is kept in `memory` under the id of the container, because
- * the engine loses its events.
+ * Returns why a container has exited `ageMs` ago. The cause is kept in `memory` under the id of the
+ * container, because the engine loses its events.
  */
 export async function exitCauseOf(
   container: Container,
@@ -106,8 +110,9 @@ export function hasKnownExit({ Id }: Container, memory: CheckMemory): boolean {
 }
 
 /**
- * Whether a running container looks like a failed job that can still fail in the same way. The engines do not mark jobs,
- * but a job waits for longer than it runs. A container that runs for twice as long as before counts as a repaired service.
+ * Whether a running container looks like a failed job that can still fail in the same way. The engines do not
+ * mark jobs, but a job waits for longer than it runs. A container that runs for twice as long as before
+ * counts as a repaired service.
  */
 export function mayFailAgain(container: Container, memory: CheckMemory, nowWallMs: number): boolean {
   const last = memory.get(container.Id) as KnownExit | undefined;
@@ -150,8 +155,8 @@ async function causeAfterRestarts(
   const bootWallMs = (await engine.hostState())?.bootWallMs;
   const hasRebooted =
     bootWallMs === undefined ? !hasRecordedExit(State) : finishedWallMs < bootWallMs + 1_000;
-  // At a shutdown, units stop containers as a person does, often after the agent has ended. So a stop before a reboot
-  // counts only if the check has recorded it, or did not exist yet.
+  // At a shutdown, units stop containers as a person does, often after the agent has ended. So a stop before
+  // a reboot counts only if the check has recorded it, or did not exist yet.
   const needsRecordedStop = hasRebooted && finishedWallMs >= firstRunWallMs;
   if (engine.isPodman) {
     if (!hasRebooted || logged === 'unhealthy' || (wasRecorded('die') && !restartsAtBoot)) return logged;
@@ -162,8 +167,9 @@ async function causeAfterRestarts(
   if (needsRecordedStop) return 'restart';
   const hasRestarted = finishedWallMs <= (engine.dockerService?.readyWallMs ?? 0);
   if (hasRestarted && (restartsAtBoot || State.ExitCode === lostExitCode)) return 'restart';
-  // Docker would have started this container again unless somebody had stopped it. But any `docker kill`, even with
-  // SIGHUP, turns the restart policy off, and the agent misses that signal while the agent is not running.
+  // Docker would have started this container again unless somebody had stopped it. But any `docker kill`,
+  // even with SIGHUP, turns the restart policy off, and the agent misses that signal while the agent is not
+  // running.
   const mayHaveCrashed = hasErrorCode(State) && finishedWallMs >= firstRunWallMs;
   if (isEnabled(container) && !wasRecorded('kill') && !mayHaveCrashed) return 'stopped';
   return hasRestarted ? 'restart' : 'unknown';
@@ -202,8 +208,8 @@ async function loggedCause(container: Container, { engine, memory }: ExitContext
 }
 
 /**
- * Returns the exits of a container since a time. An exit is clean if it has the code 0 and follows a run of at least
- * 10 seconds, as with a worker that ends after each job and is restarted by design.
+ * Returns the exits of a container since a time. An exit is clean if it has the code 0 and follows a run of
+ * at least 10 seconds, as with a worker that ends after each job and is restarted by design.
  */
 export async function exitsOf(
   engine: Engine,

@@ -5,12 +5,18 @@ import type { Container, ContainerState } from './engine.ts';
 const probeDelayMsMax = 30_000;
 const retriesDefault = 3;
 
-/** Whether probes have failed. Docker also says `unhealthy` after a pause or an exit, but then counts no failure. */
+/**
+ * Whether probes have failed. Docker also says `unhealthy` after a pause or an exit, but then counts no
+ * failure.
+ */
 export function isUnhealthy({ Health }: ContainerState): boolean {
   return Health?.Status === 'unhealthy' && Health.FailingStreak !== 0;
 }
 
-/** Whether Podman has restarted an unhealthy container, and the probes have failed again. A restart keeps their count. */
+/**
+ * Whether Podman has restarted an unhealthy container, and the probes have failed again. A restart keeps
+ * their count.
+ */
 export function failsAcrossRestarts({ Config, State: { Health } }: Container): boolean {
   return (
     Health?.Status === 'starting' &&
@@ -29,7 +35,9 @@ export function lastProbeWallMs({ Health, StartedAt }: ContainerState): number {
   return Math.max(Date.parse(StartedAt), Date.parse(Health?.Log?.at(-1)?.End ?? StartedAt));
 }
 
-/** Returns the longest normal time between the results of two probes, or Infinity if no probes are scheduled. */
+/**
+ * Returns the longest normal time between the results of two probes, or Infinity if no probes are scheduled.
+ */
 export function betweenProbesMsMax({ Config, State }: Container): number {
   const { Interval = 0, Timeout = 0, StartPeriod = 0 } = Config?.Healthcheck ?? {};
   if (Interval <= 0 || !State.Health?.Status) return Number.POSITIVE_INFINITY;

@@ -1,4 +1,7 @@
-/** Tells from the settings and the last run of a container whether it should keep running, or only runs one command. */
+/**
+ * Tells from the settings and the last run of a container whether it should keep running, or only runs one
+ * command.
+ */
 import type { Container, Engine } from './engine.ts';
 
 /** The first words of the names that Docker and Podman generate, such as `happy_turing`. */
@@ -33,8 +36,9 @@ export function isService(container: Container): boolean {
 }
 
 /**
- * Whether the last run of an exited container looks like that of a service. Jobs such as migrations inherit `EXPOSE` and
- * `HEALTHCHECK` from the image of a service, so these settings prove nothing, but a probe that has passed does.
+ * Whether the last run of an exited container looks like that of a service. Jobs such as migrations inherit
+ * `EXPOSE` and `HEALTHCHECK` from the image of a service, so these settings prove nothing, but a probe that
+ * has passed does.
  */
 export function hasRunAsService(container: Container): boolean {
   if (isAnonymous(container)) return false;
@@ -56,8 +60,8 @@ export function isAnonymous(container: Container): boolean {
 }
 
 /**
- * Whether the exit of the container leaves nothing to repair: the container removes itself, is a step of a build, or is
- * an anonymous command in the foreground, whose caller gets the exit code.
+ * Whether the exit of the container leaves nothing to repair: the container removes itself, is a step of a
+ * build, or is an anonymous command in the foreground, whose caller gets the exit code.
  */
 export async function isTemporary(engine: Engine, container: Container): Promise<boolean> {
   const { Id, Config, HostConfig } = container;

@@ -1,6 +1,6 @@
 /**
- * Groups containers into the items that a check reports. Compose and Swarm replace containers and give them new names,
- * so their item is the service. Every other container is an item of its own.
+ * Groups containers into the items that a check reports. Compose and Swarm replace containers and give them
+ * new names, so their item is the service. Every other container is an item of its own.
  */
 import type { ListedContainer } from './engine.ts';
 
@@ -23,13 +23,17 @@ export function membershipOf({ name, labels }: Pick<ListedContainer, 'name' | 'l
     (key) => labels[`com.docker.compose.${key}`],
   );
   if (oneOff === 'True') return { item: name, replica: name, name, kind: 'command' };
-  // Project and service are not enough: every container inherits these labels from an image that Compose has built.
+  // Project and service are not enough: every container inherits these labels from an image that Compose has
+  // built.
   if (!project || !service || !number) return { item: name, replica: name, name, kind: 'container' };
   const finalName = name.replace(/^[0-9a-f]{12}_/, '');
   return { item: `${project}-${service}`, replica: finalName, name: finalName, kind: 'container' };
 }
 
-/** Returns the container that counts among those of one replica: one that runs, one that is about to, or the newest. */
+/**
+ * Returns the container that counts among those of one replica: one that runs, one that is about to, or the
+ * newest.
+ */
 export function currentOf<Each extends ListedContainer>(containers: readonly Each[]): Each {
   const rank = ({ state }: Each) => ['created', 'running'].indexOf(state);
   return containers.toSorted((a, b) => rank(b) - rank(a) || b.createdWallMs - a.createdWallMs)[0]!;

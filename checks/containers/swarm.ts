@@ -1,6 +1,7 @@
 /**
- * Observes Swarm services. Swarm keeps the containers that it has replaced, and the replacement may run on another host.
- * So a container that has exited proves no outage, and only a manager knows whether replicas are missing.
+ * Observes Swarm services. Swarm keeps the containers that it has replaced, and the replacement may run on
+ * another host. So a container that has exited proves no outage, and only a manager knows whether replicas
+ * are missing.
  */
 
 import { groupBy } from '../../proto/runtime/group-by.ts';
@@ -11,7 +12,10 @@ import type { ContainerState, Engine, SwarmService } from './engine.ts';
 import { isUnhealthy } from './health.ts';
 import { startMsMax } from './tracked-container.ts';
 
-/** How often the check asks whether the host has become a manager. Docker starts several programs for each answer. */
+/**
+ * How often the check asks whether the host has become a manager. Docker starts several programs for each
+ * answer.
+ */
 const roleIntervalMs = 300_000;
 
 /** A container of a Swarm service on this host. */
@@ -51,7 +55,10 @@ export class TrackedSwarm {
     return services;
   }
 
-  /** `service` is undefined on a worker. The state is `unmeasurable` if a worker runs no container of the service. */
+  /**
+   * `service` is undefined on a worker. The state is `unmeasurable` if a worker runs no container of the
+   * service.
+   */
   observe(name: string, tasks: readonly Task[], service: SwarmService | undefined): Observation {
     const observed = (state: Observation['state'], text: string) => ({
       state,

@@ -1,4 +1,7 @@
-/** Observes whether one container works. Remembers its restarts between runs, because Docker and Podman forget them. */
+/**
+ * Observes whether one container works. Remembers its restarts between runs, because Docker and Podman forget
+ * them.
+ */
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { Observation } from '../items/verdict.ts';
 import { loopWindowMs, RestartHistory, restartsInLoopMin } from '../types/restart-history.ts';
@@ -48,7 +51,10 @@ export class TrackedContainer {
   readonly #history = new RestartHistory();
   #restarts = 0;
   #deadSinceMs: number | undefined;
-  /** The newest health probe, and its end on the monotonic clock, so that a step of the wall clock does not age it. */
+  /**
+   * The newest health probe, and its end on the monotonic clock, so that a step of the wall clock does not
+   * age it.
+   */
   #probe: { readonly endWallMs: number; readonly endMs: number } | undefined;
 
   constructor(clock: Clock) {
@@ -57,8 +63,8 @@ export class TrackedContainer {
   }
 
   /**
-   * Returns null for a container that the check ignores. The output is the rest of a sentence that begins with
-   * "Container NAME", such as "is paused". Rejects if a request to the engine fails.
+   * Returns null for a container that the check ignores. The output is the rest of a sentence that begins
+   * with "Container NAME", such as "is paused". Rejects if a request to the engine fails.
    */
   async observe(container: Container, run: ContainerRun): Promise<Observation | null> {
     const { Status, StartedAt, Error: error } = container.State;
@@ -68,7 +74,8 @@ export class TrackedContainer {
       case 'restarting':
         return this.#observeRestarting(run.engine, container);
       case 'paused':
-        // A pause does not excuse a later end, so a pattern must keep its record that the container was working.
+        // A pause does not excuse a later end, so a pattern must keep its record that the container was
+        // working.
         return { state: run.isNamed ? 'stopped' : 'undecided', output: 'is paused' };
       // Podman says `stopped` until it has cleaned up after an exit, and can say `created` after a reboot.
       case 'exited':
@@ -86,7 +93,8 @@ export class TrackedContainer {
           return undecided('is being removed');
         return broken(`is dead: the engine could not remove it. ${error}`.trim());
       default:
-        // Podman says `stopping` while it ends an unhealthy container. In a loop of restarts, that can be most of the time.
+        // Podman says `stopping` while it ends an unhealthy container. In a loop of restarts, that can be
+        // most of the time.
         if (Status === 'stopping' && isUnhealthy(container.State))
           return broken(withProbeOutput('is unhealthy', container.State));
         return undecided(`is in the state ${Status}`);
@@ -115,7 +123,9 @@ export class TrackedContainer {
     return { state: mayBeLoop ? 'undecided' : 'working', output };
   }
 
-  /** Podman 4.3.1 and 5.4.2 wait without a limit for a probe that hangs, and keep the last health meanwhile. */
+  /**
+   * Podman 4.3.1 and 5.4.2 wait without a limit for a probe that hangs, and keep the last health meanwhile.
+   */
   async #isProbeOverdue(engine: Engine, container: Container): Promise<boolean> {
     if (!engine.isPodman) return false;
     const { Id, State } = container;
@@ -191,7 +201,8 @@ export class TrackedContainer {
     // of other commands in that field.
     if (State.Error && !engine.isPodman) {
       const output = `could not be started: ${State.Error}`;
-      // Docker records no time for a failed start. The error is new if the check has seen the container without it.
+      // Docker records no time for a failed start. The error is new if the check has seen the container
+      // without it.
       return hasKnownExit(container, run.memory)
         ? broken(output)
         : failure(output, State.FinishedAt, container, run);
@@ -203,8 +214,8 @@ export class TrackedContainer {
     if (cause === 'restart' && (await engine.isHostBootingOrShuttingDown()))
       return undecided('is not running while the host boots or shuts down');
     if (ageMs < stopEventsDelayMs || cause === 'restart') {
-      // Podman shows a container as exited for a moment while it restarts or removes the container. And the last unit
-      // of a boot may have started the container since it was inspected.
+      // Podman shows a container as exited for a moment while it restarts or removes the container. And the
+      // last unit of a boot may have started the container since it was inspected.
       const latest = await engine.inspect(container.Id);
       if (latest === null) return null;
       if (latest.RestartCount > container.RestartCount || latest.State.StartedAt !== State.StartedAt)
@@ -223,7 +234,8 @@ function observeUnwantedExit(container: Container, cause: ExitCause, run: Contai
   const exit = describeExit(State);
   if (cause === 'restart') {
     const text = 'is not running after a restart of the host or the engine';
-    // A container that was started after the last run of the check counts too, unless it may be a finished job.
+    // A container that was started after the last run of the check counts too, unless it may be a finished
+    // job.
     if (!hasRecordedExit(State)) return failure(text, State.StartedAt, container, run);
     const output = `${text}. It ${exit}`;
     const isNew = State.ExitCode !== 0 && Date.parse(State.StartedAt) >= run.firstRunWallMs;
@@ -245,8 +257,9 @@ function observeUnwantedExit(container: Container, cause: ExitCause, run: Contai
 }
 
 /**
- * Observes a container that has failed at the time `failedAt`. Many hosts have failed containers that nobody needs: anonymous
- * ones, and those from before the check existed. These count only if the check has seen them work.
+ * Observes a container that has failed at the time `failedAt`. Many hosts have failed containers that nobody
+ * needs: anonymous ones, and those from before the check existed. These count only if the check has seen them
+ * work.
  */
 function failure(output: string, failedAt: string, container: Container, run: ContainerRun): Observation {
   const isNew = Date.parse(failedAt) >= run.firstRunWallMs && !isAnonymous(container);

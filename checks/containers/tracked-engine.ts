@@ -152,7 +152,8 @@ export class TrackedEngine {
 function worstOf(replicas: readonly ItemResult[]): ItemResult {
   const worst = replicas.find(({ status }) => status !== 'passing') ?? replicas[0]!;
   const shown = replicas.filter(({ status }) => status === worst.status);
-  // A failing replica is known from its record. A replica that stays undecided must not block the recovery of another.
+  // A failing replica is known from its record. A replica that stays undecided must not block the recovery of
+  // another.
   const isInconclusive = replicas.every((replica) => replica.isInconclusive);
   return { ...worst, isInconclusive, output: shown.map(({ output }) => output).join('\n') };
 }

@@ -1,4 +1,7 @@
-/** Observes what `statfs` does not show about Btrfs: its devices, metadata and quotas. Every user may read them in /sys. */
+/**
+ * Observes what `statfs` does not show about Btrfs: its devices, metadata and quotas. Every user may read
+ * them in /sys.
+ */
 import { posix } from 'node:path';
 import type { DiskSpace, HostMount } from '../../proto/runtime/check-host.ts';
 import type { Observation } from '../items/verdict.ts';
@@ -7,7 +10,10 @@ import { type DiskRun, noProblem, type Storage } from './run.ts';
 import { type Group, groupsOf, mustBeMeasured, type Selection } from './selection.ts';
 import { fullestLimit, observeSpace, type Space } from './space.ts';
 
-/** Btrfs reserves metadata space for the worst case of each change, and so refuses writes while about this much is free. */
+/**
+ * Btrfs reserves metadata space for the worst case of each change, and so refuses writes while about this
+ * much is free.
+ */
 const unusableMetadataBytes = 4 * 1024 * 1024;
 
 interface Btrfs {
@@ -17,7 +23,10 @@ interface Btrfs {
   readonly devices: readonly string[];
 }
 
-/** Returns further aspects of the file system, and the quotas of its mounted subvolumes. `space` is null if it is unknown. */
+/**
+ * Returns further aspects of the file system, and the quotas of its mounted subvolumes. `space` is null if it
+ * is unknown.
+ */
 export async function observeBtrfs(
   run: DiskRun,
   selection: Selection,
@@ -46,7 +55,10 @@ export async function observeBtrfs(
   };
 }
 
-/** Finds the file system of a mount in /sys, by the name of its device. The packaged service cannot look into /dev. */
+/**
+ * Finds the file system of a mount in /sys, by the name of its device. The packaged service cannot look into
+ * /dev.
+ */
 export async function findBtrfs({ facts }: DiskRun, { source }: HostMount): Promise<Btrfs | undefined> {
   const name = posix.basename(source);
   const uuids = (await facts.kernelFolders('/sys/fs/btrfs')).filter((each) => each.includes('-'));
@@ -87,8 +99,8 @@ async function observeDevices(
 }
 
 /**
- * Returns the space for metadata: its block groups, and the unallocated space from which Btrfs can add more. Returns
- * undefined if data and metadata share their block groups.
+ * Returns the space for metadata: its block groups, and the unallocated space from which Btrfs can add more.
+ * Returns undefined if data and metadata share their block groups.
  */
 async function metadataSpace(
   run: DiskRun,
@@ -109,8 +121,9 @@ async function metadataSpace(
     readNumbers(run, `${folder}/allocation`, ['global_rsv_size', 'data/bytes_readonly']),
   ]);
   if (metadata.total === 0) return undefined;
-  // `statfs` adds the usable unallocated space to the free space in the data block groups. The sizes of the devices would
-  // give too much if the devices of a mirror differ in size, or if the file system is smaller than its device.
+  // `statfs` adds the usable unallocated space to the free space in the data block groups. The sizes of the
+  // devices would give too much if the devices of a mirror differ in size, or if the file system is smaller
+  // than its device.
   const unallocatedBytes = Math.max(0, freeBytes - (data.total - data.used - readOnlyBytes)) * data.copies;
   return fullestLimit([
     [

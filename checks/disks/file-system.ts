@@ -8,7 +8,9 @@ import { type AccessFailure, type DiskRun, noProblem, type Storage } from './run
 import { type Group, isDataset, mustBeMeasured, type Selection } from './selection.ts';
 import { observeSpace } from './space.ts';
 
-/** Maximum number of mount points of one file system that are tried. Each attempt may need a child process. */
+/**
+ * Maximum number of mount points of one file system that are tried. Each attempt may need a child process.
+ */
 const attemptsMax = 4;
 const noThresholds = { warning: null, critical: null };
 
@@ -20,7 +22,8 @@ export async function observeFileSystem(
 ): Promise<Storage[]> {
   const [first] = mounts;
   const { path, space, mount, access } = await accessFileSystem(run, selection, mounts);
-  // A read-only disk cannot get fuller. Other hosts can fill a network share, which matters to a check that names it.
+  // A read-only disk cannot get fuller. Other hosts can fill a network share, which matters to a check that
+  // names it.
   const isNamedShare = selection.named !== null && /^\/\/|^[^/]+:/.test(first.source);
   const canFill = isNamedShare || !isReadOnlyEverywhere(first, selection.table);
   const subject = canFill ? `Disk ${path}` : `Disk ${path} (read-only)`;
@@ -88,8 +91,9 @@ export async function accessFileSystem(
 }
 
 /**
- * Whether an error says nothing about the disk. Docker, Kubernetes and desktops mount file systems below folders that
- * only their owner may enter, and a mount is also out of reach when another mount covers its parent folder.
+ * Whether an error says nothing about the disk. Docker, Kubernetes and desktops mount file systems below
+ * folders that only their owner may enter, and a mount is also out of reach when another mount covers its
+ * parent folder.
  */
 function isOutOfReach({ errorCode }: AccessFailure): boolean {
   return errorCode === 'EACCES' || errorCode === 'ENOENT';
@@ -116,7 +120,10 @@ function observeFailure(
   return { state: 'broken', output: `Disk ${path}: ${reason}`, details: { errorCode } };
 }
 
-/** Observes lines of /etc/fstab that need the same file system, and whose mount points are not in the list of mounts. */
+/**
+ * Observes lines of /etc/fstab that need the same file system, and whose mount points are not in the list of
+ * mounts.
+ */
 export function observeUnmounted(entries: Group<FstabEntry>): Storage[] {
   const names = entries.map(({ path }) => path);
   const output = `Disk ${names[0]}: nothing is mounted at ${joinNames(names)}, but /etc/fstab has an entry for ${names.length === 1 ? 'it' : 'each'}`;

@@ -1,4 +1,7 @@
-/** Turns the observations of a `disk` check into results, and keeps the name of an item for as long as the item fails. */
+/**
+ * Turns the observations of a `disk` check into results, and keeps the name of an item for as long as the
+ * item fails.
+ */
 import { ItemRecords } from '../items/records.ts';
 import { innermost } from '../mount-points.ts';
 import type { CheckResult, ItemResult } from '../types/check-type.ts';
@@ -15,7 +18,10 @@ interface Failure extends Pick<Storage, 'kind' | 'id' | 'holds'> {
 }
 
 const failuresKey = 'failing-disks';
-/** Below an autofs mount, an idle file system looks like one that was removed from the map, so its problem must expire. */
+/**
+ * Below an autofs mount, an idle file system looks like one that was removed from the map, so its problem
+ * must expire.
+ */
 const idleMsMax = 24 * 3_600_000;
 
 /** Returns the result of a check that names a path. Everything on which the path depends counts. */
@@ -24,7 +30,10 @@ export function judgeAsOne(run: DiskRun, found: readonly Storage[]): CheckResult
   return combine(judgeAspects(run, named).flatMap(({ results }) => results));
 }
 
-/** Returns the items of a check with a pattern, and the names of the file systems that are only to be mentioned. */
+/**
+ * Returns the items of a check with a pattern, and the names of the file systems that are only to be
+ * mentioned.
+ */
 export function judgeAsItems(
   run: DiskRun,
   selection: Selection,
@@ -68,8 +77,8 @@ export function judgeAsItems(
 }
 
 /**
- * Returns the name under which a storage already fails, or else its best name. The mount point counts before the id,
- * because disks can swap their device names in a reboot.
+ * Returns the name under which a storage already fails, or else its best name. The mount point counts before
+ * the id, because disks can swap their device names in a reboot.
  */
 function nameOf({ kind, id, names }: Storage, before: readonly Failure[], { table }: Selection): string {
   const ofKind = before.filter((failure) => failure.kind === kind);
@@ -80,8 +89,8 @@ function nameOf({ kind, id, names }: Storage, before: readonly Failure[], { tabl
 }
 
 /**
- * Leaves out the file systems of a failed array, because the array is what somebody repairs. That includes those that
- * were unmounted since. A file system that already has a problem keeps it.
+ * Leaves out the file systems of a failed array, because the array is what somebody repairs. That includes
+ * those that were unmounted since. A file system that already has a problem keeps it.
  */
 function mergeIntoArrays(found: readonly (Storage & Failure)[], before: readonly Failure[]) {
   if (!found.some(({ holds }) => holds)) return found;
@@ -100,7 +109,9 @@ function mergeIntoArrays(found: readonly (Storage & Failure)[], before: readonly
   );
 }
 
-/** Returns the failing file systems that an automounter has unmounted, which neither repairs nor removes them. */
+/**
+ * Returns the failing file systems that an automounter has unmounted, which neither repairs nor removes them.
+ */
 function idleAutomounts(
   { host }: DiskRun,
   absent: readonly Failure[],

@@ -1,6 +1,6 @@
 /**
- * Finds the pools and mounts that have not come back after a reboot, and that /etc/fstab does not list. One that
- * disappears while the host runs was unmounted or exported by a person.
+ * Finds the pools and mounts that have not come back after a reboot, and that /etc/fstab does not list. One
+ * that disappears while the host runs was unmounted or exported by a person.
  */
 import { innermost } from '../mount-points.ts';
 import { wasInFstab } from './mount-state.ts';
@@ -9,11 +9,16 @@ import type { Selection } from './selection.ts';
 
 type Seen = readonly [name: string, bootId: string];
 
-/** The mount points of removable media, logins, builds, snapshots and containers, which need not come back. */
+/**
+ * The mount points of removable media, logins, builds, snapshots and containers, which need not come back.
+ */
 const temporaryPaths =
   /^\/(?:media|run|tmp|home|var\/(?:tmp|snap|lib\/(?:docker|container[ds]|kubelet|lx[cd]|incus|schroot)))\/|\/\.|[0-9a-f]{12}/;
 
-/** Saves the `present` names in the check's memory under `key`, and returns the missing names of earlier boots. */
+/**
+ * Saves the `present` names in the check's memory under `key`, and returns the missing names of earlier
+ * boots.
+ */
 export async function lostAfterReboot(
   { facts, memory }: DiskRun,
   key: string,
@@ -33,7 +38,9 @@ export function mustComeBack({ memory }: DiskRun, path: string): boolean {
   return path !== '/' && !wasInFstab(memory, path) && !temporaryPaths.test(path);
 }
 
-/** Whether nothing is mounted at `path`, and no automounter, line of /etc/fstab or exclusion covers the path. */
+/**
+ * Whether nothing is mounted at `path`, and no automounter, line of /etc/fstab or exclusion covers the path.
+ */
 export function isMountMissing(selection: Selection, path: string): boolean {
   const { mounts, fstab } = selection.table;
   const mount = innermost(mounts, path);

@@ -1,4 +1,7 @@
-/** Observes the arrays of Linux software RAID (md) in /proc/mdstat. An array is one item, however many file systems use it. */
+/**
+ * Observes the arrays of Linux software RAID (md) in /proc/mdstat. An array is one item, however many file
+ * systems use it.
+ */
 import type { HostMount } from '../../proto/runtime/check-host.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import type { Observation } from '../items/verdict.ts';
@@ -6,7 +9,10 @@ import { findBtrfs } from './btrfs.ts';
 import type { DiskRun, Storage } from './run.ts';
 import type { Selection } from './selection.ts';
 
-/** Returns the arrays that the check selects by name, such as `/dev/md0`, and the arrays that hold a selected file system. */
+/**
+ * Returns the arrays that the check selects by name, such as `/dev/md0`, and the arrays that hold a selected
+ * file system.
+ */
 export async function observeArrays(run: DiskRun, selection: Selection): Promise<Storage[]> {
   const mdstat = await run.facts.kernelFile('/proc/mdstat');
   const arrays = Array.from(
@@ -36,7 +42,9 @@ function isFailed({ aspects }: Storage): boolean {
   return aspects.devices?.severity === 'critical';
 }
 
-/** `text` is, for example, `active raid1 sdb1[1](F) sda1[0]`, followed by a line that ends in `[2/1] [U_]`. */
+/**
+ * `text` is, for example, `active raid1 sdb1[1](F) sda1[0]`, followed by a line that ends in `[2/1] [U_]`.
+ */
 function observeArray(name: string, text: string): Observation {
   const subject = `RAID array ${name}`;
   if (text.startsWith('inactive')) {
@@ -64,7 +72,10 @@ function observeArray(name: string, text: string): Observation {
   return { state: 'broken', severity: hasFailed ? 'critical' : 'warning', output };
 }
 
-/** Returns the block devices that hold a mount, through layers such as LVM, encryption and the partitions of an array. */
+/**
+ * Returns the block devices that hold a mount, through layers such as LVM, encryption and the partitions of
+ * an array.
+ */
 async function devicesBelow(run: DiskRun, mount: HostMount): Promise<string[]> {
   const devices = new Set(
     mount.type === 'btrfs'

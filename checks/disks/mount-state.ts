@@ -1,4 +1,7 @@
-/** Decides whether a file system is mounted as it should be, by comparing it with /etc/fstab and with earlier runs. */
+/**
+ * Decides whether a file system is mounted as it should be, by comparing it with /etc/fstab and with earlier
+ * runs.
+ */
 import type { CheckMemory, FstabEntry, HostMount, MountTable } from '../../proto/runtime/check-host.ts';
 import { contains, innermost } from '../mount-points.ts';
 
@@ -15,9 +18,10 @@ interface SeenMount extends Pick<HostMount, 'path' | 'source'> {
 export const nothingMounted = 'nothing is mounted at';
 
 /**
- * Describes what is wrong with the mount that should contain a path, or returns null if nothing is wrong. `named` is the
- * absolute path as the check names it, and `real` is the same path with symbolic links resolved. Updates `memory`.
- * With `mayBecomeReadOnly`, it does not matter that the mount was writable before.
+ * Describes what is wrong with the mount that should contain a path, or returns null if nothing is wrong.
+ * `named` is the absolute path as the check names it, and `real` is the same path with symbolic links
+ * resolved. Updates `memory`. With `mayBecomeReadOnly`, it does not matter that the mount was writable
+ * before.
  */
 export function mountProblem(
   { named, real }: { readonly named: string; readonly real: string },
@@ -61,8 +65,8 @@ export function mountProblem(
 }
 
 /**
- * Whether a line of /etc/fstab asks for a read-only or a writable mount. Returns null for a bind mount without `ro` or
- * `rw`, because such a mount is read-only whenever its source is.
+ * Whether a line of /etc/fstab asks for a read-only or a writable mount. Returns null for a bind mount
+ * without `ro` or `rw`, because such a mount is read-only whenever its source is.
  */
 function modeOf({ options }: FstabEntry): 'ro' | 'rw' | null {
   if (options.includes('ro')) return 'ro';
@@ -70,7 +74,10 @@ function modeOf({ options }: FstabEntry): 'ro' | 'rw' | null {
   return isBind && !options.includes('rw') ? null : 'rw';
 }
 
-/** Whether /etc/fstab has listed this mount at some time. A person who removes the line wants the mount to end. */
+/**
+ * Whether /etc/fstab has listed this mount at some time. A person who removes the line wants the mount to
+ * end.
+ */
 export function wasInFstab(memory: CheckMemory, path: string): boolean {
   return (memory.get(path) as SeenMount | undefined)?.wasInFstab === true;
 }
@@ -82,8 +89,8 @@ export function keepSeenMounts(memory: CheckMemory, paths: readonly string[]): v
 }
 
 /**
- * Whether this host cannot add data to the file system of `mount`. A read-only mount alone does not prove that: the
- * read-only volume of a container is usually writable outside the container.
+ * Whether this host cannot add data to the file system of `mount`. A read-only mount alone does not prove
+ * that: the read-only volume of a container is usually writable outside the container.
  */
 export function isReadOnlyEverywhere(mount: HostMount, { mounts, fstab }: MountTable): boolean {
   if (mount.fileSystemOptions.includes('ro')) return true;

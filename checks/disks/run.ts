@@ -26,8 +26,8 @@ export interface Storage {
   /** The possible names of its item, such as mount points, with the best name first. */
   readonly names: readonly string[];
   /**
-   * The observations, by what they are about, such as `space` or `devices`. Each aspect has its own record, so that free
-   * space does not end the problem of a mirror whose devices cannot be seen right now.
+   * The observations, by what they are about, such as `space` or `devices`. Each aspect has its own record,
+   * so that free space does not end the problem of a mirror whose devices cannot be seen right now.
    */
   readonly aspects: Readonly<Record<string, Observation>>;
   /** Only for an array that has failed or is inactive: the mount points of the file systems on it. */
@@ -62,7 +62,10 @@ export class DiskRun {
     this.thresholds = { warning: spec.warningPercent, critical: spec.criticalPercent };
   }
 
-  /** Measures the file system that holds `path`, once in a run and within the timeout of the check. Never rejects. */
+  /**
+   * Measures the file system that holds `path`, once in a run and within the timeout of the check. Never
+   * rejects.
+   */
   measure(path: string): Promise<DiskSpace | AccessFailure> {
     const measured =
       this.#measured.get(path) ??

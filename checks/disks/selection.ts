@@ -37,7 +37,9 @@ export interface Selection {
   readonly table: MountTable;
   /** The absolute path that the check names, or null if the check has a pattern. */
   readonly named: string | null;
-  /** The selected mounts of each file system except ZFS, with the mount that best names the file system first. */
+  /**
+   * The selected mounts of each file system except ZFS, with the mount that best names the file system first.
+   */
   readonly fileSystems: readonly Group<HostMount>[];
   /** The same for each ZFS dataset. */
   readonly datasets: readonly Group<HostMount>[];
@@ -72,9 +74,11 @@ export function selectByPattern(table: MountTable, pattern: ItemPattern): Select
         Number(a.isReadOnly) - Number(b.isReadOnly) ||
         a.path.length - b.path.length,
     );
-  // A mount of type `autofs` counts as mounted here. It is not measured, because that would trigger the real mount.
+  // A mount of type `autofs` counts as mounted here. It is not measured, because that would trigger the real
+  // mount.
   const missing = required.filter((entry) => !table.mounts.some(({ path }) => path === entry.path));
-  // An LXC container sees all pools and arrays of its host in /proc, including those that the container does not use.
+  // An LXC container sees all pools and arrays of its host in /proc, including those that the container does
+  // not use.
   const isLxc = table.mounts.some(({ path }) => path === '/proc/meminfo');
   return {
     table,
@@ -91,7 +95,10 @@ export function requiredMounts({ fstab }: MountTable): FstabEntry[] {
   return fstab.filter((entry) => isDisk(entry) && !entry.options.includes('noauto'));
 }
 
-/** Whether it is a warning if these mounts cannot be measured: the check names them, or /etc/fstab lists one of them. */
+/**
+ * Whether it is a warning if these mounts cannot be measured: the check names them, or /etc/fstab lists one
+ * of them.
+ */
 export function mustBeMeasured({ named, table }: Selection, mounts: readonly HostMount[]): boolean {
   return named !== null || table.fstab.some((entry) => mounts.some(({ path }) => path === entry.path));
 }
@@ -113,7 +120,10 @@ function byFileSystem(mounts: readonly HostMount[]): Pick<Selection, 'fileSystem
   };
 }
 
-/** Identifies the file system that a line of /etc/fstab needs. A bind mount needs the file system that holds its source. */
+/**
+ * Identifies the file system that a line of /etc/fstab needs. A bind mount needs the file system that holds
+ * its source.
+ */
 function sourceOf(entry: FstabEntry, missing: readonly FstabEntry[]): string {
   const { source, path, type } = innermost(missing, entry.source) ?? entry;
   if (type === 'zfs') return source.split('/')[0]!;

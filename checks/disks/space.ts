@@ -25,7 +25,10 @@ export function observeSpace(
   return { state: 'broken', severity: status === 'warning' ? 'warning' : 'critical', output, metrics };
 }
 
-/** Returns the space under the limit that is nearest to being reached, or undefined if all limits are 0 (not set). */
+/**
+ * Returns the space under the limit that is nearest to being reached, or undefined if all limits are 0 (not
+ * set).
+ */
 export function fullestLimit(
   limits: readonly (readonly [usedBytes: number, limitBytes: number])[],
 ): Space | undefined {

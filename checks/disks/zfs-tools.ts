@@ -67,7 +67,10 @@ function rightsNote(state: string, answer: string): string {
   );
 }
 
-/** Finds the devices that are not online in the table of `zpool status`. A lost device has a number, and `was PATH`. */
+/**
+ * Finds the devices that are not online in the table of `zpool status`. A lost device has a number, and
+ * `was PATH`.
+ */
 function faultsIn(status: string, pool: string): string[] {
   return [...status.matchAll(/^\t +(\S+) +(DEGRADED|FAULTED|OFFLINE|REMOVED|UNAVAIL)\b(?:.* was (\S+))?/gm)]
     .filter(

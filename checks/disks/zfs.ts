@@ -1,4 +1,7 @@
-/** Observes ZFS. The datasets of a pool share its space and devices, so the pool is one item. Only a quota fails by itself. */
+/**
+ * Observes ZFS. The datasets of a pool share its space and devices, so the pool is one item. Only a quota
+ * fails by itself.
+ */
 import type { HostMount } from '../../proto/runtime/check-host.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import type { Observation } from '../items/verdict.ts';
@@ -10,7 +13,10 @@ import { fullestLimit, observeSpace, type Space } from './space.ts';
 import { estimateSpace, keepEstimates, withAncestors } from './zfs-estimate.ts';
 import { hasFailed, listDatasets, type PoolFacts, poolsFolder, readPool } from './zfs-tools.ts';
 
-/** Returns the pools of the selected datasets with their quotas, and the selected pools that have no mounted dataset. */
+/**
+ * Returns the pools of the selected datasets with their quotas, and the selected pools that have no mounted
+ * dataset.
+ */
 export async function observePools(run: DiskRun, selection: Selection): Promise<Storage[]> {
   const mounted = new Set(selection.table.mounts.filter(isDataset).map(poolOf));
   const imported = selection.named === null ? await run.facts.kernelFolders(poolsFolder) : [];
@@ -55,7 +61,10 @@ async function observeLostPools(
     });
 }
 
-/** Returns those of the `pools` whose datasets were not all mounted again after a reboot, for example for lack of a key. */
+/**
+ * Returns those of the `pools` whose datasets were not all mounted again after a reboot, for example for lack
+ * of a key.
+ */
 async function observeLostDatasets(
   run: DiskRun,
   selection: Selection,
@@ -147,7 +156,8 @@ async function observePool(run: DiskRun, selection: Selection, pool: string): Pr
 /** Returns the space of the pool, or of the quota of a dataset. Undefined if the dataset has no quota. */
 function exactSpace({ properties }: PoolFacts, pool: string, name: string): Space | undefined {
   const bytes = (property: string) => properties.get(`${name} ${property}`) ?? 0;
-  // `zpool list` would count parity and the pool's reserve as free, and so stays below 100 % when writes fail.
+  // `zpool list` would count parity and the pool's reserve as free, and so stays below 100 % when writes
+  // fail.
   const limitBytes = name === pool ? bytes('used') + bytes('available') : bytes('quota');
   return fullestLimit([
     [bytes('used'), limitBytes],
@@ -155,7 +165,9 @@ function exactSpace({ properties }: PoolFacts, pool: string, name: string): Spac
   ]);
 }
 
-/** Measures all mounted datasets of a pool, because those that the check does not select fill the pool too. */
+/**
+ * Measures all mounted datasets of a pool, because those that the check does not select fill the pool too.
+ */
 async function measureDatasets(
   run: DiskRun,
   { table }: Selection,

@@ -35,8 +35,9 @@ export function hostFacts(processes: Pick<HostProcesses, 'list'>): HostFacts {
 }
 
 /**
- * The systemd unit passes the boot id in a variable, because the service has its own /proc. If the host is a container, that /proc shows
- * the boot id of the physical machine, which stays the same when the container reboots. systemd writes the id without dashes.
+ * The systemd unit passes the boot id in a variable, because the service has its own /proc. If the host is a
+ * container, that /proc shows the boot id of the physical machine, which stays the same when the container
+ * reboots. systemd writes the id without dashes.
  */
 export async function readBootId(): Promise<string | null> {
   const text =
@@ -126,7 +127,8 @@ export function parseMemory(
 }
 
 async function load(): ReturnType<HostFacts['load']> {
-  // The load average is that of the whole host, so count all CPUs, even if the agent is bound to some of them.
+  // The load average is that of the whole host, so count all CPUs, even if the agent is bound to some of
+  // them.
   const stat = await readFile('/proc/stat', 'utf8').catch(() => '');
   const cpus = stat.match(/^cpu\d/gm)?.length ?? (os.cpus().length || os.availableParallelism());
   return { averages: os.loadavg() as [number, number, number], cpus };
@@ -146,8 +148,8 @@ async function group(name: string): Promise<number | null> {
 }
 
 /**
- * Searches a file such as /etc/passwd for the first line that has `value` in column `field`, and returns the columns of
- * that line.
+ * Searches a file such as /etc/passwd for the first line that has `value` in column `field`, and returns the
+ * columns of that line.
  */
 async function findEntry(path: string, field: number, value: string): Promise<string[] | undefined> {
   const text = await readFile(path, 'utf8').catch(unlessOutOfFiles(''));

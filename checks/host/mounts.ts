@@ -1,4 +1,7 @@
-/** Reads the mounted file systems (proc_pid_mountinfo(5)), and what the host is configured to mount (fstab(5)). */
+/**
+ * Reads the mounted file systems (proc_pid_mountinfo(5)), and what the host is configured to mount
+ * (fstab(5)).
+ */
 
 import { posix } from 'node:path';
 import type { FstabEntry, HostMount, MountTable } from '../../proto/runtime/check-host.ts';
@@ -42,7 +45,10 @@ export const readOptional = sharePending((path) => readKernelFile(path, 'utf8').
 
 let lastOwn = { text: '', mounts: [] as readonly Mount[] };
 
-/** Returns the mounts as the agent's process sees them, including covered mounts. Empty on systems without /proc. */
+/**
+ * Returns the mounts as the agent's process sees them, including covered mounts. Empty on systems without
+ * /proc.
+ */
 export async function ownMounts(): Promise<readonly Mount[]> {
   const text = await readOptional('/proc/self/mountinfo').catch((error: unknown) => {
     // The agent has run out of file descriptors. Use the previous list of mounts, so that checks which open
@@ -117,8 +123,9 @@ function isSameFolder(mount: Mount, outer: Mount): boolean {
 
 function toHostMount(mount: Mount, isMountReadOnly = mount.options.includes('ro')): HostMount {
   const { path, type, source, device, root, options, fileSystemOptions } = mount;
-  // After a disk error, the kernel makes a file system read-only, but its mounts keep the option `rw`. Newer kernels also
-  // keep `rw` on the file system itself, and add `emergency_ro` (findings/linux-ext4-emergency-ro.sh).
+  // After a disk error, the kernel makes a file system read-only, but its mounts keep the option `rw`. Newer
+  // kernels also keep `rw` on the file system itself, and add `emergency_ro`
+  // (findings/linux-ext4-emergency-ro.sh).
   const refusesWrites = fileSystemOptions.some((option) => option === 'ro' || option === 'emergency_ro');
   // An overlay without an upper folder is read-only from the start, even if its mount has the option `rw`.
   const isNeverWritable =

@@ -27,7 +27,9 @@ import { type Mount, ownMounts } from './mounts.ts';
 export interface PathOperation<Result> {
   /** Gets the result in the agent's process. `stats` was read while the path was resolved. */
   direct(path: string, stats: Stats): Promise<Result>;
-  /** The program and arguments that get the result in a child process. The path is added as the last argument. */
+  /**
+   * The program and arguments that get the result in a child process. The path is added as the last argument.
+   */
   readonly command: readonly string[];
   parse(output: Buffer, path: string): Result;
 }
@@ -68,9 +70,9 @@ interface Seen {
 }
 
 /**
- * Lets a check run read the list of mounts and each folder only once. A host can have thousands of mounts, and the paths that
- * a script needs pass through the same folders many times. The key is the abort signal, which all calls of one run share. The
- * next run has another signal, and reads everything again.
+ * Lets a check run read the list of mounts and each folder only once. A host can have thousands of mounts,
+ * and the paths that a script needs pass through the same folders many times. The key is the abort signal,
+ * which all calls of one run share. The next run has another signal, and reads everything again.
  */
 const seenBySignal = new WeakMap<LightAbortSignal, Seen>();
 
@@ -81,9 +83,10 @@ async function seenBy(signal: LightAbortSignal | undefined): Promise<Seen> {
 }
 
 /**
- * Runs `operation` on `path`. Rejects with a Node.js error that has a `code`, or with a `FileSystemHangError` if `signal`
- * fires while a child process waits for the file system. Without a signal, it waits for a minute. Calls with the same
- * signal may not notice changes to the links and folders that an earlier call has read, so use a signal for one run only.
+ * Runs `operation` on `path`. Rejects with a Node.js error that has a `code`, or with a `FileSystemHangError`
+ * if `signal` fires while a child process waits for the file system. Without a signal, it waits for a minute.
+ * Calls with the same signal may not notice changes to the links and folders that an earlier call has read,
+ * so use a signal for one run only.
  */
 export async function accessPath<Result>(
   path: string,
@@ -105,7 +108,8 @@ export async function accessPath<Result>(
       seen.mounts,
       signal ?? AbortSignal.timeout(defaultWaitMs),
     );
-    // The child may have waited for many seconds. A script must not be verified with links and permissions from before that wait.
+    // The child may have waited for many seconds. A script must not be verified with links and permissions
+    // from before that wait.
     seen.entries.clear();
     if (step === steps.length) return operation.parse(output, steps.at(-1)!);
     rest = follow(steps[step]!, output.toString().replace(/\n$/, ''), unresolved.slice(step + 1));
@@ -126,8 +130,8 @@ export async function isDirectlyAccessible(path: string, signal?: LightAbortSign
 
 /** Reads a text file. See `accessPath` for the errors. */
 export function readTextFile(path: string, signal?: LightAbortSignal): Promise<string> {
-  // Follow the links again. A run reads its certificates again after a redirect, and Kubernetes renews a certificate by
-  // changing a link and deleting the old folder.
+  // Follow the links again. A run reads its certificates again after a redirect, and Kubernetes renews a
+  // certificate by changing a link and deleting the old folder.
   if (signal) seenBySignal.get(signal)?.entries.clear();
   return accessPath(
     path,
@@ -137,7 +141,8 @@ export function readTextFile(path: string, signal?: LightAbortSignal): Promise<s
 }
 
 /**
- * Number of bytes to read for the first line of a script. This covers the longest `#!` line that the kernel accepts.
+ * Number of bytes to read for the first line of a script. This covers the longest `#!` line that the kernel
+ * accepts.
  */
 const firstLineBytesMax = 256;
 
@@ -163,8 +168,8 @@ export const firstLine = {
 } satisfies PathOperation<string>;
 
 /**
- * Resolves the symbolic links of a path for as long as it stays on file systems that the agent may access itself.
- * `unresolved` has the remaining parts of the path, or is null if the whole path was resolved.
+ * Resolves the symbolic links of a path for as long as it stays on file systems that the agent may access
+ * itself. `unresolved` has the remaining parts of the path, or is null if the whole path was resolved.
  */
 async function resolveDirectly(
   path: string,
@@ -205,7 +210,10 @@ function mountPointsThatMayHang(mounts: readonly Mount[]): ReadonlySet<string> {
   return paths;
 }
 
-/** Replaces a link with its target. The result is not normalized, because `..` after another link would change its meaning. */
+/**
+ * Replaces a link with its target. The result is not normalized, because `..` after another link would change
+ * its meaning.
+ */
 function follow(link: string, target: string, rest: readonly string[]): string {
   return [posix.isAbsolute(target) ? target : `${posix.dirname(link)}/${target}`, ...rest].join('/');
 }
@@ -218,8 +226,8 @@ function follow(link: string, target: string, rest: readonly string[]): string {
  * which mount the child hangs. Then it prints a colon, followed by the target of the first link or, if there
  * is no link, by the output of the command.
  *
- * As in the agent's own process, the access fails if the path does not answer `stat`. The command alone may not notice
- * that: XFS answers `statfs` normally after it has shut down.
+ * As in the agent's own process, the access fails if the path does not answer `stat`. The command alone may
+ * not notice that: XFS answers `statfs` normally after it has shut down.
  */
 const childScript = `
 while [ "$1" != -- ]; do
@@ -230,7 +238,9 @@ done
 shift; printf :; exec "$@"`;
 
 interface Child {
-  /** The ids of the mounts on the way to the path. They change when an operator replaces a mount that hangs. */
+  /**
+   * The ids of the mounts on the way to the path. They change when an operator replaces a mount that hangs.
+   */
   readonly mountIds: string;
   readonly command: string;
   isAbandoned: boolean;
@@ -246,7 +256,10 @@ process.once('exit', () => {
   for (const child of children) child.kill();
 });
 
-/** Runs `childScript`. `step` in the result is the index of the first symbolic link in `steps`, or their number if there is none. */
+/**
+ * Runs `childScript`. `step` in the result is the index of the first symbolic link in `steps`, or their
+ * number if there is none.
+ */
 function runChild(
   steps: readonly string[],
   operation: readonly string[],
@@ -333,7 +346,10 @@ function runChild(
   });
 }
 
-/** Converts a message such as `stat: cannot statx '/a': No such file or directory` to the error that Node.js would throw. */
+/**
+ * Converts a message such as `stat: cannot statx '/a': No such file or directory` to the error that Node.js
+ * would throw.
+ */
 function childError(message: string, path: string): Error {
   const error = systemError(message.split(': ').at(-1)!.toLowerCase(), path);
   return error.code === undefined ? Object.assign(new Error(message), { path }) : error;

@@ -1,12 +1,21 @@
-/** The client of `rollcall-ping.socket`, a systemd service of the packages that runs ping if the agent itself may not. */
+/**
+ * The client of `rollcall-ping.socket`, a systemd service of the packages that runs ping if the agent itself
+ * may not.
+ */
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { PingService } from '../types/icmp.ts';
 
 export const pingSocket = '/run/rollcall-ping.sock';
-/** How long ping must have waited before a missing response counts, unless the timeout of the check is very short. */
+/**
+ * How long ping must have waited before a missing response counts, unless the timeout of the check is very
+ * short.
+ */
 const waitMinMs = 1_000;
-/** What the service writes before it starts ping. ping itself writes nothing to a socket until a response or an error arrives. */
+/**
+ * What the service writes before it starts ping. ping itself writes nothing to a socket until a response or
+ * an error arrives.
+ */
 const startLine = 'started\n';
 
 /** `open` connects to the service. Closing that connection ends the ping. */
@@ -20,7 +29,8 @@ export const pingServiceAt =
       const socket = open().setEncoding('utf8');
       const stop = () => void socket.destroy();
       const timer = setTimeout(() => {
-        // A ping that systemd did not start, or started at the last moment, says nothing about the other host.
+        // A ping that systemd did not start, or started at the last moment, says nothing about the other
+        // host.
         timedOut = performance.now() - startedMs >= Math.min(waitMinMs, timeoutMs / 2);
         stop();
       }, timeoutMs);

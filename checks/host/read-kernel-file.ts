@@ -1,6 +1,7 @@
 /**
- * Reads the files of /proc and /sys, whose size is not known in advance. `readFile` of Node.js allocates 64 KiB for each read of such a
- * file. A scan of all processes would leave megabytes of them, which malloc does not return to the system.
+ * Reads the files of /proc and /sys, whose size is not known in advance. `readFile` of Node.js allocates
+ * 64 KiB for each read of such a file. A scan of all processes would leave megabytes of them, which malloc
+ * does not return to the system.
  */
 import * as fs from 'node:fs';
 import { promisify } from 'node:util';

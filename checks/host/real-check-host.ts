@@ -1,6 +1,6 @@
 /**
- * Gives the check types access to this host: network, processes and files. The agent adds the rest of `CheckHost`: the
- * catalog reads for alias checks, and the leader's clock.
+ * Gives the check types access to this host: network, processes and files. The agent adds the rest of
+ * `CheckHost`: the catalog reads for alias checks, and the leader's clock.
  */
 
 import { NetworkError } from '../../proto/runtime/check-host.ts';
@@ -23,8 +23,9 @@ import { hostSpawner } from './process/spawner.ts';
 const dockerSocket = '/var/run/docker.sock';
 
 /**
- * Creates the parts of `CheckHost` that access this host. `owner` is a string that identifies this agent across
- * restarts. `onUnmarkedOrphan` reports certain processes that scripts have left behind, see `OrphanReaperOptions`.
+ * Creates the parts of `CheckHost` that access this host. `owner` is a string that identifies this agent
+ * across restarts. `onUnmarkedOrphan` reports certain processes that scripts have left behind, see
+ * `OrphanReaperOptions`.
  */
 export function realCheckHost(
   owner: string,
@@ -60,7 +61,10 @@ export function realCheckHost(
   };
 }
 
-/** Creates all clients through which checks open connections. Every client resolves its addresses with `lookup`. */
+/**
+ * Creates all clients through which checks open connections. Every client resolves its addresses with
+ * `lookup`.
+ */
 function networkClients(lookup: Lookup, proxyFor: ProxyFor) {
   return {
     http: hostHttp(lookup, proxyFor),

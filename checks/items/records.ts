@@ -1,9 +1,14 @@
-/** Keeps the record of each file system, unit or container in the memory of its check, which survives a reboot. */
+/**
+ * Keeps the record of each file system, unit or container in the memory of its check, which survives a
+ * reboot.
+ */
 import type { CheckMemory } from '../../proto/runtime/check-host.ts';
 import type { CheckResult, RunContext } from '../types/check-type.ts';
 import { type ItemRecord, judgeItem, type Observation } from './verdict.ts';
 
-/** Maximum number of entries in the memory of a check. Further items are judged by their current state alone. */
+/**
+ * Maximum number of entries in the memory of a check. Further items are judged by their current state alone.
+ */
 export const recordsMax = 10_000;
 
 export class ItemRecords {
@@ -11,7 +16,10 @@ export class ItemRecords {
   readonly #redact: RunContext['redact'];
   readonly #prefix: string;
 
-  /** The records use the keys `KIND:NAME` of the memory. Without a memory, the records last as long as this object. */
+  /**
+   * The records use the keys `KIND:NAME` of the memory. Without a memory, the records last as long as this
+   * object.
+   */
   constructor(
     kind: 'disk' | 'unit' | 'container',
     { memory, redact }: Pick<RunContext, 'memory' | 'redact'>,
@@ -48,7 +56,10 @@ export class ItemRecords {
     this.#memory.delete(this.#prefix + name);
   }
 
-  /** Forgets the items that were removed, or that the check no longer selects. Call it only after a complete listing. */
+  /**
+   * Forgets the items that were removed, or that the check no longer selects. Call it only after a complete
+   * listing.
+   */
   keepOnly(names: Iterable<string>): void {
     const kept = new Set(names);
     for (const name of this.names()) if (!kept.has(name)) this.forget(name);

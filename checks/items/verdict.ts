@@ -1,7 +1,8 @@
 /**
- * Decides the status of a file system, systemd unit or container (an "item"). The current state is not enough for that,
- * because systemd and the container engines forget: after a reboot, no unit is `failed`. So each check type only reports
- * what it observes, and `judgeItem` combines the observation with a record of the earlier runs.
+ * Decides the status of a file system, systemd unit or container (an "item"). The current state is not enough
+ * for that, because systemd and the container engines forget: after a reboot, no unit is `failed`. So each
+ * check type only reports what it observes, and `judgeItem` combines the observation with a record of the
+ * earlier runs.
  */
 import { cutToLength } from '../../proto/schema/limits.ts';
 import { type CheckResult, passing, warning } from '../types/check-type.ts';
@@ -13,11 +14,16 @@ export type ItemState =
   | 'finished'
   /** There is evidence of a failure. */
   | 'broken'
-  /** There is evidence that a person has stopped or paused the item. A shutdown of the host or engine is no such stop. */
+  /**
+   * There is evidence that a person has stopped or paused the item. A shutdown of the host or engine is no
+   * such stop.
+   */
   | 'stopped'
   /** The item does not run, and nothing shows why. */
   | 'down'
-  /** The item cannot be judged right now, for example while it starts, or while a job waits for its next run. */
+  /**
+   * The item cannot be judged right now, for example while it starts, or while a job waits for its next run.
+   */
   | 'undecided'
   /** The agent cannot read the state of the item, for example for lack of rights. */
   | 'unmeasurable';
@@ -27,11 +33,14 @@ export interface Observation extends Pick<CheckResult, 'output' | 'metrics' | 'd
   readonly state: ItemState;
   /** The status of a `broken` item. Default: critical. */
   readonly severity?: 'warning' | 'critical';
-  /** Whether the item must work even if it never has: it is enabled, in /etc/fstab, or named by the check. Default: false. */
+  /**
+   * Whether the item must work even if it never has: it is enabled, in /etc/fstab, or named by the check.
+   * Default: false.
+   */
   readonly isExpected?: boolean;
   /**
-   * A text that changes whenever the item is started or should have been, such as the start time of a container. A
-   * recorded stop excuses a `down` item only while this text stays the same. Default: ''.
+   * A text that changes whenever the item is started or should have been, such as the start time of a
+   * container. A recorded stop excuses a `down` item only while this text stays the same. Default: ''.
    */
   readonly runId?: string;
 }
@@ -52,7 +61,10 @@ const recordedOutputLengthMax = 300;
 /** All working items share one record, so that the runs on a healthy host leave no long-lived objects. */
 const wasWorking: ItemRecord = { was: 'working' };
 
-/** Returns the result of an item and its next record. `record` is undefined if nothing is known about the item. */
+/**
+ * Returns the result of an item and its next record. `record` is undefined if nothing is known about the
+ * item.
+ */
 export function judgeItem(observation: Observation, record: ItemRecord | undefined): Verdict {
   const { state, output, severity = 'critical', isExpected = false, runId = '' } = observation;
   if (state === 'working') return { result: passing(output), record: wasWorking };
@@ -72,7 +84,8 @@ export function judgeItem(observation: Observation, record: ItemRecord | undefin
     return { result: passing(output), record: { was: 'stopped', runId } };
   if (state === 'down' && (isExpected || record?.was === 'working')) return failure('critical', output);
   if (state === 'unmeasurable') return { result: isExpected ? warning(output) : passing(output), record };
-  // A power cut can lose the newest record, but not the status of the check. An inconclusive result keeps that status.
+  // A power cut can lose the newest record, but not the status of the check. An inconclusive result keeps
+  // that status.
   return { result: passing(output, { isInconclusive: true }), record };
 }
 

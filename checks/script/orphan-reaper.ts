@@ -1,6 +1,7 @@
 /**
- * Kills processes that left the process group of their script run, for example with `setsid`. They are found by a variable that
- * every process inherits from its run and, on hosts with cgroup v2, by the agent's control group:
+ * Kills processes that left the process group of their script run, for example with `setsid`. They are found
+ * by a variable that every process inherits from its run and, on hosts with cgroup v2, by the agent's control
+ * group:
  *
  * | variable in the environment | in the control group | |
  * | --- | --- | --- |
@@ -11,16 +12,21 @@
 import type { ControlGroup, ScriptProcess, ScriptProcesses } from '../../proto/runtime/check-host.ts';
 import type { Clock, Random, Timer } from '../../proto/runtime/host.ts';
 
-/** Name of the environment variable that identifies a script run. Every process that the script starts inherits it. */
+/**
+ * Name of the environment variable that identifies a script run. Every process that the script starts
+ * inherits it.
+ */
 export const runVariable = 'ROLLCALL_RUN';
 /** Time between the end of a run and the next scan. */
 const scanDelayMs = 10_000;
 /**
- * Maximum number of scans in a row for processes to kill. One scan is not enough if a program forks again before it is
- * killed.
+ * Maximum number of scans in a row for processes to kill. One scan is not enough if a program forks again
+ * before it is killed.
  */
 const roundsMax = 10;
-/** Maximum number of program names that are remembered in order to call `onUnmarkedOrphan` only once per name. */
+/**
+ * Maximum number of program names that are remembered in order to call `onUnmarkedOrphan` only once per name.
+ */
 const reportedMax = 1_000;
 
 export interface OrphanReaperOptions {
@@ -29,13 +35,14 @@ export interface OrphanReaperOptions {
   readonly clock: Clock;
   readonly random: Random;
   /**
-   * A string that identifies this agent across restarts, so that the agent also finds the processes that its scripts
-   * left behind before a crash.
+   * A string that identifies this agent across restarts, so that the agent also finds the processes that its
+   * scripts left behind before a crash.
    */
   readonly owner: string;
   /**
-   * Called for a process that a script has left behind and that lacks the `ROLLCALL_RUN` environment variable. It is
-   * called only once per program name, because a script may leave such a process behind on every run.
+   * Called for a process that a script has left behind and that lacks the `ROLLCALL_RUN` environment
+   * variable. It is called only once per program name, because a script may leave such a process behind on
+   * every run.
    */
   readonly onUnmarkedOrphan?: (process: ScriptProcess, killed: boolean) => void;
 }
@@ -46,8 +53,8 @@ export class OrphanReaper {
   readonly #activeRuns = new Set<string>();
   readonly #reported = new Set<string>();
   /**
-   * Processes that lack the `ROLLCALL_RUN` environment variable, each with the script runs that were active when the
-   * process was first seen. Any of these runs may have started the process.
+   * Processes that lack the `ROLLCALL_RUN` environment variable, each with the script runs that were active
+   * when the process was first seen. Any of these runs may have started the process.
    */
   #unmarked = new Map<string, ReadonlySet<string>>();
   #runs = 0;
@@ -68,7 +75,8 @@ export class OrphanReaper {
   }
 
   /**
-   * Registers a new run and returns its value for `runVariable`. The caller must always pass that value to `endRun`.
+   * Registers a new run and returns its value for `runVariable`. The caller must always pass that value to
+   * `endRun`.
    */
   async startRun(): Promise<string> {
     await this.#options.group.enter();
@@ -78,9 +86,10 @@ export class OrphanReaper {
   }
 
   /**
-   * Marks a run as ended. Pass `scanNow` if the run has probably left processes behind. Otherwise the scan for orphans
-   * is delayed, so that one scan covers many runs. If `mayStartDaemons` is false, as for `systemctl`, the run needs no
-   * scan of its own, which saves reading the environment of every process of the host.
+   * Marks a run as ended. Pass `scanNow` if the run has probably left processes behind. Otherwise the scan
+   * for orphans is delayed, so that one scan covers many runs. If `mayStartDaemons` is false, as for
+   * `systemctl`, the run needs no scan of its own, which saves reading the environment of every process of
+   * the host.
    */
   async endRun(run: string, scanNow: boolean, mayStartDaemons = true): Promise<void> {
     this.#activeRuns.delete(run);
@@ -90,7 +99,10 @@ export class OrphanReaper {
     }
   }
 
-  /** Kills the processes that finished runs have left behind, including runs from before a restart of the agent. */
+  /**
+   * Kills the processes that finished runs have left behind, including runs from before a restart of the
+   * agent.
+   */
   killOrphans(): Promise<void> {
     this.#timer?.cancel();
     this.#timer = null;
@@ -100,7 +112,8 @@ export class OrphanReaper {
       });
       return this.#scan;
     }
-    // Queue a second scan, because the scan in progress may have missed a process that has only just become an orphan.
+    // Queue a second scan, because the scan in progress may have missed a process that has only just become
+    // an orphan.
     this.#nextScan ??= this.#scan.then(() => {
       this.#nextScan = null;
       return this.killOrphans();

@@ -1,4 +1,7 @@
-/** Runs programs of checks with a clean environment, as the configured user, and kills everything that they leave behind. */
+/**
+ * Runs programs of checks with a clean environment, as the configured user, and kills everything that they
+ * leave behind.
+ */
 import { FileSystemHangError, type HostFacts } from '../../proto/runtime/check-host.ts';
 import type { Spawner, SpawnRequest, SpawnResult } from '../../proto/runtime/host.ts';
 import type { LightAbortSignal } from '../../proto/runtime/tasks/light-abort.ts';
@@ -36,15 +39,15 @@ const namedPathsMax = 10;
 /** The agent's environment variables that scripts inherit. Other variables may contain secrets. */
 const inheritedVariables = /^(?:PATH|HOME|USER|LOGNAME|SHELL|TZ|TMPDIR)$/;
 /**
- * Variables that select a locale. Scripts run in `neutralLocale` unless their definition sets one, because plugins
- * parse and print numbers by locale: with decimal commas, `-w 0.5` would mean 0.
+ * Variables that select a locale. Scripts run in `neutralLocale` unless their definition sets one, because
+ * plugins parse and print numbers by locale: with decimal commas, `-w 0.5` would mean 0.
  */
 const localeVariables = /^(?:LANG|LANGUAGE|LC_[A-Z]+)$/;
 const neutralLocale = 'C.UTF-8';
 
 /**
- * The parts of a script check's spec that the sandbox needs. Most are optional, because other check types also run
- * programs here, such as `ping`.
+ * The parts of a script check's spec that the sandbox needs. Most are optional, because other check types
+ * also run programs here, such as `ping`.
  */
 export type ProgramRequest = Pick<SpecOf<'script'>, 'args' | 'cwd'> &
   Partial<Omit<SpecOf<'script'>, 'type'>> &
@@ -59,8 +62,8 @@ export interface SandboxOptions extends OrphanReaperOptions {
   /** User id of this process. */
   readonly uid: number;
   /**
-   * Whether this process is PID 1. Scripts are then refused, because PID 1 must reap orphaned processes, which Node.js
-   * cannot do.
+   * Whether this process is PID 1. Scripts are then refused, because PID 1 must reap orphaned processes,
+   * which Node.js cannot do.
    */
   readonly isInit: boolean;
 }
@@ -112,8 +115,8 @@ export class Sandbox {
   }
 
   /**
-   * Runs a program. Resolves when the program has ended, along with every process that it started and that the sandbox
-   * can find.
+   * Runs a program. Resolves when the program has ended, along with every process that it started and that
+   * the sandbox can find.
    */
   async run(request: ProgramRequest, context: RunContext): Promise<SandboxResult> {
     if (this.#options.isInit) return { ok: false, reason: isInitReason };
@@ -151,7 +154,10 @@ export class Sandbox {
     return { ok: true, result, argv: program.argv, advice };
   }
 
-  /** Kills the processes that finished runs have left behind, including runs from before a restart of the agent. */
+  /**
+   * Kills the processes that finished runs have left behind, including runs from before a restart of the
+   * agent.
+   */
   killOrphans(): Promise<void> {
     return this.#reaper.killOrphans();
   }
@@ -224,8 +230,8 @@ export class Sandbox {
   }
 
   /**
-   * Looks up the user and group that the program should run as. Returns null for the agent's own user, and an error
-   * text if the user or group does not exist.
+   * Looks up the user and group that the program should run as. Returns null for the agent's own user, and an
+   * error text if the user or group does not exist.
    */
   async #identity({ user = '', group = '' }: ProgramRequest): Promise<Identity | string | null> {
     const { facts } = this.#options;

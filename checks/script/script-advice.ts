@@ -1,4 +1,7 @@
-/** Explains errors of scripts that the system or the shell reports in a misleading way, such as "no such file" for an existing script. */
+/**
+ * Explains errors of scripts that the system or the shell reports in a misleading way, such as "no such file"
+ * for an existing script.
+ */
 import { posix } from 'node:path';
 import type { HostFacts } from '../../proto/runtime/check-host.ts';
 import type { SpawnResult } from '../../proto/runtime/host.ts';
@@ -17,8 +20,8 @@ const sudoRefusal =
   /^sudo: .*(?:no new privileges|is required|command not found|must have a tty|effective uid is not 0|unable to execute)|^Sorry, user \S+ (?:is not allowed to execute|may not run sudo)|^\S+ is not in the sudoers file/m;
 
 /**
- * Returns a one-line explanation of why a script did not run, or '' if there is nothing to explain. It may read the
- * first line of the program, or of the script in its first argument.
+ * Returns a one-line explanation of why a script did not run, or '' if there is nothing to explain. It may
+ * read the first line of the program, or of the script in its first argument.
  */
 export async function scriptAdvice(
   argv: readonly string[],
@@ -35,7 +38,8 @@ export async function scriptAdvice(
   }
   const isNotRun = startError !== undefined || notRun.includes(exitCode!);
   if (!isNotRun && !(shells.test(name) && exitCode === shellError)) return '';
-  // Some programs are started by a shell (see `commandOf` in spawner.ts), which reports ENOENT as an exit code.
+  // Some programs are started by a shell (see `commandOf` in spawner.ts), which reports ENOENT as an exit
+  // code.
   const error = script === undefined && exitCode === notFound ? 'ENOENT' : startError;
   return adviceForFile(posix.resolve(cwd, script ?? argv[0]!), error, facts);
 }
@@ -59,8 +63,9 @@ async function exists(path: string, facts: AdviceFacts): Promise<boolean> {
 }
 
 /**
- * Whether the script failed before it checked anything, although its exit code looks like a normal result. `sudo` exits
- * with 1 (warning) when it refuses to run a command, and check_log 2.3.3 exits with 0 when it cannot write.
+ * Whether the script failed before it checked anything, although its exit code looks like a normal result.
+ * `sudo` exits with 1 (warning) when it refuses to run a command, and check_log 2.3.3 exits with 0 when it
+ * cannot write.
  */
 export function hasCheckedNothing(exitCode: number | null, output: string): boolean {
   if (exitCode === 1) return sudoRefusal.test(output);
@@ -72,7 +77,8 @@ const pluginUnknown = 3;
 
 /**
  * Whether a script's result means that the script itself could not work, and not that the checked service is
- * down. That is the case if a shell did not find or could not run a command, or if a Nagios plugin lacks a privilege.
+ * down. That is the case if a shell did not find or could not run a command, or if a Nagios plugin lacks a
+ * privilege.
  */
 export function reportsOwnFailure(exitCode: number | null, output: string): boolean {
   if (exitCode === pluginUnknown) return output.includes('Operation not permitted');
@@ -90,15 +96,15 @@ export function reportsUnknown(exitCode: number | null, output: string): boolean
 }
 
 /**
- * Returns a one-line hint if the output suggests that the restrictions of rollcall's systemd service blocked the
- * script, or '' otherwise.
+ * Returns a one-line hint if the output suggests that the restrictions of rollcall's systemd service blocked
+ * the script, or '' otherwise.
  */
 export function restrictionAdvice(output: string): string {
   if (output.includes('"no new privileges"')) {
     return "rollcall's systemd service does not allow sudo without a drop-in (docs/how-to/install.md, Scripts with sudo)";
   }
-  // Ignore "Read-only file system" when the message comes from sudo, which still works when it cannot write its own
-  // files in /run.
+  // Ignore "Read-only file system" when the message comes from sudo, which still works when it cannot write
+  // its own files in /run.
   return /^(?!sudo: ).*: Read-only file system/m.test(output)
     ? "under rollcall's systemd service, scripts can write only to /tmp, /var/tmp and the data directory: add other folders to ReadWritePaths"
     : '';

@@ -15,7 +15,9 @@ export interface ProgramOptions {
   readonly cwd: string;
   /** The PATH in which to search for the program. */
   readonly path: string;
-  /** The SHA-256 that the program or script must have, in lower-case hex, or '' if any content is accepted. */
+  /**
+   * The SHA-256 that the program or script must have, in lower-case hex, or '' if any content is accepted.
+   */
   readonly sha256: string;
 }
 
@@ -87,7 +89,9 @@ async function findScript(
   return file?.isFile ? { path, file } : null;
 }
 
-/** Returns an error text if other users can modify or replace the file, or null if the file is safe to run. */
+/**
+ * Returns an error text if other users can modify or replace the file, or null if the file is safe to run.
+ */
 async function writableReason(
   path: string,
   file: FileFacts,
@@ -121,7 +125,9 @@ export function nullIfUnusable(error: NodeJS.ErrnoException): null {
   return null;
 }
 
-/** Returns the program that the first line of a script names after `#!`, or undefined if it has no such line. */
+/**
+ * Returns the program that the first line of a script names after `#!`, or undefined if it has no such line.
+ */
 export function interpreterOf(firstLine: string): string | undefined {
   return /^#!\s*(\S+)/.exec(firstLine)?.[1];
 }

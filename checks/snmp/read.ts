@@ -19,17 +19,20 @@ const nameCharsMax = 100;
 export interface Reading {
   /** The OID that was read, including the row index. */
   readonly oid: string;
-  /** The name of the row that was read, and the indexes of other rows that also match. Null without `snmp_row`. */
+  /**
+   * The name of the row that was read, and the indexes of other rows that also match. Null without
+   * `snmp_row`.
+   */
   readonly row: { readonly name: string; readonly otherIndexes: readonly string[] } | null;
   readonly value: SnmpValue;
   /**
-   * The total that the value is a percentage of, read from the OID in `snmp_percent_of`. Null if the check does not set
-   * that key.
+   * The total that the value is a percentage of, read from the OID in `snmp_percent_of`. Null if the check
+   * does not set that key.
    */
   readonly total: SnmpValue | null;
   /**
-   * Time since the device's SNMP agent started, in hundredths of a second. Null if the check does not use `snmp_rate`,
-   * or if the device does not report it.
+   * Time since the device's SNMP agent started, in hundredths of a second. Null if the check does not use
+   * `snmp_rate`, or if the device does not report it.
    */
   readonly uptime: number | null;
 }
@@ -37,8 +40,8 @@ export interface Reading {
 type Spec = SpecOf<'snmp'>;
 
 /**
- * Reads the check's values from the device. Rejects with a NetworkError on any failure, including a missing value or
- * row.
+ * Reads the check's values from the device. Rejects with a NetworkError on any failure, including a missing
+ * value or row.
  */
 export async function read(
   session: SnmpSession,
@@ -85,8 +88,8 @@ async function findRows(session: SnmpSession, { and, ...column }: NonNullable<Sp
 }
 
 /**
- * Returns the rows whose value in the column `oid` matches the pattern `name`, and rejects if there is none. The search
- * ends `rowsAfter` rows after the first match.
+ * Returns the rows whose value in the column `oid` matches the pattern `name`, and rejects if there is none.
+ * The search ends `rowsAfter` rows after the first match.
  */
 async function matchingRows(
   session: SnmpSession,

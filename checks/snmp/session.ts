@@ -1,6 +1,6 @@
 /**
- * Sends SNMP requests with the `net-snmp` package, over a socket from the dialer. Each run opens a new session, because
- * a long-lived SNMPv3 session would reject a device after it has been replaced.
+ * Sends SNMP requests with the `net-snmp` package, over a socket from the dialer. Each run opens a new
+ * session, because a long-lived SNMPv3 session would reject a device after it has been replaced.
  */
 import { EventEmitter } from 'node:events';
 import snmp, { type Session, type Varbind } from 'net-snmp';
@@ -12,7 +12,8 @@ import type { SnmpCredentials } from '../../proto/schema/definitions.ts';
 const tries = 3;
 
 /**
- * Requests to one device. Both methods reject with a NetworkError. A missing value is not an error, see `decodeValue`.
+ * Requests to one device. Both methods reject with a NetworkError. A missing value is not an error, see
+ * `decodeValue`.
  */
 export interface SnmpSession {
   get(oids: readonly string[]): Promise<readonly Varbind[]>;
@@ -34,8 +35,8 @@ export function openSession(
     retries: tries - 1,
     reportOidMismatchErrors: true,
   });
-  // `net-snmp` reports a datagram that it cannot parse with an `error` event. Throwing here brings that error to the
-  // `catch` below, which knows the sender.
+  // `net-snmp` reports a datagram that it cannot parse with an `error` event. Throwing here brings that error
+  // to the `catch` below, which knows the sender.
   session.on('error', (error) => {
     throw error;
   });
@@ -84,8 +85,9 @@ function createSession(credentials: SnmpCredentials, options: object): Session {
 }
 
 /**
- * Makes the session reject unauthenticated responses. By itself, `net-snmp` only verifies a response that claims to be
- * authenticated. This patches an internal method of the package; a test fails if that method is renamed.
+ * Makes the session reject unauthenticated responses. By itself, `net-snmp` only verifies a response that
+ * claims to be authenticated. This patches an internal method of the package; a test fails if that method is
+ * renamed.
  */
 function requireAuthentication(session: Session): void {
   type Handler = (
@@ -100,7 +102,10 @@ function requireAuthentication(session: Session): void {
       : request.responseCb(new Error('the response is not authenticated'));
 }
 
-/** Wraps the socket in the part of the `dgram.Socket` interface that `net-snmp` uses. The caller emits `message`. */
+/**
+ * Wraps the socket in the part of the `dgram.Socket` interface that `net-snmp` uses. The caller emits
+ * `message`.
+ */
 function asDgramSocket(socket: DatagramSocket): EventEmitter {
   const events = new EventEmitter();
   // The `close` event makes `net-snmp` stop the timers of its pending requests.

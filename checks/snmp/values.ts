@@ -3,9 +3,14 @@ import { isUtf8 } from 'node:buffer';
 import type { Varbind } from 'net-snmp';
 
 export interface SnmpValue {
-  /** The value as text, for the output and for comparisons. Binary data is written in hex, such as `00:1b:ff`. */
+  /**
+   * The value as text, for the output and for comparisons. Binary data is written in hex, such as `00:1b:ff`.
+   */
   readonly text: string;
-  /** The value as a number, even if the device sent it as a text such as `0.75` or `24 C`. Null if it is not numeric. */
+  /**
+   * The value as a number, even if the device sent it as a text such as `0.75` or `24 C`. Null if it is not
+   * numeric.
+   */
   readonly number: number | null;
   /** The word after the number, such as `C` in `24 C`. Missing if there is none. */
   readonly unit?: string | undefined;
@@ -15,15 +20,15 @@ const opaque = 0x44;
 const counter64 = 0x46;
 
 /**
- * A number at the start of a text, followed by nothing or by a unit, as in `24 C` or `93.99%`. Texts such as `1.2.3`,
- * `12:30`, `0x1F` and `1 200 rpm` do not match, because their first digits are not their value.
+ * A number at the start of a text, followed by nothing or by a unit, as in `24 C` or `93.99%`. Texts such as
+ * `1.2.3`, `12:30`, `0x1F` and `1 200 rpm` do not match, because their first digits are not their value.
  */
 const leadingNumber =
   /^([-+]?\d+(?:\.\d+)?(?:e[-+]\d{1,2})?)(?:$|\s+([%°(\p{L}]\S*)|(?!x)([%°\p{L}][^\s\d:]*)(?:\s|$))/iu;
 
 /**
- * Decodes one SNMP value. Returns null if the device has no such value, or does not allow reading it. `21,5` is a number
- * only with `hasDecimalComma`, because a comma can also separate thousands.
+ * Decodes one SNMP value. Returns null if the device has no such value, or does not allow reading it. `21,5`
+ * is a number only with `hasDecimalComma`, because a comma can also separate thousands.
  */
 export function decodeValue({ type, value }: Varbind, hasDecimalComma = false): SnmpValue | null {
   if (value === null) return null;

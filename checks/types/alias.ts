@@ -17,15 +17,15 @@ export interface FollowedCheck {
 
 export interface AliasSource {
   /**
-   * Reads the checks of a service from the catalog, with the ACL token of the alias check `aliasId`. If `service` is
-   * '', it reads the checks of the node itself.
+   * Reads the checks of a service from the catalog, with the ACL token of the alias check `aliasId`. If
+   * `service` is '', it reads the checks of the node itself.
    */
   checksOf(node: string, service: string, aliasId: string): Promise<readonly FollowedCheck[]>;
 }
 
 /**
- * Creates the check type for alias checks that follow another node. Alias checks that follow the agent's own node are
- * not run on a schedule: the agent updates them whenever a followed check changes.
+ * Creates the check type for alias checks that follow another node. Alias checks that follow the agent's own
+ * node are not run on a schedule: the agent updates them whenever a followed check changes.
  */
 export function aliasCheck(source: AliasSource): CheckType<SpecOf<'alias'>> {
   return {
@@ -42,8 +42,8 @@ export function aliasCheck(source: AliasSource): CheckType<SpecOf<'alias'>> {
 }
 
 /**
- * Computes the result of an alias from the checks that it follows, in Consul's wording. As in Consul, an alias without
- * any checks is passing.
+ * Computes the result of an alias from the checks that it follows, in Consul's wording. As in Consul, an
+ * alias without any checks is passing.
  */
 export function aliasResult(checks: readonly FollowedCheck[]): CheckResult {
   if (checks.length === 0) return passing('No checks found.');

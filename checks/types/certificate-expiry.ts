@@ -6,14 +6,17 @@ import type { CertificateFacts } from '../../proto/runtime/check-host.ts';
 
 export const dayMs = 86_400_000;
 
-/** Returns the days, with a fraction, from `wallMs` until the certificate expires. Negative after it has expired. */
+/**
+ * Returns the days, with a fraction, from `wallMs` until the certificate expires. Negative after it has
+ * expired.
+ */
 export function daysLeft({ validToWallMs }: CertificateFacts, wallMs: number): number {
   return (validToWallMs - wallMs) / dayMs;
 }
 
 /**
- * Describes the result of `daysLeft`, such as `is valid for 30 more days` or `expired 5 hours ago`. Less than two days
- * are given in hours, and less than two hours in minutes.
+ * Describes the result of `daysLeft`, such as `is valid for 30 more days` or `expired 5 hours ago`. Less than
+ * two days are given in hours, and less than two hours in minutes.
  */
 export function validityText(days: number): string {
   const hours = Math.abs(days) * 24;

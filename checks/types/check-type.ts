@@ -1,6 +1,6 @@
 /**
- * The interface between the check runner and a check type such as `http` or `script`: the check type runs a check once
- * and returns a result.
+ * The interface between the check runner and a check type such as `http` or `script`: the check type runs a
+ * check once and returns a result.
  */
 import type { CheckMemory } from '../../proto/runtime/check-host.ts';
 import type { LightAbortSignal } from '../../proto/runtime/tasks/light-abort.ts';
@@ -14,13 +14,13 @@ import type { ResultStatus } from '../status-machine.ts';
 export interface CheckResult {
   readonly status: ResultStatus;
   /**
-   * The output text. The part that comes from the checked program is limited to `outputBytesMax`, and the check type
-   * may add a sentence of its own.
+   * The output text. The part that comes from the checked program is limited to `outputBytesMax`, and the
+   * check type may add a sentence of its own.
    */
   readonly output: string;
   /**
-   * Whether the run could not judge the health yet, such as on the first reading of a rate. Such a result does not make
-   * a failing check recover, but keeps the check from becoming stale.
+   * Whether the run could not judge the health yet, such as on the first reading of a rate. Such a result
+   * does not make a failing check recover, but keeps the check from becoming stale.
    */
   readonly isInconclusive?: boolean;
   /**
@@ -31,17 +31,18 @@ export interface CheckResult {
    */
   readonly cannotCheck?: boolean;
   /**
-   * With `cannotCheck`: whether the target may be the cause too, as when a Nagios plugin reports UNKNOWN. The status then
-   * counts if no other agent can check the target either.
+   * With `cannotCheck`: whether the target may be the cause too, as when a Nagios plugin reports UNKNOWN. The
+   * status then counts if no other agent can check the target either.
    */
   readonly mayBeTargetFault?: boolean;
   readonly metrics?: readonly Metric[];
   /** More facts about the run, such as exit code, signal and times. */
   readonly details?: Readonly<Record<string, string | number | boolean | null>>;
   /**
-   * Only for a check with a pattern, such as `disk: "*"`: the results of all items that the pattern selects, including
-   * those that pass. Each failing item becomes a check of its own, until it passes or is no longer in this list. If the
-   * items could not be listed, leave this field out and return a failing status; all items then keep their status.
+   * Only for a check with a pattern, such as `disk: "*"`: the results of all items that the pattern selects,
+   * including those that pass. Each failing item becomes a check of its own, until it passes or is no longer
+   * in this list. If the items could not be listed, leave this field out and return a failing status; all
+   * items then keep their status.
    */
   readonly items?: readonly ItemResult[];
 }
@@ -65,16 +66,19 @@ export interface RunContext {
   /** Aborts when the agent stops or the check is removed. The result is then ignored. */
   readonly signal: LightAbortSignal;
   /**
-   * Removes secrets from a text. The whole output is redacted after the run anyway, but a secret that was cut in half
-   * would not be recognized then. So a check type that truncates text without an `OutputBuffer` must call this
-   * function.
+   * Removes secrets from a text. The whole output is redacted after the run anyway, but a secret that was cut
+   * in half would not be recognized then. So a check type that truncates text without an `OutputBuffer` must
+   * call this function.
    */
   readonly redact?: Redact;
-  /** What this check remembers from its earlier runs. Missing if the check runs only once, as in `rollcall check test`. */
+  /**
+   * What this check remembers from its earlier runs. Missing if the check runs only once, as in
+   * `rollcall check test`.
+   */
   readonly memory?: CheckMemory | undefined;
   /**
-   * Ends work that continues between runs. Aborts when the agent stops, or the check is changed or removed. Missing if the
-   * check runs only once.
+   * Ends work that continues between runs. Aborts when the agent stops, or the check is changed or removed.
+   * Missing if the check runs only once.
    */
   readonly stopSignal?: LightAbortSignal | undefined;
   /**
@@ -86,8 +90,8 @@ export interface RunContext {
 }
 
 /**
- * Runs the checks of one type. Expected failures, such as a refused connection, are returned as critical results; only
- * bugs throw. Some types, such as `container` and `snmp`, keep state between runs.
+ * Runs the checks of one type. Expected failures, such as a refused connection, are returned as critical
+ * results; only bugs throw. Some types, such as `container` and `snmp`, keep state between runs.
  */
 export interface CheckType<Spec> {
   run(spec: Spec, context: RunContext): Promise<CheckResult>;
@@ -95,7 +99,10 @@ export interface CheckType<Spec> {
 
 export interface CheckTypes {
   classOf(name: CheckTypeName): RunClass;
-  /** Loads a check type when it is first used, to save memory: an agent without gRPC checks needs no HTTP/2 client. */
+  /**
+   * Loads a check type when it is first used, to save memory: an agent without gRPC checks needs no HTTP/2
+   * client.
+   */
   load(name: CheckTypeName): Promise<CheckType<CheckSpec>>;
 }
 

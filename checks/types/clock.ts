@@ -7,7 +7,10 @@ import { compareToThresholds, metric } from './thresholds.ts';
 export interface ClockOffset {
   /** Wall clock of this host minus that of the leader. */
   readonly offsetMs: number;
-  /** The smallest difference between the clocks that the measurement allows, given how long it took. Never negative. */
+  /**
+   * The smallest difference between the clocks that the measurement allows, given how long it took. Never
+   * negative.
+   */
   readonly certainMs: number;
 }
 

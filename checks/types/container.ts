@@ -1,6 +1,6 @@
 /**
- * Checks one container or service of Docker or Podman by its name, or all that match a pattern. This file chooses the
- * engine and reports its failures. The rules for containers are in `checks/containers/`.
+ * Checks one container or service of Docker or Podman by its name, or all that match a pattern. This file
+ * chooses the engine and reports its failures. The rules for containers are in `checks/containers/`.
  */
 import { type CheckMemory, type HttpClient, NetworkError } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
@@ -52,8 +52,8 @@ export function containerCheck(
       memory.set(firstRunKey, firstRunWallMs);
       const isNamed = spec.pattern === undefined;
 
-      // Stay with the engine whose containers the check knows. Otherwise, if Docker stopped and Podman responded
-      // instead, the containers of Docker would count as removed.
+      // Stay with the engine whose containers the check knows. Otherwise, if Docker stopped and Podman
+      // responded instead, the containers of Docker would count as removed.
       const known = defaultSockets.find(
         (path) => path === memory.get(socketKey) && records.names().length > 0,
       );
@@ -96,7 +96,10 @@ function resultOf(
   return result;
 }
 
-/** Returns the result of a run that could not list the containers. It has no items, so all items keep their status. */
+/**
+ * Returns the result of a run that could not list the containers. It has no items, so all items keep their
+ * status.
+ */
 async function listingFailure(
   reason: string,
   engine: Engine,

@@ -1,6 +1,6 @@
 /**
- * The check type `disk`, for one path or for a pattern such as `*`. It finds the file systems, pools, RAID arrays and
- * quotas that the check selects. The files in `checks/disks/` observe each of these kinds.
+ * The check type `disk`, for one path or for a pattern such as `*`. It finds the file systems, pools, RAID
+ * arrays and quotas that the check selects. The files in `checks/disks/` observe each of these kinds.
  */
 import { posix } from 'node:path';
 import { messageOf } from '../../proto/errors.ts';
@@ -77,7 +77,8 @@ async function checkPattern(run: DiskRun, pattern: ItemPattern): Promise<CheckRe
     }
   }
   found.push(...(await observeLostMounts(run, selection)));
-  // Forget mounts that are gone. Otherwise a disk that is later mounted read-only on purpose would be reported.
+  // Forget mounts that are gone. Otherwise a disk that is later mounted read-only on purpose would be
+  // reported.
   const listedDatasets = selection.datasets.flat().filter(({ path }) => wasInFstab(run.memory, path));
   keepSeenMounts(
     run.memory,
@@ -107,8 +108,8 @@ function highestShare({ metrics = [] }: ItemResult): Metric | undefined {
 }
 
 /**
- * Returns a sentence about the first item, or none if nothing was measured. The figure causes no Raft writes, because the
- * agent sends the output of a passing check to the servers only when the status changes.
+ * Returns a sentence about the first item, or none if nothing was measured. The figure causes no Raft writes,
+ * because the agent sends the output of a passing check to the servers only when the status changes.
  */
 function describeFullest([fullest, ...others]: readonly ItemResult[]): string[] {
   const share = fullest && highestShare(fullest);
@@ -119,7 +120,10 @@ function describeFullest([fullest, ...others]: readonly ItemResult[]): string[] 
   ];
 }
 
-/** Selects the mounts. A line of /etc/fstab may name a symbolic link, which then counts as a further mount point. */
+/**
+ * Selects the mounts. A line of /etc/fstab may name a symbolic link, which then counts as a further mount
+ * point.
+ */
 async function select(run: DiskRun, table: MountTable, pattern: ItemPattern): Promise<Selection> {
   const selection = selectByPattern(table, pattern);
   if (selection.unmounted.length === 0) return selection;

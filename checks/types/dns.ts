@@ -26,7 +26,8 @@ export function dnsCheck(resolver: Resolver): CheckType<SpecOf<'dns'>> {
 }
 
 /**
- * Converts all ways to write the same record to one text. For example, `2001:0DB8:0:0:0:0:0:1` becomes `2001:db8::1`,
+ * Converts all ways to write the same record to one text. For example, `2001:0DB8:0:0:0:0:0:1` becomes
+ * `2001:db8::1`,
  * and `10  Mail.Example.org.` becomes `10 mail.example.org`. A TXT record may be in quotes, as `dig` prints it.
  */
 function normalize(type: RecordType, record: string): string {

@@ -1,6 +1,6 @@
 /**
- * Runs a program in a container, through the API of the Docker engine. Exit codes have the same meaning as for scripts. The engine
- * cannot kill the program, so it continues to run after a timeout.
+ * Runs a program in a container, through the API of the Docker engine. Exit codes have the same meaning as
+ * for scripts. The engine cannot kill the program, so it continues to run after a timeout.
  */
 import { type HttpClient, type HttpResponse, NetworkError } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
@@ -17,7 +17,9 @@ export { showWithSystemctl } from '../containers/engine-service.ts';
 /** Maximum output that is read from the program. If the program writes more, the run ends as critical. */
 const outputReadBytesMax = 8_388_608;
 const responseBytesMax = 65_536;
-/** Size of a frame header in Docker's output stream: the stream number, three zero bytes, and a 4-byte length. */
+/**
+ * Size of a frame header in Docker's output stream: the stream number, three zero bytes, and a 4-byte length.
+ */
 const frameHeaderBytes = 8;
 
 export function dockerCheck(

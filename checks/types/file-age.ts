@@ -10,8 +10,8 @@ import { compareToThresholds, metric } from './thresholds.ts';
 import { accessFiles } from './timeout.ts';
 
 /**
- * How far in the future a file may be dated without a warning, because the clocks of this host and of a file server can
- * differ.
+ * How far in the future a file may be dated without a warning, because the clocks of this host and of a file
+ * server can differ.
  */
 const clockDifferenceMsMax = 60_000;
 
@@ -27,8 +27,8 @@ export function fileAgeCheck(facts: Pick<HostFacts, 'file'>, clock: Clock): Chec
           const output = `File ${path}: written ${secondsText(ageSeconds)} ago`;
           return compareToThresholds(ageSeconds, thresholds, output, metrics);
         }
-        // The file is dated in the future, so its real age is unknown. Report at least a warning, or the check would
-        // pass for a long time.
+        // The file is dated in the future, so its real age is unknown. Report at least a warning, or the
+        // check would pass for a long time.
         const output = `File ${path}: dated ${secondsText(-ageSeconds)} in the future; a clock is wrong, on this host or where the file was written`;
         const result = compareToThresholds(-ageSeconds, thresholds, output, metrics);
         return result.status === 'passing' ? warning(output, { metrics }) : result;

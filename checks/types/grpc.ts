@@ -1,6 +1,6 @@
 /**
- * Calls `Check` of the gRPC health checking protocol (grpc.health.v1). SERVING is passing, the rest is critical. The request and
- * the response have one field each, so they need no protobuf library.
+ * Calls `Check` of the gRPC health checking protocol (grpc.health.v1). SERVING is passing, the rest is
+ * critical. The request and the response have one field each, so they need no protobuf library.
  */
 import { type Http2Client, type Http2Response, NetworkError } from '../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
@@ -97,8 +97,8 @@ function varint(value: number): number[] {
 }
 
 /**
- * Decodes `HealthCheckResponse { ServingStatus status = 1 }` and returns the name of the status, or null if the frame
- * is not such a message. Protobuf omits the value 0, so an empty message means UNKNOWN.
+ * Decodes `HealthCheckResponse { ServingStatus status = 1 }` and returns the name of the status, or null if
+ * the frame is not such a message. Protobuf omits the value 0, so an empty message means UNKNOWN.
  */
 function decodeStatus(frame: Uint8Array): string | null {
   const bytes = Buffer.from(frame);

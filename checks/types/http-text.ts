@@ -7,14 +7,16 @@ import { textOf } from '../output-buffer.ts';
 const declarationBytesMax = 1_024;
 
 /**
- * Decodes the body, or the part of it in `bytes`. The charset is that of the byte order mark, of the Content-Type
- * header, or of the page's own declaration, in this order. Without a known charset, the body is read as UTF-8.
+ * Decodes the body, or the part of it in `bytes`. The charset is that of the byte order mark, of the
+ * Content-Type header, or of the page's own declaration, in this order. Without a known charset, the body is
+ * read as UTF-8.
  */
 export function bodyText(response: HttpResponse, bytes = response.body): string {
   const charset = charsetOf(response);
   if (charset === undefined || /^utf-?8$/i.test(charset)) return textOf(bytes);
   try {
-    // Without `stream`, Node.js 20 decodes windows-1252 as ISO-8859-1, and so loses characters such as the euro sign.
+    // Without `stream`, Node.js 20 decodes windows-1252 as ISO-8859-1, and so loses characters such as the
+    // euro sign.
     return new TextDecoder(charset).decode(bytes, { stream: true });
   } catch {
     return textOf(bytes);

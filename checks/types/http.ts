@@ -1,4 +1,7 @@
-/** Sends an HTTP request. As in Consul, 2xx is passing, 429 is warning and the rest critical, unless `assert` says otherwise. */
+/**
+ * Sends an HTTP request. As in Consul, 2xx is passing, 429 is warning and the rest critical, unless `assert`
+ * says otherwise.
+ */
 
 import {
   type HttpClient,
@@ -65,8 +68,8 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
 const notTls = ['ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG'];
 
 /**
- * Explains an error that suggests a wrong URL scheme (`https` for a port without TLS, or `http` for a port with TLS) or a
- * missing client certificate. Uses Go's wording, and returns null for other errors.
+ * Explains an error that suggests a wrong URL scheme (`https` for a port without TLS, or `http` for a port
+ * with TLS) or a missing client certificate. Uses Go's wording, and returns null for other errors.
  */
 function explain({ url, tls }: HttpSpec, { code, message }: NetworkError): string | null {
   if (/^https:/i.test(url) && notTls.includes(code)) {
@@ -75,7 +78,8 @@ function explain({ url, tls }: HttpSpec, { code, message }: NetworkError): strin
   if (/^http:/i.test(url) && code === 'EOF') {
     return `${message} (the server closed the connection without a response: if the port has TLS, use https://)`;
   }
-  // In TLS 1.3, a server rejects a client without a certificate only after the client has finished its handshake.
+  // In TLS 1.3, a server rejects a client without a certificate only after the client has finished its
+  // handshake.
   if (code === 'EOF' && tls.certFile === '') {
     return `${message} (the server closed the connection without a response: if it requires a client certificate, set tls_cert_file)`;
   }

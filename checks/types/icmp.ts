@@ -1,6 +1,6 @@
 /**
- * Sends a ping every second until the first response, with the host's `ping` program: raw sockets need privileges that the
- * agent should not have.
+ * Sends a ping every second until the first response, with the host's `ping` program: raw sockets need
+ * privileges that the agent should not have.
  */
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { hostLimits } from '../../proto/schema/host-limits.ts';
@@ -21,7 +21,10 @@ interface PingOutcome {
   readonly timedOut: boolean;
 }
 
-/** Lets another service ping `host` until the output matches or the time is over. Resolves with null if that service is not available. */
+/**
+ * Lets another service ping `host` until the output matches or the time is over. Resolves with null if that
+ * service is not available.
+ */
 export type PingService = (
   host: string,
   stopAtOutput: RegExp,
@@ -29,8 +32,8 @@ export type PingService = (
 ) => Promise<PingOutcome | null>;
 
 /**
- * Whether the output of ping, or the error code of its start, says that this process may not ping. The start fails with
- * EPERM if the file of ping has a capability that the service lacks.
+ * Whether the output of ping, or the error code of its start, says that this process may not ping. The start
+ * fails with EPERM if the file of ping has a capability that the service lacks.
  */
 export function isPingForbidden(text: string): boolean {
   return /^EPERM$|socket: (Operation not permitted|Permission denied)|are you root|Lacking privilege/.test(
@@ -41,8 +44,8 @@ export function isPingForbidden(text: string): boolean {
 export function icmpCheck(sandbox: Sandbox, service?: PingService): CheckType<SpecOf<'icmp'>> {
   return {
     async run({ host, warningMs, criticalMs }, context) {
-      // With `-w` or `-c 1`, iputils ends at the first ICMP error, even a redirect that is followed by the response. So the
-      // agent stops ping. The count only ends a ping whose agent was killed.
+      // With `-w` or `-c 1`, iputils ends at the first ICMP error, even a redirect that is followed by the
+      // response. So the agent stops ping. The count only ends a ping whose agent was killed.
       const count = countPerSecond * Math.ceil(context.timeoutMs / 1_000);
       const args = ['ping', '-n', '-c', String(count), host];
       const limits = { ...context, outputBytesMax: Math.max(context.outputBytesMax, outputBytesMin) };
@@ -74,7 +77,10 @@ export function icmpCheck(sandbox: Sandbox, service?: PingService): CheckType<Sp
 
 /** What the ping programs of iputils, BusyBox and GNU print for a host name that has no address. */
 const unknownName = /not known|name resolution|No address associated|bad address|unknown host/i;
-/** What ping prints when the kernel of this host does not send the packet, for example because of a firewall rule. */
+/**
+ * What ping prints when the kernel of this host does not send the packet, for example because of a firewall
+ * rule.
+ */
 const notSent = /send(?:msg|to): (?:Operation not permitted|Network (?:is )?unreachable|No buffer space)/;
 
 /**

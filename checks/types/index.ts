@@ -31,8 +31,8 @@ export interface CheckHost {
 }
 
 /**
- * Called with the resolved IP addresses before each connection, and returns the addresses that the check may use. If it
- * returns none, the connection fails.
+ * Called with the resolved IP addresses before each connection, and returns the addresses that the check may
+ * use. If it returns none, the connection fails.
  */
 export type AddressFilter = (addresses: readonly string[], port: number | undefined) => readonly string[];
 
@@ -45,8 +45,8 @@ interface Entry<Spec extends CheckSpec> {
 }
 
 /**
- * Builds the table entry of a check type. The imported module is cached, because `create` is called many times: every
- * check distributed with `rollcall apply` creates its own instance of the check type.
+ * Builds the table entry of a check type. The imported module is cached, because `create` is called many
+ * times: every check distributed with `rollcall apply` creates its own instance of the check type.
  */
 function entry<Module, Spec extends CheckSpec>(
   runClass: RunClass,
@@ -83,8 +83,8 @@ const entries: { readonly [Name in RunnableName]: Entry<SpecOf<Name>> } = {
 };
 
 /**
- * Whether this version of rollcall knows the check type. A definition written by a newer version may use an unknown
- * type.
+ * Whether this version of rollcall knows the check type. A definition written by a newer version may use an
+ * unknown type.
  */
 export function isKnownType(name: string): boolean {
   return name === 'ttl' || Object.hasOwn(entries, name);
@@ -98,8 +98,8 @@ export function checkTypes(ports: CheckHost): CheckTypes {
       if (name === 'ttl') return Promise.reject(new Error('the agent does not run TTL checks'));
       const cached = cache.get(name);
       if (cached !== undefined) return cached;
-      // The cast is needed because each entry only accepts the spec of its own check type, which the type of the whole
-      // table cannot express.
+      // The cast is needed because each entry only accepts the spec of its own check type, which the type of
+      // the whole table cannot express.
       const loading = entries[name].create(ports) as Promise<CheckType<CheckSpec>>;
       cache.set(name, loading);
       // Do not cache a failed load, so that the next run tries again.

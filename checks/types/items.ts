@@ -7,8 +7,9 @@ import { type CheckResult, critical, type ItemResult, passing } from './check-ty
 export const failingItemsMax = 100;
 
 /**
- * Returns a function that tells whether a pattern selects an item. Its `names` are all names by which a user may refer
- * to the item, such as `nginx.service` and `nginx`. One of them must match `include`, and none may match `exclude`.
+ * Returns a function that tells whether a pattern selects an item. Its `names` are all names by which a user
+ * may refer to the item, such as `nginx.service` and `nginx`. One of them must match `include`, and none may
+ * match `exclude`.
  */
 export function selectorOf({ include, exclude }: ItemPattern): (...names: readonly string[]) => boolean {
   const isIncluded = starsMatcher(include);

@@ -14,7 +14,8 @@ export function loadCheck(facts: Pick<HostFacts, 'load'>): CheckType<SpecOf<'loa
       const perCpu = average / cpus;
       const thresholds = { warning: warningPerCpu, critical: criticalPerCpu };
       const output = `Load: ${average.toFixed(2)} over ${minutes} min, ${perCpu.toFixed(2)} per CPU (${cpus})`;
-      // The metric has the load of all CPUs together, as `uptime` shows it, so its thresholds must be totals too.
+      // The metric has the load of all CPUs together, as `uptime` shows it, so its thresholds must be totals
+      // too.
       const total = (limit: number | null) => (limit === null ? null : Number((limit * cpus).toFixed(6)));
       const totals = { warning: total(warningPerCpu), critical: total(criticalPerCpu) };
       return compareToThresholds(perCpu, thresholds, output, [metric(`load${minutes}`, average, '', totals)]);

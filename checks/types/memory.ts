@@ -1,5 +1,6 @@
 /**
- * Checks how much of the host's memory is in use. Memory that the kernel can reclaim counts as free (`MemAvailable`).
+ * Checks how much of the host's memory is in use. Memory that the kernel can reclaim counts as free
+ * (`MemAvailable`).
  */
 import type { HostFacts } from '../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';

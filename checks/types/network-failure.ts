@@ -12,7 +12,10 @@ const setCaFile = 'set tls_ca_file to the certificate of its CA';
 const setCertFile = 'if the server requires a client certificate, set tls_cert_file';
 const allowLegacy = 'for an old device with TLS 1.0, TLS 1.1 or SHA-1, set tls_allow_legacy: true';
 
-/** Advice for the error codes of Node.js. Some codes differ between versions of OpenSSL, so these are patterns. */
+/**
+ * Advice for the error codes of Node.js. Some codes differ between versions of OpenSSL, so these are
+ * patterns.
+ */
 const advice: ReadonlyArray<readonly [code: RegExp, text: string]> = [
   [/SELF_SIGNED_CERT/, setCaFile],
   [
@@ -29,7 +32,8 @@ const advice: ReadonlyArray<readonly [code: RegExp, text: string]> = [
 ];
 
 /**
- * Returns the error's message. For common TLS errors, it adds which key in the check's definition usually fixes them.
+ * Returns the error's message. For common TLS errors, it adds which key in the check's definition usually
+ * fixes them.
  */
 function withAdvice({ code, message }: NetworkError): string {
   const text = advice.find(([pattern]) => pattern.test(code))?.[1];

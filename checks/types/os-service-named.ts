@@ -1,6 +1,7 @@
 /**
  * Checks that one systemd unit works, unless a person has stopped it.
- * When systemctl gives no clear state, the result is a warning. For a pattern such as `*`, see `os-service-pattern.ts`.
+ * When systemctl gives no clear state, the result is a warning. For a pattern such as `*`, see
+ * `os-service-pattern.ts`.
  */
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
@@ -99,7 +100,8 @@ function asExpected(
     return broken;
   if (state === 'removed') {
     if (lastSeen?.bootId !== host.bootId || unit.LoadState === 'not-found') return broken;
-    // systemd unloads a unit that is not enabled as soon as the unit ends, whether by a stop, by SIGTERM or by an exit with 0.
+    // systemd unloads a unit that is not enabled as soon as the unit ends, whether by a stop, by SIGTERM or
+    // by an exit with 0.
     const isUnexplained = unit.LoadState === 'loaded' && !lastSeen.wasEnabled && !isJob(unit, host.timers);
     return isUnexplained
       ? {
@@ -133,7 +135,8 @@ function statusWithoutProblem(
   { belongsToService }: RunContext,
 ): ResultStatus {
   const status = isScheduled(unit, host) ? 'passing' : statusOf(unit);
-  // As in Consul, an instance that does not run must leave service discovery, even if a person has stopped it.
+  // As in Consul, an instance that does not run must leave service discovery, even if a person has stopped
+  // it.
   if (status !== 'critical' || belongsToService) return status;
   return unit.ActiveState === 'inactive' && unit.Job !== '' ? 'warning' : 'passing';
 }
@@ -156,9 +159,10 @@ async function readUnits(names: readonly string[], sandbox: Sandbox, context: Ru
 }
 
 /**
- * Returns the systemd units that run the processes for a unit that has no process of its own. These are the instances
- * of the unit, and the units that it starts and that declare `PartOf=` it. They must be checked too, because the outer
- * unit stays active when they fail. For example, Debian 12 runs `postfix` as `postfix@-`.
+ * Returns the systemd units that run the processes for a unit that has no process of its own. These are the
+ * instances of the unit, and the units that it starts and that declare `PartOf=` it. They must be checked
+ * too, because the outer unit stays active when they fail. For example, Debian 12 runs `postfix` as
+ * `postfix@-`.
  */
 function partNamesOf(unit: ShownUnit): string[] {
   const hasNoProcess = unit.SubState === 'exited' || unit.Id.endsWith('.target');
@@ -177,6 +181,7 @@ function statusOf(unit: ShownUnit): ResultStatus {
   if (passingStates.has(unit.ActiveState)) return 'passing';
   if (criticalStates.has(unit.ActiveState)) return 'critical';
   if (waitsForRestart(unit)) return unit.Result === 'success' ? 'warning' : 'critical';
-  // The unit is starting. Judge it by its number of restarts, because systemd resets `Result` on each start attempt.
+  // The unit is starting. Judge it by its number of restarts, because systemd resets `Result` on each start
+  // attempt.
   return restartsOf(unit) >= restartsInLoopMin ? 'critical' : 'warning';
 }

@@ -1,4 +1,6 @@
-/** Checks all systemd units that match a pattern, such as `os_service: "*"`. The rules are in `checks/units/`. */
+/**
+ * Checks all systemd units that match a pattern, such as `os_service: "*"`. The rules are in `checks/units/`.
+ */
 import type { HostFacts } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
@@ -31,7 +33,8 @@ export function osServicePatternCheck(
         show(names, sandbox, context, showWithoutPartsArguments),
       );
       if (typeof units === 'string') return listingFailure(units, facts, context);
-      // A missing file system is one problem, which the `disk` check reports, unless this pattern asks for mounts.
+      // A missing file system is one problem, which the `disk` check reports, unless this pattern asks for
+      // mounts.
       const skipsMounts = !pattern.include.endsWith('.mount') && units.some(({ Where }) => Where !== '');
       const diskPaths = skipsMounts ? requiredMounts(await facts.mounts()).map(({ path }) => path) : [];
       return foundItems('unit', tracked.judge(units, diskPaths, clock.nowMs()));

@@ -1,4 +1,7 @@
-/** The check type `os_service`. See `os-service-named.ts` for one unit, and `os-service-pattern.ts` for a pattern. */
+/**
+ * The check type `os_service`. See `os-service-named.ts` for one unit, and `os-service-pattern.ts` for a
+ * pattern.
+ */
 import type { HostFacts } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import { lazyImport } from '../../proto/runtime/lazy-import.ts';

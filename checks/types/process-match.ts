@@ -1,7 +1,7 @@
 /**
- * Finds out whether a process runs a certain program. Its executable is the best evidence. For scripts and for processes of other
- * users, whose executable cannot be read, the arguments and the name are compared. Programs can change both: nginx sets its
- * arguments to `nginx: master process /usr/sbin/nginx`.
+ * Finds out whether a process runs a certain program. Its executable is the best evidence. For scripts and
+ * for processes of other users, whose executable cannot be read, the arguments and the name are compared.
+ * Programs can change both: nginx sets its arguments to `nginx: master process /usr/sbin/nginx`.
  */
 import { posix } from 'node:path';
 import type { RunningProcess } from '../../proto/runtime/check-host.ts';
@@ -12,13 +12,15 @@ const { basename } = posix;
 /** The kernel truncates process names to this length. */
 const nameLengthMax = 15;
 /**
- * Multi-call executables, which contain many programs. The name of the symbolic link that was called selects the
- * program.
+ * Multi-call executables, which contain many programs. The name of the symbolic link that was called selects
+ * the program.
  */
 const multiCall = /^(?:busybox|toybox|coreutils)$/;
 
 const shells = /^(?:sh|bash|dash|ash|zsh|ksh)$/;
-/** Options that are followed by code or a module name instead of a script: `sh -ec`, `python3 -m`, `node -e`. */
+/**
+ * Options that are followed by code or a module name instead of a script: `sh -ec`, `python3 -m`, `node -e`.
+ */
 const shellCode = /^-[a-z]*c$/;
 const otherCode = /^-(?:c|e|m|p|-eval|-print)$/;
 
@@ -37,8 +39,8 @@ function runsName(process: RunningProcess, program: string): boolean {
   const script = scriptOf(process);
   const names = [executable, argv[0], script].flatMap((path) => (path ? [basename(path)] : []));
   if (name === program || names.includes(program)) return true;
-  // The kernel truncates names to 15 characters, so the name may belong to another program with the same prefix. Accept
-  // it only if the executable or the arguments do not reveal a different full name.
+  // The kernel truncates names to 15 characters, so the name may belong to another program with the same
+  // prefix. Accept it only if the executable or the arguments do not reveal a different full name.
   return isTruncated(name, program) && !names.some((other) => isTruncated(name, other));
 }
 
@@ -75,8 +77,8 @@ async function isScript(process: RunningProcess, file: string, realPath: RealPat
 }
 
 /**
- * Whether the process was called by the name `link`. This only matters for multi-call executables such as busybox,
- * where one file serves many programs.
+ * Whether the process was called by the name `link`. This only matters for multi-call executables such as
+ * busybox, where one file serves many programs.
  */
 function isCalled({ name, argv }: RunningProcess, link: string, file: string): boolean {
   if (link === file || !multiCall.test(file)) return true;

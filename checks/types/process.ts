@@ -6,7 +6,10 @@ import { type CheckType, critical, passing, warning } from './check-type.ts';
 import { type RealPath, runsProgram } from './process-match.ts';
 import { accessFiles } from './timeout.ts';
 
-/** How long to wait for the path of a running process. If its file system hangs, the path is compared as it is. */
+/**
+ * How long to wait for the path of a running process. If its file system hangs, the path is compared as it
+ * is.
+ */
 const otherPathTimeoutMs = 1_000;
 
 export function processCheck(

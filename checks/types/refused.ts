@@ -6,8 +6,8 @@ import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { type CheckResult, type CheckType, warning } from './check-type.ts';
 
 /**
- * Builds the result of a refused check. `reason` completes the sentence "This applied check is not run: …". The status
- * is only a warning, because nothing is known to have failed.
+ * Builds the result of a refused check. `reason` completes the sentence "This applied check is not run: …".
+ * The status is only a warning, because nothing is known to have failed.
  */
 export function refusal(reason: string): CheckResult {
   return warning(`This applied check is not run: ${reason}.`, { cannotCheck: true });

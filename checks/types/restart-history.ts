@@ -1,6 +1,6 @@
 /**
- * Detects a crash loop from the restart counter of a systemd unit. A check would rarely see such a unit down, because
- * systemd restarts it after 100 ms by default.
+ * Detects a crash loop from the restart counter of a systemd unit. A check would rarely see such a unit down,
+ * because systemd restarts it after 100 ms by default.
  */
 
 export const restartsInLoopMin = 3;

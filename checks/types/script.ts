@@ -1,4 +1,7 @@
-/** Runs a program. By default, as in Nagios and Consul, exit code 0 is passing, 1 is warning and the rest critical. */
+/**
+ * Runs a program. By default, as in Nagios and Consul, exit code 0 is passing, 1 is warning and the rest
+ * critical.
+ */
 import type { SpawnResult } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatDuration } from '../../proto/text/duration.ts';

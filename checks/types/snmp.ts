@@ -33,8 +33,8 @@ export function snmpCheck(dialer: Dialer, clock: Pick<Clock, 'nowMs'>): CheckTyp
       try {
         const reading = await dialer.exchangeDatagrams({ target, timeoutMs, signal }, (socket) => {
           wasAsked = true;
-          // Return a device's error instead of throwing it. The device has answered, so the dialer should not try its
-          // other addresses.
+          // Return a device's error instead of throwing it. The device has answered, so the dialer should not
+          // try its other addresses.
           return read(openSession(socket, credentials, timeoutMs), spec).catch((error) => {
             if (error instanceof NetworkError && error.code !== 'ETIMEDOUT') return error;
             throw error;
@@ -56,8 +56,8 @@ export function snmpCheck(dialer: Dialer, clock: Pick<Clock, 'nowMs'>): CheckTyp
 }
 
 /**
- * Builds the output for a device that did not respond. It lists the possible causes, because devices silently ignore
- * requests that they cannot decrypt or are not allowed to answer.
+ * Builds the output for a device that did not respond. It lists the possible causes, because devices silently
+ * ignore requests that they cannot decrypt or are not allowed to answer.
  */
 function noResponse({ credentials }: Spec): string {
   const causes = ['the device is down', 'it does not answer this host'];
@@ -74,8 +74,8 @@ function otherRowsText({ row }: Reading): string {
 }
 
 /**
- * The columns of the Printer MIB (RFC 3805) with the level of a paper tray, an output bin or a supply such as toner.
- * Negative values in them are codes, not amounts.
+ * The columns of the Printer MIB (RFC 3805) with the level of a paper tray, an output bin or a supply such as
+ * toner. Negative values in them are codes, not amounts.
  */
 const printerLevel = /^1\.3\.6\.1\.2\.1\.43\.(?:8\.2\.1\.10|9\.2\.1\.5|11\.1\.1\.9)\./;
 
@@ -139,8 +139,9 @@ function resultOf(spec: Spec, reading: Reading, atMs: number, last: Sample | und
 }
 
 /**
- * Returns the counter's increase per second between two readings. Returns null if the readings cannot be compared,
- * because the counter has wrapped, the device has restarted, the row has moved, or the unit has changed.
+ * Returns the counter's increase per second between two readings. Returns null if the readings cannot be
+ * compared, because the counter has wrapped, the device has restarted, the row has moved, or the unit has
+ * changed.
  */
 function rateOf({ reading: before, atMs: beforeMs }: Sample, now: Reading, nowMs: number): number | null {
   const hasRestarted = before.uptime !== null && now.uptime !== null && now.uptime < before.uptime;

@@ -47,7 +47,10 @@ const properties = [
   'TimersMonotonic',
   'LastTriggerUSecMonotonic',
 ] as const;
-/** All properties of a systemd unit. A property is '' if this type of unit or this version of systemd lacks it. */
+/**
+ * All properties of a systemd unit. A property is '' if this type of unit or this version of systemd lacks
+ * it.
+ */
 export type ShownUnit = Readonly<Record<(typeof properties)[number], string>>;
 /** A systemd unit. The list of all units has only the id and the three states of each. */
 export type Unit = Pick<ShownUnit, 'Id' | 'LoadState' | 'ActiveState' | 'SubState'> & Partial<ShownUnit>;
@@ -82,8 +85,8 @@ export async function show(
 const unitLines = /^(\S+\.[a-z]+) +(\S+) +(\S+) +(\S+)/gm;
 
 /**
- * Lists the units that systemd has in memory, which includes all that run or have failed. Returns a table with at least
- * one unit for `parseUnitTable`, or an error text.
+ * Lists the units that systemd has in memory, which includes all that run or have failed. Returns a table
+ * with at least one unit for `parseUnitTable`, or an error text.
  */
 export async function listUnits(
   sandbox: Sandbox,
@@ -102,7 +105,9 @@ export function parseUnitTable(table: string): Unit[] {
   }));
 }
 
-/** Returns the targets of the list that systemd is about to reach, such as `multi-user.target` during a boot. */
+/**
+ * Returns the targets of the list that systemd is about to reach, such as `multi-user.target` during a boot.
+ */
 export function pendingTargetsIn(table: string): string[] {
   return Array.from(table.matchAll(/^(\S+\.target) +loaded +inactive +dead +start /gm), ([, name]) => name!);
 }
@@ -141,8 +146,8 @@ function parseUnit(text: string): ShownUnit {
 }
 
 /**
- * Splits a list of unit names. systemctl puts names that contain a backslash in quotes and doubles the backslash, which
- * is undone here.
+ * Splits a list of unit names. systemctl puts names that contain a backslash in quotes and doubles the
+ * backslash, which is undone here.
  */
 export function namesIn(list = ''): string[] {
   return (list.match(/[^\s"]+/g) ?? []).map((name) => name.replaceAll('\\\\', '\\'));
@@ -153,8 +158,8 @@ export function waitsForRestart(unit: Unit): boolean {
 }
 
 /**
- * Returns what the properties tell about the last exit of a service, or undefined if they tell nothing. systemd forgets
- * the result of a process when it starts the next one.
+ * Returns what the properties tell about the last exit of a service, or undefined if they tell nothing.
+ * systemd forgets the result of a process when it starts the next one.
  */
 export function lastExitOf(unit: Unit): SeenExit | undefined {
   if (!waitsForRestart(unit)) return unit.Restart === 'on-success' ? { isClean: true } : undefined;

@@ -39,10 +39,10 @@ export function tlsCheck(dialer: Dialer, clock: Pick<Clock, 'wallMs'>): CheckTyp
 }
 
 /**
- * Converts the check's limits to days for this certificate, and fills in the defaults. ACME clients renew a certificate
- * when a third of its lifetime is left, so the defaults are below that: 21 and 7 days for a certificate of 90 days, and
- * 1.5 and 0.6 days for one of 6 days. The default of `critical` is at most half of `warning`, so that a low `warning`
- * still comes first.
+ * Converts the check's limits to days for this certificate, and fills in the defaults. ACME clients renew a
+ * certificate when a third of its lifetime is left, so the defaults are below that: 21 and 7 days for a
+ * certificate of 90 days, and 1.5 and 0.6 days for one of 6 days. The default of `critical` is at most half
+ * of `warning`, so that a low `warning` still comes first.
  */
 function limitsInDays(limits: SpecOf<'tls'>['limits'], { validFromWallMs, validToWallMs }: CertificateFacts) {
   const lifetimeDays = Math.max(0, validToWallMs - validFromWallMs) / dayMs;

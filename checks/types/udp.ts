@@ -1,7 +1,7 @@
 /**
- * The UDP check sends an empty datagram, and is critical if the port is closed (ICMP "port unreachable"). It passes if
- * there is no response, because most UDP services ignore an empty datagram. This differs from Consul, where a check of
- * such a service never passes.
+ * The UDP check sends an empty datagram, and is critical if the port is closed (ICMP "port unreachable"). It
+ * passes if there is no response, because most UDP services ignore an empty datagram. This differs from
+ * Consul, where a check of such a service never passes.
  */
 import type { Dialer } from '../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';

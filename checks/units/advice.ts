@@ -1,4 +1,7 @@
-/** Tells the operator how to end the problem of a unit that does not run, because a stop or a reboot does not end it. */
+/**
+ * Tells the operator how to end the problem of a unit that does not run, because a stop or a reboot does not
+ * end it.
+ */
 import type { CheckResult } from '../types/check-type.ts';
 import type { Unit } from '../types/systemctl.ts';
 import type { HostState } from './observation.ts';

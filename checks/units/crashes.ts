@@ -1,14 +1,23 @@
-/** Follows a service from one run of a check to the next, to notice crashes after which systemd starts it again. */
+/**
+ * Follows a service from one run of a check to the next, to notice crashes after which systemd starts it
+ * again.
+ */
 import { loopWindowMs, RestartHistory, restartsInLoopMin } from '../types/restart-history.ts';
 import { lastExitOf, restartsOf, type Unit, waitsForRestart } from '../types/systemctl.ts';
 import { lifetimeMsOf } from './exits.ts';
 
-/** How long a service may take to become active again after a crash. One crash with a quick restart is no problem. */
+/**
+ * How long a service may take to become active again after a crash. One crash with a quick restart is no
+ * problem.
+ */
 const recoveryMsMax = 60_000;
 /** The longest time for which each process of a crash loop lives. */
 export const lifetimeInLoopMsMax = loopWindowMs / restartsInLoopMin;
 
-/** `possible-loop` means that the service had restarts before the check first saw it, which may have been recent. */
+/**
+ * `possible-loop` means that the service had restarts before the check first saw it, which may have been
+ * recent.
+ */
 export type CrashFinding = 'loop' | 'not-back' | 'possible-loop' | 'none';
 
 export class Crashes {
@@ -27,7 +36,9 @@ export class Crashes {
     this.#startedUs = Number(unit.ExecMainStartTimestampMonotonic);
   }
 
-  /** Records the current properties of the service, and returns what they show together with the earlier ones. */
+  /**
+   * Records the current properties of the service, and returns what they show together with the earlier ones.
+   */
   update(unit: Unit, nowMs: number): CrashFinding {
     const restarts = this.#countRestarts(unit);
     const hasCrashed = waitsForRestart(unit) && unit.Result !== 'success';
@@ -52,8 +63,8 @@ export class Crashes {
   }
 
   /**
-   * systemd does not count the starts that `Upholds=` causes, so each new start time counts as a restart. For other
-   * services, a start that systemd has not counted comes from a person or a trigger.
+   * systemd does not count the starts that `Upholds=` causes, so each new start time counts as a restart. For
+   * other services, a start that systemd has not counted comes from a person or a trigger.
    */
   #countRestarts(unit: Unit): number {
     const startedUs = Number(unit.ExecMainStartTimestampMonotonic);

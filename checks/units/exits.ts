@@ -1,4 +1,6 @@
-/** Tells a service that was stopped from a service that has ended by itself. systemd records only the times. */
+/**
+ * Tells a service that was stopped from a service that has ended by itself. systemd records only the times.
+ */
 import { namesIn, type Unit } from '../types/systemctl.ts';
 
 /** The exit code of a program, such as Java or a shell, that ends because it got SIGTERM. */
@@ -11,21 +13,27 @@ export function lifetimeMsOf(unit: Unit): number {
   return (Number(unit.ExecMainExitTimestampMonotonic) - Number(unit.ExecMainStartTimestampMonotonic)) / 1_000;
 }
 
-/** Whether the main process ended while the service was still active, so that no `systemctl stop` has ended it. */
+/**
+ * Whether the main process ended while the service was still active, so that no `systemctl stop` has ended
+ * it.
+ */
 export function hasEndedByItself(unit: Unit): boolean {
   const exitUs = Number(unit.ExecMainExitTimestampMonotonic);
   return exitUs > 0 && exitUs <= Number(unit.ActiveExitTimestampMonotonic);
 }
 
-/** Whether a signal has ended the main process. systemd counts SIGTERM, SIGINT, SIGHUP and SIGPIPE as a success. */
+/**
+ * Whether a signal has ended the main process. systemd counts SIGTERM, SIGINT, SIGHUP and SIGPIPE as a
+ * success.
+ */
 export function wasKilled(unit: Unit): boolean {
   return unit.ExecMainCode === killedCode;
 }
 
 /**
- * Whether a service is `failed` only because it did not end cleanly after `systemctl stop`. For example, Java then
- * exits with code 143. Such a service left the state `active` before its process ended; in a crash, the order is the
- * reverse.
+ * Whether a service is `failed` only because it did not end cleanly after `systemctl stop`. For example, Java
+ * then exits with code 143. Such a service left the state `active` before its process ended; in a crash, the
+ * order is the reverse.
  */
 export function failedWhileStopped(unit: Unit): boolean {
   // systemd also stops a service for its own reasons: the watchdog, a lack of memory, or `RuntimeMaxSec`.
@@ -49,12 +57,18 @@ export function endedWhileStopping(unit: Unit): boolean {
   );
 }
 
-/** Whether an inactive unit was `failed` until `systemctl reset-failed`, which changes the state once more after the end. */
+/**
+ * Whether an inactive unit was `failed` until `systemctl reset-failed`, which changes the state once more
+ * after the end.
+ */
 export function wasReset(unit: Unit): boolean {
   return Number(unit.StateChangeTimestampMonotonic) > Number(unit.InactiveEnterTimestampMonotonic);
 }
 
-/** Returns the unit among `others` that has ended without a stop, so that systemd has stopped `unit` because of `BindsTo=`. */
+/**
+ * Returns the unit among `others` that has ended without a stop, so that systemd has stopped `unit` because
+ * of `BindsTo=`.
+ */
 export function lostDependencyOf(unit: Unit, others: readonly Unit[]): Unit | undefined {
   const names = namesIn(unit.BindsTo);
   const startedUs = Number(unit.InactiveExitTimestampMonotonic);

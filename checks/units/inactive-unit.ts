@@ -1,6 +1,6 @@
 /**
- * Finds out why a systemd unit is `inactive`. systemd uses this state alike for a job that has succeeded, a service that
- * a person has stopped, and a service that never started because of a dependency.
+ * Finds out why a systemd unit is `inactive`. systemd uses this state alike for a job that has succeeded, a
+ * service that a person has stopped, and a service that never started because of a dependency.
  */
 import { describe, type Unit } from '../types/systemctl.ts';
 import {
@@ -64,7 +64,10 @@ export function observeInactive(unit: Unit, host: HostState, history: UnitHistor
   };
 }
 
-/** systemd unloads a unit that nothing asks for, with all times. So only a reboot shows that no person has ended it. */
+/**
+ * systemd unloads a unit that nothing asks for, with all times. So only a reboot shows that no person has
+ * ended it.
+ */
 function observeUnloaded(unit: Unit, host: HostState, { record, lastSeen }: UnitHistory): UnitObservation {
   const output = describe(unit);
   if (
@@ -93,7 +96,8 @@ function observeEnd(unit: Unit, host: HostState, { lastSeen }: UnitHistory): Uni
   const failed = { state: 'down', isExpected: host.timers.length > 0 || isEnabled(unit) } as const;
   if (unit.Result !== 'success') {
     if (!isService || unit.Result === 'exec-condition' || failedWhileStopped(unit)) return stopped;
-    // A failed service becomes inactive when its restart is cancelled, for example because a dependency fails.
+    // A failed service becomes inactive when its restart is cancelled, for example because a dependency
+    // fails.
     return { ...failed, output: `${output}; it has failed, and was not started again` };
   }
   if (wasReset(unit)) {
@@ -132,7 +136,10 @@ function observeEnd(unit: Unit, host: HostState, { lastSeen }: UnitHistory): Uni
   };
 }
 
-/** Whether the service was running and meant to go on. Packages have tasks that a condition allows only in some boots. */
+/**
+ * Whether the service was running and meant to go on. Packages have tasks that a condition allows only in
+ * some boots.
+ */
 function wasDaemon(unit: Unit, { record, lastSeen }: UnitHistory): boolean {
   if (lastSeen?.isDaemon) return true;
   return record?.was === 'working' && unit.RemainAfterExit === 'no' && !isPackaged(unit);
@@ -146,7 +153,10 @@ function wasSkipped(unit: Unit): boolean {
   );
 }
 
-/** Whether a timer has fired and systemd has not even tested the conditions of the job, as when a dependency fails. */
+/**
+ * Whether a timer has fired and systemd has not even tested the conditions of the job, as when a dependency
+ * fails.
+ */
 function hasMissedTimer(unit: Unit, timers: readonly Unit[]): boolean {
   const lastSignUs = Math.max(
     Number(unit.ConditionTimestampMonotonic),

@@ -26,7 +26,9 @@ export interface LastSeen {
   readonly bootId: string;
   /** Whether the unit was enabled at some time in that boot. */
   readonly wasEnabled: boolean;
-  /** Whether the service has ever run for longer than a task of the boot, so that a quick exit is no success. */
+  /**
+   * Whether the service has ever run for longer than a task of the boot, so that a quick exit is no success.
+   */
   readonly isDaemon: boolean;
   /** Whether a timer's job was running whose interruption would be a problem. */
   readonly mustFinish: boolean;

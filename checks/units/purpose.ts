@@ -3,11 +3,19 @@ import { namesIn, type Unit } from '../types/systemctl.ts';
 import type { HostState } from './observation.ts';
 import { periodMsOf } from './timer-period.ts';
 
-/** Some tasks of the boot lack `Type=oneshot`. A service that exits with 0 within this time counts as such a task. */
+/**
+ * Some tasks of the boot lack `Type=oneshot`. A service that exits with 0 within this time counts as such a
+ * task.
+ */
 const taskMsMax = 30_000;
-/** The tasks of packages, such as e2scrub_reap and apt-daily-upgrade, may take this long on a healthy host. */
+/**
+ * The tasks of packages, such as e2scrub_reap and apt-daily-upgrade, may take this long on a healthy host.
+ */
 const packagedTaskMsMax = 15 * 60_000;
-/** A job with at most this period often runs just before a reboot, and its next run soon replaces the lost one. */
+/**
+ * A job with at most this period often runs just before a reboot, and its next run soon replaces the lost
+ * one.
+ */
 const frequentJobPeriodMsMax = 15 * 60_000;
 
 export function timerNamesOf(unit: Unit): string[] {
@@ -20,12 +28,17 @@ export function isJob(unit: Unit, timers: readonly Unit[]): boolean {
   return timers.length > 0 && unit.Restart !== 'always' && Number.isFinite(periodMsOf(timers));
 }
 
-/** Services that a generator has written, such as those of init scripts and Quadlet files, count as enabled. */
+/**
+ * Services that a generator has written, such as those of init scripts and Quadlet files, count as enabled.
+ */
 export function isEnabled({ Id, UnitFileState = '' }: Unit): boolean {
   return UnitFileState.startsWith('enabled') || (UnitFileState === 'generated' && Id.endsWith('.service'));
 }
 
-/** Whether an active unit asks for this unit, and no active unit conflicts with it, as a second time service would. */
+/**
+ * Whether an active unit asks for this unit, and no active unit conflicts with it, as a second time service
+ * would.
+ */
 export function isWanted(unit: Unit, { isActive }: HostState): boolean {
   const hasActive = (list: string | undefined) => namesIn(list).some(isActive);
   return (
@@ -39,7 +52,10 @@ export function runsOnDemand(unit: Unit): boolean {
   return Boolean(unit.TriggeredBy || unit.BusName);
 }
 
-/** Whether the unit is meant to stay active, and is enabled or started by hand. Other units come and go with logins and devices. */
+/**
+ * Whether the unit is meant to stay active, and is enabled or started by hand. Other units come and go with
+ * logins and devices.
+ */
 export function shouldStayActive(unit: Unit, host: HostState): boolean {
   if (runsOnDemand(unit) || unit.SubState === 'elapsed') return false;
   if (unit.Type === 'oneshot' && unit.RemainAfterExit !== 'yes') return false;

@@ -1,9 +1,14 @@
-/** Reads the properties of systemd units together with those of the units without which they cannot be judged. */
+/**
+ * Reads the properties of systemd units together with those of the units without which they cannot be judged.
+ */
 import { namesIn, type ShownUnit } from '../types/systemctl.ts';
 import { timerNamesOf } from './purpose.ts';
 import { lacksNextTime } from './stalled-timer.ts';
 
-/** Returns the named units, followed by their timers, their jobs and the units that may have stopped them, or an error text. */
+/**
+ * Returns the named units, followed by their timers, their jobs and the units that may have stopped them, or
+ * an error text.
+ */
 export async function showWithRelated(
   names: readonly string[],
   show: (names: readonly string[]) => Promise<ShownUnit[] | string>,

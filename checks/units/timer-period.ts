@@ -1,4 +1,7 @@
-/** Estimates how often a systemd timer fires. systemd does not show the next time of a timer while its job runs. */
+/**
+ * Estimates how often a systemd timer fires. systemd does not show the next time of a timer while its job
+ * runs.
+ */
 import type { Unit } from '../types/systemctl.ts';
 
 const unitsMs = {
@@ -17,7 +20,10 @@ const fieldsMs = [unitsMs.s, unitsMs.min, unitsMs.h, unitsMs.d, unitsMs.month, u
 /** `OnUnitInactiveSec` is only the pause between two runs, so this time is added for the run itself. */
 const assumedRunMs = 20 * 60_000;
 
-/** Converts a time span as systemctl prints it, such as `1min 30s`, to milliseconds. Returns 0 for other texts. */
+/**
+ * Converts a time span as systemctl prints it, such as `1min 30s`, to milliseconds. Returns 0 for other
+ * texts.
+ */
 export function timeSpanMs(text = ''): number {
   const parts = [...text.matchAll(/([\d.]+)(us|ms|s|min|h|d|w|month|y)\b/g)];
   return parts.reduce(
@@ -26,7 +32,9 @@ export function timeSpanMs(text = ''): number {
   );
 }
 
-/** Returns the usual time between two starts by these timers, in milliseconds. Infinity if no timer repeats. */
+/**
+ * Returns the usual time between two starts by these timers, in milliseconds. Infinity if no timer repeats.
+ */
 export function periodMsOf(timers: readonly Unit[]): number {
   const settings = timers.map((timer) => `${timer.TimersMonotonic} ${timer.TimersCalendar}`).join(' ');
   const repeating = settings.matchAll(/On(Calendar|UnitActiveUSec|UnitInactiveUSec)=([^;]+)/g);
@@ -37,7 +45,10 @@ export function periodMsOf(timers: readonly Unit[]): number {
   return Math.min(...periodsMs);
 }
 
-/** `expression` is in systemd's normalized form, such as `Mon *-*-* 06,18:00:00`. The smallest field that varies decides. */
+/**
+ * `expression` is in systemd's normalized form, such as `Mon *-*-* 06,18:00:00`. The smallest field that
+ * varies decides.
+ */
 function calendarPeriodMs(expression: string): number {
   const fields = /(\S+)-(\S+)[-~](\S+) (\S+):(\S+):(\S+)/.exec(expression)?.slice(1).reverse() ?? [];
   const index = fields.findIndex((field) => /[*,/]|\.\./.test(field));

@@ -9,11 +9,17 @@ import { isEnabled, isJob, isWanted, shouldStayActive } from './purpose.ts';
 import { describeStall } from './stalled-timer.ts';
 import { periodMsOf } from './timer-period.ts';
 
-/** How long a unit may be down before that counts. For example, a package enables its service before it starts it. */
+/**
+ * How long a unit may be down before that counts. For example, a package enables its service before it starts
+ * it.
+ */
 const downMsMax = 20_000;
 /** How long an enabled service may take to start or stop, including the wait for other units. */
 const changeMsMax = 15 * 60_000;
-/** How long a service must run after a failure to count as a success. systemd calls most services active at once. */
+/**
+ * How long a service must run after a failure to count as a success. systemd calls most services active at
+ * once.
+ */
 const successfulRunMsMin = 10_000;
 /** A job counts as hung after this number of periods of its timer, but within the limits below. */
 const jobPeriodsMax = 3;
@@ -26,7 +32,10 @@ export class TrackedUnit {
   #downSinceMs: number | null;
   #changingSinceMs: number | null = null;
 
-  /** `isFirstRun` means that the check has just begun, so that a unit that is down may have been down for long. */
+  /**
+   * `isFirstRun` means that the check has just begun, so that a unit that is down may have been down for
+   * long.
+   */
   constructor(isFirstRun: boolean) {
     this.#downSinceMs = isFirstRun ? Number.NEGATIVE_INFINITY : null;
   }
@@ -102,7 +111,10 @@ function observeEnded(unit: Unit, host: HostState, history: UnitHistory): UnitOb
   return { state: 'stopped', output: `${output}, after it was told to stop`, runId: host.bootId };
 }
 
-/** Whether a unit that has ended should still run. Many units, such as ifup@eth1, are meant to end with their device. */
+/**
+ * Whether a unit that has ended should still run. Many units, such as ifup@eth1, are meant to end with their
+ * device.
+ */
 function isMissed(unit: Unit, host: HostState, { record, lastSeen }: UnitHistory): boolean {
   if (record?.was === 'stopped') return false;
   if (host.isNamed) return true;
@@ -110,7 +122,10 @@ function isMissed(unit: Unit, host: HostState, { record, lastSeen }: UnitHistory
   return isAskedFor && shouldStayActive(unit, host);
 }
 
-/** A job that hangs keeps its timer from firing again. `waitingMs` counts for a job that still waits for other units. */
+/**
+ * A job that hangs keeps its timer from firing again. `waitingMs` counts for a job that still waits for other
+ * units.
+ */
 function observeRunningJob(
   unit: Unit,
   { nowMs, timers }: HostState,

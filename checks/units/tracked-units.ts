@@ -1,9 +1,9 @@
 /**
- * Follows the systemd units that a pattern selects, and decides whose properties each run must read. Reading them for
- * all units would take systemd ten times as long as listing the units.
+ * Follows the systemd units that a pattern selects, and decides whose properties each run must read. Reading
+ * them for all units would take systemd ten times as long as listing the units.
  *
- * A unit keeps its objects while its state stays the same. Otherwise each run would leave the objects of hundreds of
- * units in the old generation of the heap, which an idle agent collects only every few hours.
+ * A unit keeps its objects while its state stays the same. Otherwise each run would leave the objects of
+ * hundreds of units in the old generation of the heap, which an idle agent collects only every few hours.
  */
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
 import { type ItemResult, passing, type RunContext } from '../types/check-type.ts';
@@ -18,7 +18,9 @@ import { periodMsOf } from './timer-period.ts';
 import { TrackedUnit } from './tracked-unit.ts';
 import { UnitMemory } from './unit-memory.ts';
 
-/** The list of units does not show that a timer could not start its job, or that a listed unit was enabled. */
+/**
+ * The list of units does not show that a timer could not start its job, or that a listed unit was enabled.
+ */
 const readJobAgainMsMax = 30 * 60_000;
 const readInactiveAgainMs = 60 * 60_000;
 
@@ -139,7 +141,8 @@ export class TrackedUnits {
       const item = { name, ...withAdvice(result, unit, host) };
       if (!isSameResult(item, entry.item)) entry.item = item;
     }
-    // The unit may have changed between the list and its properties, and may change back before the next list.
+    // The unit may have changed between the list and its properties, and may change back before the next
+    // list.
     const differsFromList = entry.listed !== '' && !output.includes(entry.listed);
     const isFailing = entry.item !== null && entry.item.status !== 'passing';
     entry.readAtMs =

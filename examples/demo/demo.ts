@@ -1,6 +1,6 @@
 /**
- * `npm run demo`: starts three servers and two client agents on this machine, and prints events until Ctrl-C. With `--script` it
- * kills processes by itself and checks the resulting events.
+ * `npm run demo`: starts three servers and two client agents on this machine, and prints events until Ctrl-C.
+ * With `--script` it kills processes by itself and checks the resulting events.
  */
 import { agentNames, Fleet } from './fleet.ts';
 import { restartLater, showEvents } from './interactive.ts';

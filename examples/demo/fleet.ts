@@ -1,4 +1,6 @@
-/** The processes of the demo: three servers, two client agents and the HTTP service that one of them checks. */
+/**
+ * The processes of the demo: three servers, two client agents and the HTTP service that one of them checks.
+ */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -87,8 +89,8 @@ export class Fleet {
 }
 
 /**
- * Runs `rollcall apply` with `fleet.yaml`, which defines a target: a URL without an agent that three agents check.
- * Resolves with the names of those agents when all of them see the target passing.
+ * Runs `rollcall apply` with `fleet.yaml`, which defines a target: a URL without an agent that three agents
+ * check. Resolves with the names of those agents when all of them see the target passing.
  */
 export async function applyFleetFile(): Promise<string[]> {
   const file = join(root, 'examples/demo/fleet.yaml');
@@ -100,8 +102,8 @@ export async function applyFleetFile(): Promise<string[]> {
 export const targetName = 'shop-url';
 
 /**
- * Returns the names of the three agents that check the shop's URL (the target), or undefined unless all three see it
- * passing.
+ * Returns the names of the three agents that check the shop's URL (the target), or undefined unless all three
+ * see it passing.
  */
 export async function targetAgents(): Promise<string[] | undefined> {
   type Target = { Checks: Array<{ Agents: Array<{ Node: string; Status: string }> }> };
@@ -178,8 +180,8 @@ export async function formed(): Promise<string | undefined> {
   if (!views.every((view) => view.filter((member) => member.Status === 1).length === agentNames.length)) {
     return undefined;
   }
-  // Wait until each node has tagged addresses in the catalog. That shows that its agent has synced with the catalog,
-  // and only such agents are chosen to check the shop's URL.
+  // Wait until each node has tagged addresses in the catalog. That shows that its agent has synced with the
+  // catalog, and only such agents are chosen to check the shop's URL.
   const nodes = (
     await ask<Array<{ TaggedAddresses: { lan?: string } | null }>>('web-1', '/v1/catalog/nodes')
   )?.filter(({ TaggedAddresses }) => TaggedAddresses?.lan);

@@ -21,8 +21,8 @@ const restartMs = 20_000;
 export async function showEvents(fleet: Fleet): Promise<never> {
   const leader = await until('the cluster forms', 120_000, formed);
   await applyFleetFile();
-  // Print only the events after this offset, because the events of the startup would scroll the instructions out of the
-  // terminal.
+  // Print only the events after this offset, because the events of the startup would scroll the instructions
+  // out of the terminal.
   const { LastOffset } = await until('the leader responds', 60_000, () =>
     ask<{ LastOffset: number }>(leader, '/v1/status/cluster'),
   );

@@ -1,4 +1,7 @@
-/** The steps of `npm run demo -- --script`. Each one causes a failure and checks the events that a subscriber received. */
+/**
+ * The steps of `npm run demo -- --script`. Each one causes a failure and checks the events that a subscriber
+ * received.
+ */
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import {
   agentNames,
@@ -18,8 +21,8 @@ import { Subscriber } from './subscriber.ts';
 
 const shop = 'service:shop';
 /**
- * How often the service switches between healthy and broken before the leader is killed (`flapsBefore`) and afterwards
- * (`flapsAfter`).
+ * How often the service switches between healthy and broken before the leader is killed (`flapsBefore`) and
+ * afterwards (`flapsAfter`).
  */
 const flapsBefore = 3;
 const flapsAfter = 5;
@@ -41,7 +44,8 @@ export async function runScript(fleet: Fleet): Promise<void> {
 }
 
 async function failService(fleet: Fleet, subscriber: Subscriber): Promise<void> {
-  // The subscriber reads the log from its beginning. The first result of the shop is not part of this failure.
+  // The subscriber reads the log from its beginning. The first result of the shop is not part of this
+  // failure.
   await subscriber.next('first result', 0, 10_000, ({ Check, To }) => Check === shop && To === 'passing');
   const beforeKill = subscriber.events.length;
   await step('the service is killed: one critical event', async () => {
@@ -138,8 +142,8 @@ function modeOf(flapNumber: number): { mode: 'ok' | 'broken'; status: string } {
 }
 
 /**
- * Switches the service between healthy and broken, and waits until its agent reports the new status. That works without
- * servers.
+ * Switches the service between healthy and broken, and waits until its agent reports the new status. That
+ * works without servers.
  */
 async function flap(flapNumber: number): Promise<void> {
   const { mode, status } = modeOf(flapNumber);
@@ -151,8 +155,8 @@ async function flap(flapNumber: number): Promise<void> {
 }
 
 /**
- * Returns the number of events if all servers have the same event log and it includes all of the subscriber's events.
- * Otherwise returns undefined.
+ * Returns the number of events if all servers have the same event log and it includes all of the subscriber's
+ * events. Otherwise returns undefined.
  */
 async function wholeLog(returned: string, subscriber: Subscriber): Promise<number | undefined> {
   const logs = await Promise.all(

@@ -1,6 +1,6 @@
 /**
- * The HTTP service of the demo. `GET /health` returns 200, or 503 after `PUT /mode/broken`; `PUT /mode/ok` repairs it. It exits
- * when its standard input is closed, that is, with the demo.
+ * The HTTP service of the demo. `GET /health` returns 200, or 503 after `PUT /mode/broken`; `PUT /mode/ok`
+ * repairs it. It exits when its standard input is closed, that is, with the demo.
  */
 import { createServer } from 'node:http';
 

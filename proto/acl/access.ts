@@ -7,7 +7,10 @@ import { type Permission, resources } from './permission.ts';
 export const anonymousId = '00000000-0000-0000-0000-000000000002';
 /** Secret of the anonymous token. As in Consul, API clients may also send it explicitly. */
 export const anonymousSecret = 'anonymous';
-/** Stands for a request without a token that has come through the remote port. It resolves to the anonymous token without any right. */
+/**
+ * Stands for a request without a token that has come through the remote port. It resolves to the anonymous
+ * token without any right.
+ */
 export const noRightsSecret = 'anonymous-remote';
 
 export class Access {
@@ -19,7 +22,10 @@ export class Access {
   readonly isRemoteHost: boolean;
   readonly #enrolledNode: string | undefined;
 
-  /** Pass null as `authorizer` to allow everything. `enrolledNode` is the host to which enrollment has given this token for its own node. */
+  /**
+   * Pass null as `authorizer` to allow everything. `enrolledNode` is the host to which enrollment has given
+   * this token for its own node.
+   */
   constructor(
     authorizer: Authorizer | null,
     accessorId: string,
@@ -44,8 +50,8 @@ export class Access {
   }
 
   /**
-   * Rules ignore the case of node names, but the catalog does not. As `WEB-1`, the host `web-1` would get another node, to which its
-   * allowed services, its limits and its revocation do not apply.
+   * Rules ignore the case of node names, but the catalog does not. As `WEB-1`, the host `web-1` would get
+   * another node, to which its allowed services, its limits and its revocation do not apply.
    */
   #isOtherSpelling(name: string): boolean {
     return name !== this.#enrolledNode && name.toLowerCase() === this.#enrolledNode?.toLowerCase();
@@ -67,8 +73,8 @@ export class Access {
   }
 
   /**
-   * Whether the token may read what is known of a service or node as a whole: that it exists, and its problems, events and uptime. A remote
-   * host has `service:read` only for the instances on its own node.
+   * Whether the token may read what is known of a service or node as a whole: that it exists, and its
+   * problems, events and uptime. A remote host has `service:read` only for the instances on its own node.
    */
   readsWhole(kind: 'service' | 'node', name: string): boolean {
     return !(kind === 'service' && this.isRemoteHost) && this.allows(`${kind}:read`, name);
@@ -79,7 +85,10 @@ export class Access {
     return this.allowsAll('node:read') && this.allowsAll('service:read');
   }
 
-  /** Whether the request has a token, or callers without a token have some right. Always true without access control. */
+  /**
+   * Whether the request has a token, or callers without a token have some right. Always true without access
+   * control.
+   */
   get hasCredentials(): boolean {
     return (
       this.accessorId !== anonymousId || resources.some((resource) => this.allowsAny(`${resource}:read`))
@@ -99,8 +108,8 @@ export class Access {
   }
 
   /**
-   * Creates the error for a missing permission. `subject` says what the permission is missing for: a quoted name, words
-   * such as `any node`, or '' if the permission takes no name.
+   * Creates the error for a missing permission. `subject` says what the permission is missing for: a quoted
+   * name, words such as `any node`, or '' if the permission takes no name.
    */
   denied(permission: Permission, subject: string): ExpectedError {
     const on = subject === '' ? '' : ` on ${subject}`;

@@ -1,4 +1,7 @@
-/** Decides what the rules of a token allow, as Consul does. The HTTP API, DNS and the RPC port of the servers all use it. */
+/**
+ * Decides what the rules of a token allow, as Consul does. The HTTP API, DNS and the RPC port of the servers
+ * all use it.
+ */
 import type { PolicyRule } from '../schema/acl.ts';
 import { type Permission, type Resource, unnamedResources } from './permission.ts';
 
@@ -12,8 +15,9 @@ const weights = { deny: 2, write: 1, read: 0 } as const;
 const ignoresCase: ReadonlySet<Resource> = new Set(['agent', 'node', 'service', 'session']);
 
 /**
- * The resources that the default policy `allow` does not cover. As in Consul, only an explicit rule grants `acl`. Rules for
- * `check`, `cron_job` and `oncall` override other rules, so granting them by default would bypass those rules.
+ * The resources that the default policy `allow` does not cover. As in Consul, only an explicit rule grants
+ * `acl`. Rules for `check`, `cron_job` and `oncall` override other rules, so granting them by default would
+ * bypass those rules.
  */
 const needsRule: ReadonlySet<Resource> = new Set(['acl', 'check', 'cron_job', 'oncall']);
 
@@ -91,8 +95,8 @@ export class Authorizer {
   }
 
   /**
-   * Whether the matching rule `found` grants the wanted access. If no rule matches (undefined), the default policy
-   * decides.
+   * Whether the matching rule `found` grants the wanted access. If no rule matches (undefined), the default
+   * policy decides.
    */
   #grants(found: Access | undefined, resource: Resource, wanted: 'read' | 'write'): boolean {
     if (found !== undefined) return found === 'write' || found === wanted;
@@ -108,7 +112,10 @@ export class Authorizer {
 
 const permissionParts = new Map<Permission, readonly [Resource, 'read' | 'write']>();
 
-/** Splits a permission such as `node:write`. The result is remembered, because every request and event needs it. */
+/**
+ * Splits a permission such as `node:write`. The result is remembered, because every request and event needs
+ * it.
+ */
 function partsOf(permission: Permission): readonly [Resource, 'read' | 'write'] {
   if (!permissionParts.has(permission))
     permissionParts.set(permission, permission.split(':') as [Resource, 'read' | 'write']);

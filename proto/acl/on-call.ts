@@ -11,7 +11,9 @@ export function maySilence(access: Access): boolean {
   return silencePermissions.some((permission) => access.allows(permission));
 }
 
-/** Throws PERMISSION_DENIED unless `maySilence` is true. The error names the smaller of the two permissions. */
+/**
+ * Throws PERMISSION_DENIED unless `maySilence` is true. The error names the smaller of the two permissions.
+ */
 export function requireSilencing(access: Access): void {
   if (!maySilence(access)) throw access.denied('oncall:write', '');
 }
@@ -21,7 +23,9 @@ export function isOnCallFor(access: Access, node: string): boolean {
   return access.allows('oncall:write') && access.allows('node:read', node);
 }
 
-/** Throws PERMISSION_DENIED unless the token may change the maintenance of this node through another agent. */
+/**
+ * Throws PERMISSION_DENIED unless the token may change the maintenance of this node through another agent.
+ */
 export function requireRemoteMaintenance(access: Access, node: string): void {
   requireSilencing(access);
   access.require(access.allows('oncall:write') ? 'node:read' : 'node:write', node);

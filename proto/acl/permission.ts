@@ -1,6 +1,6 @@
 /**
- * The resources that ACL rules can grant access to. The names are those of Consul's rule language, except `check`,
- * `cron_job`, `cursor` and `oncall`, which rollcall adds.
+ * The resources that ACL rules can grant access to. The names are those of Consul's rule language, except
+ * `check`, `cron_job`, `cursor` and `oncall`, which rollcall adds.
  */
 
 export const resources = [

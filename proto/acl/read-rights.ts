@@ -1,6 +1,6 @@
 /**
- * Gives the same label to all ACL tokens that may see the same rows of a table. Servers attach the label to their
- * answers, so that an agent can share one answer among all requests whose tokens have that label.
+ * Gives the same label to all ACL tokens that may see the same rows of a table. Servers attach the label to
+ * their answers, so that an agent can share one answer among all requests whose tokens have that label.
  */
 import type { Access } from './access.ts';
 import type { Permission } from './permission.ts';
@@ -21,8 +21,8 @@ export const allRows = 'all';
 export const wholeService = 'service';
 
 /**
- * Returns the label that the token shares with all tokens that may see the same rows of a query on `table`. If the
- * result can only contain one service, pass its exact name as `service`.
+ * Returns the label that the token shares with all tokens that may see the same rows of a query on `table`.
+ * If the result can only contain one service, pass its exact name as `service`.
  */
 export function readRights(table: ReadTable, access: Access, service?: string): string {
   if (permissions[table].every((permission) => access.allowsAll(permission))) return allRows;

@@ -19,9 +19,9 @@ export interface CodecLimit {
 }
 
 /**
- * MessagePack extension types that msgpackr can decode but that are not plain data: big integers, errors, references,
- * sets, typed arrays, regular expressions, bundled strings and dates. rollcall never writes these types, so it rejects
- * them in input.
+ * MessagePack extension types that msgpackr can decode but that are not plain data: big integers, errors,
+ * references, sets, typed arrays, regular expressions, bundled strings and dates. rollcall never writes these
+ * types, so it rejects them in input.
  */
 const foreignExtensions = [0x42, 0x62, 0x65, 0x69, 0x70, 0x73, 0x74, 0x78, 0xff];
 for (const type of foreignExtensions) {
@@ -39,8 +39,8 @@ const packr = new Packr({ ...packOptions, useRecords: false });
 const byteOrderMark = Buffer.from('\ufeff');
 
 /**
- * Encodes a value, or throws TOO_LARGE if the result exceeds the limit. Later calls do not overwrite the returned
- * bytes.
+ * Encodes a value, or throws TOO_LARGE if the result exceeds the limit. Later calls do not overwrite the
+ * returned bytes.
  */
 export function encode(value: unknown, limit?: CodecLimit): Uint8Array {
   return encodeWith(packr, value, limit);
@@ -54,9 +54,9 @@ function encodeWith(packer: Packr, value: unknown, limit: CodecLimit | undefined
 }
 
 /**
- * Decodes a value. Throws TOO_LARGE if `bytes` exceeds the limit, and PROTOCOL if `bytes` is not exactly one value.
- * Byte fields of the result are views into `bytes`, so copy a small field before keeping it, or it keeps all of `bytes`
- * in memory.
+ * Decodes a value. Throws TOO_LARGE if `bytes` exceeds the limit, and PROTOCOL if `bytes` is not exactly one
+ * value. Byte fields of the result are views into `bytes`, so copy a small field before keeping it, or it
+ * keeps all of `bytes` in memory.
  */
 export function decode(bytes: Uint8Array, limit?: CodecLimit): unknown {
   refuseOversize(bytes.length, limit, 'value to decode');
@@ -78,8 +78,9 @@ interface KeyTree {
 }
 
 /**
- * Works like `encode` and `decode`, but writes an object that has exactly the keys of one of `shapes`, in that order, as the number of that
- * shape and the values (msgpackr: shared structures). Only a codec with the same shapes can read the result. Use it only for trusted bytes.
+ * Works like `encode` and `decode`, but writes an object that has exactly the keys of one of `shapes`, in
+ * that order, as the number of that shape and the values (msgpackr: shared structures). Only a codec with the
+ * same shapes can read the result. Use it only for trusted bytes.
  */
 export class CompactCodec {
   readonly #packr: Packr;
@@ -127,7 +128,10 @@ export interface InputLimit {
   readonly bytesMax: number;
   /** Maximum number of strings, numbers, lists, maps and keys; see `count-values.ts`. */
   readonly valuesMax: number;
-  /** Maximum number of keys in all maps together, because an unknown key costs far more than another value. Default: `valuesMax`. */
+  /**
+   * Maximum number of keys in all maps together, because an unknown key costs far more than another value.
+   * Default: `valuesMax`.
+   */
   readonly keysMax?: number;
 }
 
@@ -148,16 +152,18 @@ export function beyondLimit({ bytesMax, valuesMax, keysMax }: InputLimit): Expec
   return new ExpectedError('TOO_LARGE', text);
 }
 
-/** Decodes like `decode`, but throws TOO_LARGE before it builds anything if the value is not within the limit. */
+/**
+ * Decodes like `decode`, but throws TOO_LARGE before it builds anything if the value is not within the limit.
+ */
 export function decodeUntrusted(bytes: Uint8Array, limit: InputLimit): unknown {
   if (!isWithin(bytes, limit)) throw beyondLimit(limit);
   return decode(bytes);
 }
 
 /**
- * Doubles the byte order mark at the start of strings longer than 64 bytes, because msgpackr's decoder drops one such
- * mark. Without this workaround, a name could change after its ACL check: once when it is read from the Raft log, and
- * again when it is read from a snapshot.
+ * Doubles the byte order mark at the start of strings longer than 64 bytes, because msgpackr's decoder drops
+ * one such mark. Without this workaround, a name could change after its ACL check: once when it is read from
+ * the Raft log, and again when it is read from a snapshot.
  */
 function withDoubledMarks(value: unknown): unknown {
   if (typeof value === 'string') {

@@ -1,19 +1,29 @@
 /**
- * Counts the values in MessagePack or JSON without decoding them. The size in bytes says little about the cost of
- * decoding: one byte can become an object of 60 bytes, which must then be validated. Counting allocates nothing for a
- * value, and stops at the limit. Each string, number, list, map and key of a map is one value.
+ * Counts the values in MessagePack or JSON without decoding them. The size in bytes says little about the
+ * cost of decoding: one byte can become an object of 60 bytes, which must then be validated. Counting
+ * allocates nothing for a value, and stops at the limit. Each string, number, list, map and key of a map is
+ * one value.
  */
 import { ExpectedError } from '../errors.ts';
 
-/** Maximum nesting of lists and maps. The deepest valid input is evidence with 16 levels inside a journal record. */
+/**
+ * Maximum nesting of lists and maps. The deepest valid input is evidence with 16 levels inside a journal
+ * record.
+ */
 export const depthMax = 32;
-/** Maximum number of keys in one map of a request. Valid maps have at most 256, and a key costs far more in a large map. */
+/**
+ * Maximum number of keys in one map of a request. Valid maps have at most 256, and a key costs far more in a
+ * large map.
+ */
 export const requestKeysMax = 512;
-/** Maximum length of a key in bytes. Valid keys have at most 1,024 characters, and far longer keys are slow to compare. */
+/**
+ * Maximum length of a key in bytes. Valid keys have at most 1,024 characters, and far longer keys are slow to
+ * compare.
+ */
 export const keyBytesMax = 8_192;
 /**
- * Number of values that a short key counts as if it begins with a digit. JavaScript may store such a key as the index of
- * an array, which takes more memory than a name.
+ * Number of values that a short key counts as if it begins with a digit. JavaScript may store such a key as
+ * the index of an array, which takes more memory than a name.
  */
 const indexKeyValues = 16;
 
@@ -39,8 +49,8 @@ export interface Counted {
 }
 
 /**
- * Counts the MessagePack value that begins at `start`. A value that is nested too deeply, or has too long a key or a
- * map of more than `keysMax` keys, counts as infinitely many.
+ * Counts the MessagePack value that begins at `start`. A value that is nested too deeply, or has too long a
+ * key or a map of more than `keysMax` keys, counts as infinitely many.
  * Throws PROTOCOL for an incomplete value, and for types that `encode` does not write for plain data.
  */
 export function countPacked(
@@ -89,7 +99,10 @@ function lengthBytesAfter(head: number): number {
   return head >= 0xc4 && head <= 0xc6 ? 1 << (head - 0xc4) : 0;
 }
 
-/** Returns the number of entries of the list or map at `at`. For any other value, returns the bytes after its header. */
+/**
+ * Returns the number of entries of the list or map at `at`. For any other value, returns the bytes after its
+ * header.
+ */
 function lengthOf(bytes: Uint8Array, at: number, width: number): number {
   const head = bytes[at]!;
   if (head < 0x80 || head >= 0xe0) return 0;
@@ -101,7 +114,8 @@ function lengthOf(bytes: Uint8Array, at: number, width: number): number {
   }
   if (head === 0xc0 || head === 0xc2 || head === 0xc3) return 0;
   if (head >= 0xca && head <= 0xd3) return numberBytes[head - 0xca]!;
-  // Allow only the extension for `undefined`. Other extensions can change how the decoder reads the following bytes.
+  // Allow only the extension for `undefined`. Other extensions can change how the decoder reads the following
+  // bytes.
   if (head === 0xd4 && bytes[at + 1] === 0) return 2;
   throw invalid('an extension is not plain data');
 }
@@ -128,8 +142,8 @@ const keysByDepth = new Uint16Array(depthMax + 1);
 const [quote, backslash, colon, comma, openList, closeList, openMap, closeMap] = Buffer.from('"\\:,[]{}');
 
 /**
- * Counts the values of a JSON text, up to just above `valuesMax`. An empty list or map counts as two values, and a text
- * that is nested too deeply or has too large a map as infinitely many. The syntax is not checked.
+ * Counts the values of a JSON text, up to just above `valuesMax`. An empty list or map counts as two values,
+ * and a text that is nested too deeply or has too large a map as infinitely many. The syntax is not checked.
  */
 export function countJson(bytes: Uint8Array, valuesMax: number): number {
   let values = 1;

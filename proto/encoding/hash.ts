@@ -1,11 +1,14 @@
 /**
- * 32-bit hashes (FNV-1a) for digests and for spreading values evenly. They are not secure. All agents and servers must
- * compute the same values, so never change these functions.
+ * 32-bit hashes (FNV-1a) for digests and for spreading values evenly. They are not secure. All agents and
+ * servers must compute the same values, so never change these functions.
  */
 const fnvOffset = 0x811c9dc5;
 const fnvPrime = 0x01000193;
 
-/** Mixes a 32-bit value into `hash`, so that each bit of the value affects about half of the bits of the result. */
+/**
+ * Mixes a 32-bit value into `hash`, so that each bit of the value affects about half of the bits of the
+ * result.
+ */
 export function fnvMix(hash: number, value: number): number {
   let mixed = Math.imul(hash ^ value, fnvPrime);
   mixed ^= mixed >>> 15;

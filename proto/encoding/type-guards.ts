@@ -23,8 +23,8 @@ export function isOneOf<Word extends string>(value: unknown, words: readonly Wor
 }
 
 /**
- * Looks up a user-chosen key among the map's own properties. A plain `map[key]` would return an inherited function for
- * a key such as `constructor`.
+ * Looks up a user-chosen key among the map's own properties. A plain `map[key]` would return an inherited
+ * function for a key such as `constructor`.
  */
 export function ownValue<Value>(map: Readonly<Record<string, Value>>, key: string): Value | undefined {
   return Object.hasOwn(map, key) ? map[key] : undefined;

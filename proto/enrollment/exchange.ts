@@ -1,28 +1,30 @@
 /**
- * The protocol by which a new host, which has neither the gossip key nor a certificate from the CA, enrolls on a
- * server's RPC port. The host sends `enrollmentByte` and starts TLS with a self-signed certificate, which proves that
- * the host holds its private key. Each message is one line of JSON:
+ * The protocol by which a new host, which has neither the gossip key nor a certificate from the CA, enrolls
+ * on a server's RPC port. The host sends `enrollmentByte` and starts TLS with a self-signed certificate,
+ * which proves that the host holds its private key. Each message is one line of JSON:
  *
  *             ◀─ greeting
  *     request ─▶
  *             ◀─ answer
  *
- * On its first connection the host only reads the greeting, and compares the CA in it with the fingerprint in its join
- * token. The host then connects again, with `node:tls` verifying the server against that CA. It sends the request with
- * the secret only over such a verified connection.
+ * On its first connection the host only reads the greeting, and compares the CA in it with the fingerprint in
+ * its join token. The host then connects again, with `node:tls` verifying the server against that CA. It
+ * sends the request with the secret only over such a verified connection.
  *
- * An enrolled host uses the same exchange to rejoin the cluster, for example after it was off during a key rotation. It
- * then presents the certificate that the CA has signed, and sends a `RejoinRequest` instead of a secret.
+ * An enrolled host uses the same exchange to rejoin the cluster, for example after it was off during a key
+ * rotation. It then presents the certificate that the CA has signed, and sends a `RejoinRequest` instead of a
+ * secret.
  *
- * Remote hosts use the exchange on the remote port, and only there. That port is open to the internet, so its greeting has no datacenter,
- * and its answers have no gossip key and no name or address of a server.
+ * Remote hosts use the exchange on the remote port, and only there. That port is open to the internet, so its
+ * greeting has no datacenter, and its answers have no gossip key and no name or address of a server.
  */
 import { ExpectedError } from '../errors.ts';
 import type { ByteStream } from '../rpc/byte-stream.ts';
 import { tryParseJson } from '../text/try-parse-json.ts';
 
 /**
- * First byte of an enrollment connection (`E`). It differs from the first byte of TLS (0x16) and of plain RPC (`R`).
+ * First byte of an enrollment connection (`E`). It differs from the first byte of TLS (0x16) and of plain RPC
+ * (`R`).
  */
 export const enrollmentByte = 0x45;
 
@@ -40,8 +42,8 @@ export interface Greeting {
   /** The server's current time, in Unix milliseconds. */
   readonly nowWallMs: number;
   /**
-   * The IP address that this connection came from, as the server sees it. Behind NAT, this is not one of the host's own
-   * addresses.
+   * The IP address that this connection came from, as the server sees it. Behind NAT, this is not one of the
+   * host's own addresses.
    */
   readonly seenAddress: string;
 }
@@ -53,8 +55,8 @@ export interface ServerAddresses {
 }
 
 /**
- * The gossip member that already has the node name of the requesting host. If that member runs on another host, one of
- * the two hosts is a clone of the other.
+ * The gossip member that already has the node name of the requesting host. If that member runs on another
+ * host, one of the two hosts is a clone of the other.
  */
 export interface RunningMember {
   readonly nodeId: string;
@@ -86,26 +88,26 @@ export interface RemoteGrant {
 
 export type Refusal =
   /**
-   * The server refused the request. `isEnrolled` is true if the host's key is already enrolled under this node name,
-   * and only the join token is unusable.
+   * The server refused the request. `isEnrolled` is true if the host's key is already enrolled under this
+   * node name, and only the join token is unusable.
    */
   | { readonly outcome: 'refused'; readonly message: string; readonly isEnrolled: boolean }
   /**
-   * The join token is valid, but the host's key is already enrolled under another name, `node`. Usually the host is a
-   * clone of that node.
+   * The join token is valid, but the host's key is already enrolled under another name, `node`. Usually the
+   * host is a clone of that node.
    */
   | { readonly outcome: 'keyInUse'; readonly node: string }
   /**
-   * The node that owns this key is running on another host, at this gossip address. One of the two hosts is a clone of
-   * the other.
+   * The node that owns this key is running on another host, at this gossip address. One of the two hosts is a
+   * clone of the other.
    */
   | { readonly outcome: 'runsElsewhere'; readonly address: string }
   /** The join token is valid, but the host's key belongs to a node that was removed. */
   | { readonly outcome: 'keyRevoked' };
 
 /**
- * The server's answer to an enrollment request. After `unavailable`, the host may or may not be enrolled, and should
- * repeat the request.
+ * The server's answer to an enrollment request. After `unavailable`, the host may or may not be enrolled, and
+ * should repeat the request.
  */
 export type Answer =
   | Grant
@@ -118,13 +120,13 @@ export interface RejoinRequest {
   /** The cluster ID stored in the host's data directory, or '' if the host has never reached a server. */
   readonly clusterId: string;
   /**
-   * The sender's own RPC address, if the sender is a server. The receiver may not know this address from gossip,
-   * because the receiver itself may be the server whose gossip key is outdated.
+   * The sender's own RPC address, if the sender is a server. The receiver may not know this address from
+   * gossip, because the receiver itself may be the server whose gossip key is outdated.
    */
   readonly address?: string | undefined;
   /**
-   * The hashes of the ACL tokens of a client agent or remote agent. Servers that were restored from a backup older than the host's enrollment need them
-   * to enroll the host again.
+   * The hashes of the ACL tokens of a client agent or remote agent. Servers that were restored from a backup
+   * older than the host's enrollment need them to enroll the host again.
    */
   readonly secretHashes?: Readonly<Record<'agent' | 'dns' | 'admin', string>> | undefined;
 }
@@ -134,7 +136,9 @@ export interface Admission {
   readonly outcome: 'admitted';
   /** Node name of the server that answers. */
   readonly server: string;
-  /** Whether the answering server knows a leader. If not, that server may itself have missed a key rotation. */
+  /**
+   * Whether the answering server knows a leader. If not, that server may itself have missed a key rotation.
+   */
   readonly hasLeader: boolean;
   /** All gossip keys in base64, with the primary key first. */
   readonly gossipKeys: readonly string[];
@@ -158,7 +162,10 @@ export type RejoinAnswer =
   | { readonly outcome: RejoinRefusal }
   | { readonly outcome: 'unavailable'; readonly message: string };
 
-/** The answer to a `RejoinRequest` on the remote port. After `enrolled`, the servers accept the host's certificate and tokens. */
+/**
+ * The answer to a `RejoinRequest` on the remote port. After `enrolled`, the servers accept the host's
+ * certificate and tokens.
+ */
 export type ReadmitAnswer = Exclude<RejoinAnswer, Admission> | { readonly outcome: 'enrolled' };
 
 const lineBytesMax = 16_384;
@@ -168,13 +175,13 @@ export function sendMessage(stream: ByteStream, message: object): void {
 }
 
 /**
- * Reads the next message, or returns undefined if it is not valid JSON. Rejects with CONNECTION_LOST if the stream
- * closes. If the message is too long, rejects with TOO_LARGE and closes the stream.
+ * Reads the next message, or returns undefined if it is not valid JSON. Rejects with CONNECTION_LOST if the
+ * stream closes. If the message is too long, rejects with TOO_LARGE and closes the stream.
  */
 export function readMessage(stream: ByteStream): Promise<unknown> {
   return new Promise((resolve, reject) => {
-    // Collect the data in one buffer. If the sender sent one byte at a time, a list of chunks would take a hundred
-    // times the memory.
+    // Collect the data in one buffer. If the sender sent one byte at a time, a list of chunks would take a
+    // hundred times the memory.
     const line = Buffer.alloc(lineBytesMax);
     let bytes = 0;
     let isComplete = false;

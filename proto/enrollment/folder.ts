@@ -1,5 +1,5 @@
 /**
- * The subfolder of the data directory with the results of enrollment. It is written before the agent first starts. Every command needs
- * this name, and should not load `store/data-dir.ts` for it.
+ * The subfolder of the data directory with the results of enrollment. It is written before the agent first
+ * starts. Every command needs this name, and should not load `store/data-dir.ts` for it.
  */
 export const enrollmentFolder = 'enrollment';

@@ -1,7 +1,7 @@
 /**
- * Formats and parses join tokens: `rollcall1-ROLE-DATA`. DATA is the base64url encoding of the CA certificate's SHA-256
- * fingerprint, the secret, the addresses of servers, and a checksum. The checksum distinguishes a damaged token
- * from an unknown token.
+ * Formats and parses join tokens: `rollcall1-ROLE-DATA`. DATA is the base64url encoding of the CA
+ * certificate's SHA-256 fingerprint, the secret, the addresses of servers, and a checksum. The checksum
+ * distinguishes a damaged token from an unknown token.
  */
 import { createHash, X509Certificate } from 'node:crypto';
 import { ExpectedError } from '../errors.ts';
@@ -19,15 +19,18 @@ export function roleText(role: Role, site?: string): string {
 
 export interface JoinToken {
   /**
-   * Whether the token enrolls a client agent, a server or a remote agent. This field only informs the host: the servers
-   * use the role that they stored when the token was created.
+   * Whether the token enrolls a client agent, a server or a remote agent. This field only informs the host:
+   * the servers use the role that they stored when the token was created.
    */
   readonly role: Role;
   /** SHA-256 fingerprint of the CA certificate, in hexadecimal. */
   readonly caFingerprint: string;
   /** The secret that allows a host to enroll, in hexadecimal. */
   readonly secret: string;
-  /** RPC addresses (`HOST:PORT`) of one or more servers. For the role `remote`, the URLs of their remote ports. */
+  /**
+   * RPC addresses (`HOST:PORT`) of one or more servers. For the role `remote`, the URLs of their remote
+   * ports.
+   */
   readonly servers: readonly string[];
 }
 
@@ -55,8 +58,8 @@ export function formatJoinToken({ role, caFingerprint, secret, servers }: JoinTo
 }
 
 /**
- * Parses a join token, ignoring white space that a terminal may have added. Throws BAD_REQUEST if the token is invalid.
- * The error message never quotes the token, which is secret.
+ * Parses a join token, ignoring white space that a terminal may have added. Throws BAD_REQUEST if the token
+ * is invalid. The error message never quotes the token, which is secret.
  */
 export function parseJoinToken(given: string): JoinToken {
   const text = given.replaceAll(/\s/g, '');

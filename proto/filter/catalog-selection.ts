@@ -1,6 +1,7 @@
 /**
- * Applies the `select` part of a catalog query: Consul's `filter`, `tag`, `node-meta` and `passing` parameters. The
- * functions keep no catalog state, but their input must contain all of the query's rows for each node.
+ * Applies the `select` part of a catalog query: Consul's `filter`, `tag`, `node-meta` and `passing`
+ * parameters. The functions keep no catalog state, but their input must contain all of the query's rows for
+ * each node.
  */
 import type { CatalogQuery, CatalogRows, CatalogSelection, ServiceName } from '../rpc/rpc.ts';
 import type { Work } from '../runtime/slices/scheduler.ts';
@@ -24,7 +25,9 @@ import {
 } from './catalog-fields.ts';
 import { type Expression, type Fields, parseFilter } from './filter.ts';
 
-/** The fields that a filter may use for each kind of query. They are the fields of the query's HTTP response. */
+/**
+ * The fields that a filter may use for each kind of query. They are the fields of the query's HTTP response.
+ */
 const fieldsOf: Readonly<Record<CatalogQuery['of'], Fields>> = {
   all: {},
   address: {},
@@ -44,7 +47,8 @@ const fieldsOf: Readonly<Record<CatalogQuery['of'], Fields>> = {
 const parsed = new WeakMap<CatalogQuery, Expression>();
 
 /**
- * Returns the parsed filter of the query, or null if the query has none. Throws BAD_REQUEST if the filter is invalid.
+ * Returns the parsed filter of the query, or null if the query has none. Throws BAD_REQUEST if the filter is
+ * invalid.
  */
 export function filterOf(query: CatalogQuery): Expression | null {
   if (query.select?.filter === undefined) return null;
@@ -63,8 +67,8 @@ export function needsNodes({ of, select }: CatalogQuery): boolean {
 }
 
 /**
- * Returns the rows that match `query.select`. Yields after each row, so that the work can run in time slices. Throws
- * BAD_REQUEST if the filter is invalid, or if a text is too long for its regular expressions.
+ * Returns the rows that match `query.select`. Yields after each row, so that the work can run in time slices.
+ * Throws BAD_REQUEST if the filter is invalid, or if a text is too long for its regular expressions.
  */
 export function* applySelection(query: CatalogQuery, rows: CatalogRows): Work<CatalogRows> {
   const { select } = query;

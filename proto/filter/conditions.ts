@@ -1,6 +1,6 @@
 /**
- * Compiles a single comparison of a filter, according to its operator and field type. If the field's path goes through
- * a list, the comparison is true when any element matches.
+ * Compiles a single comparison of a filter, according to its operator and field type. If the field's path
+ * goes through a list, the comparison is true when any element matches.
  */
 
 import { isRecord } from '../encoding/type-guards.ts';
@@ -27,8 +27,8 @@ export function compileCondition(condition: Condition, effort: RegexEffort): Fil
   const test = compileTest(field, operator, condition.value, effort);
   if (typeof test === 'string') return test;
   if (!isNegated) return (row) => valuesAt(row, field.path).some(test);
-  // Negate the test of each value. A missing value fails every test, so `!=` and `not matches` are true for a missing
-  // value.
+  // Negate the test of each value. A missing value fails every test, so `!=` and `not matches` are true for a
+  // missing value.
   return (row) => valuesAt(row, field.path).some((value) => !test(value));
 }
 

@@ -1,6 +1,6 @@
 /**
- * Selects events for subscribers. A filter consists of lists (of kinds, nodes, services and so on) and an expression,
- * and an event must match all of them.
+ * Selects events for subscribers. A filter consists of lists (of kinds, nodes, services and so on) and an
+ * expression, and an event must match all of them.
  */
 
 import { ExpectedError, isExpected } from '../errors.ts';
@@ -54,10 +54,11 @@ export type ServiceLookup = (node: string, id: string) => { readonly tags: reado
 export type LabelLookup = (node: string, check: string) => Readonly<Record<string, string>>;
 
 /**
- * Returns a function that tests whether an event matches the filter. `kinds` may end with `.*` (`node.*`), and
- * `services` may be ids or names. Tags are compared with the service's current tags, ignoring case, and labels with the
- * check's current labels. Throws BAD_REQUEST for an unknown kind, a label that is not `NAME=VALUE`, or an invalid
- * expression. By default each event has its own limit of work. With `shared`, events count together until the caller resets it.
+ * Returns a function that tests whether an event matches the filter. `kinds` may end with `.*` (`node.*`),
+ * and `services` may be ids or names. Tags are compared with the service's current tags, ignoring case, and
+ * labels with the check's current labels. Throws BAD_REQUEST for an unknown kind, a label that is not
+ * `NAME=VALUE`, or an invalid expression. By default each event has its own limit of work. With `shared`,
+ * events count together until the caller resets it.
  */
 export function compileEventFilter(
   filter: EventFilter,
@@ -75,7 +76,8 @@ export function compileEventFilter(
       effort.addSteps(filter.expression.length / 4);
       return expression.matches(event);
     } catch (error) {
-      // The text is too long for the regular expressions. Delivering an unwanted event is better than dropping a wanted one.
+      // The text is too long for the regular expressions. Delivering an unwanted event is better than
+      // dropping a wanted one.
       if (isExpected(error, 'BAD_REQUEST')) return true;
       throw error;
     }
@@ -93,7 +95,10 @@ export function compileEventFilter(
 type EventNames = Pick<HealthEvent, 'Kind' | 'Node' | 'Service' | 'ServiceName' | 'Check' | 'To'> &
   Partial<Pick<HealthEvent, 'Evidence'>>;
 
-/** The events of a problem carry their own tags and labels, so that a filter also matches the end of a check that was removed. */
+/**
+ * The events of a problem carry their own tags and labels, so that a filter also matches the end of a check
+ * that was removed.
+ */
 function problemEvidenceOf({ Kind, Evidence }: EventNames): ProblemEvidence | undefined {
   return isAboutProblem(Kind) ? ((Evidence ?? undefined) as ProblemEvidence | undefined) : undefined;
 }

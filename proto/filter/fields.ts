@@ -1,8 +1,8 @@
 /** Describes the fields of rows for filters. */
 
 /**
- * The type of a field: a scalar, a list of strings (`strings`), a map of strings (`texts`), an object, a list of
- * objects, or a map of objects.
+ * The type of a field: a scalar, a list of strings (`strings`), a map of strings (`texts`), an object, a list
+ * of objects, or a map of objects.
  */
 export type Field =
   | 'string'
@@ -23,15 +23,15 @@ export interface FoundField {
   readonly kind: 'string' | 'number' | 'bool' | 'strings' | 'map' | 'list';
   readonly path: readonly string[];
   /**
-   * True if the field is a value in a map, such as `Meta.zone`. A missing map value does not equal "", whereas other
-   * missing strings do.
+   * True if the field is a value in a map, such as `Meta.zone`. A missing map value does not equal "",
+   * whereas other missing strings do.
    */
   readonly isMapValue?: boolean;
 }
 
 /**
- * Looks up the field at `path`. If there is none, returns `unknown` with a hint for the error message, such as the
- * valid names.
+ * Looks up the field at `path`. If there is none, returns `unknown` with a hint for the error message, such
+ * as the valid names.
  */
 export function findField(fields: Fields, path: readonly string[]): FoundField | { unknown: string } {
   let level = fields;

@@ -1,7 +1,7 @@
 /**
- * Parses Consul's filter language: `Status == critical and (Node matches "^web-" or "prod" in ServiceTags)`. The caller
- * lists the fields that a filter may use, so that a misspelt name causes an error with its column instead of an empty
- * result.
+ * Parses Consul's filter language: `Status == critical and (Node matches "^web-" or "prod" in ServiceTags)`.
+ * The caller lists the fields that a filter may use, so that a misspelt name causes an error with its column
+ * instead of an empty result.
  *
  *     or  →  and ("or" and)*        not binds tighter than and, and tighter than or
  *     and →  not ("and" not)*
@@ -18,8 +18,8 @@ export type { Filter } from './conditions.ts';
 export type { Field, Fields } from './fields.ts';
 
 /**
- * A compiled filter together with its syntax tree. A server inspects the tree to see which of the catalog's lookup
- * indexes can narrow the search.
+ * A compiled filter together with its syntax tree. A server inspects the tree to see which of the catalog's
+ * lookup indexes can narrow the search.
  */
 export type Expression = { readonly matches: Filter } & (
   | { readonly kind: 'and' | 'or'; readonly parts: readonly Expression[] }
@@ -41,8 +41,8 @@ export function compileFilter(expression: string, fields: Fields): Filter {
 }
 
 /**
- * Compiles an expression like `compileFilter`, and also returns its syntax tree. By default each row has its own limit
- * for regular expressions. With `shared`, all rows count together until the caller resets it.
+ * Compiles an expression like `compileFilter`, and also returns its syntax tree. By default each row has its
+ * own limit for regular expressions. With `shared`, all rows count together until the caller resets it.
  */
 export function parseFilter(expression: string, fields: Fields, shared?: RegexEffort): Expression {
   if (expression.length > expressionLengthMax) {

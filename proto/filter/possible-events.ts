@@ -1,6 +1,6 @@
 /**
- * Refuses event filters with a value that no event can have. A subscriber with such a filter would wait for ever without a word, and its
- * owner would believe that nothing has failed.
+ * Refuses event filters with a value that no event can have. A subscriber with such a filter would wait for
+ * ever without a word, and its owner would believe that nothing has failed.
  */
 import { ExpectedError } from '../errors.ts';
 import type { EventFilter } from '../rpc/rpc.ts';
@@ -34,7 +34,10 @@ const kindsWithCheck = /^(alert|problem|check|maintenance|incident)\./;
 
 const everyStatus = ['', ...new Set(Object.values(statusesOfKind).flat())];
 
-/** The values that the fields can have in the events of one kind with one `To`. A field that is not listed can have any value. */
+/**
+ * The values that the fields can have in the events of one kind with one `To`. A field that is not listed can
+ * have any value.
+ */
 type Possible = Readonly<Record<string, readonly string[]>>;
 
 export const possibleEvents = eventKinds.flatMap((kind) =>
@@ -55,8 +58,9 @@ export const possibleEvents = eventKinds.flatMap((kind) =>
 const advice = "To hear of every failure and its end, select the kind 'problem.*' without a status";
 
 /**
- * Throws BAD_REQUEST, with the values that are possible, if one value of the filter can never match, or if its parts exclude each other.
- * The filter must compile. Names of nodes, services and checks are not looked up, because these may be added later.
+ * Throws BAD_REQUEST, with the values that are possible, if one value of the filter can never match, or if
+ * its parts exclude each other. The filter must compile. Names of nodes, services and checks are not looked
+ * up, because these may be added later.
  */
 export function requirePossibleMatch(filter: EventFilter): void {
   const kinds = new Set(filter.kinds.length === 0 ? eventKinds : filter.kinds.flatMap(kindsOf));
@@ -133,7 +137,9 @@ function conditionsOf(expression: Expression): Array<Extract<Expression, { kind:
   return expression.kind === 'condition' ? [expression] : expression.parts.flatMap(conditionsOf);
 }
 
-/** Returns the end of an error message that lists the values of a field, or '' if the field is always empty. */
+/**
+ * Returns the end of an error message that lists the values of a field, or '' if the field is always empty.
+ */
 function valuesText(events: readonly Possible[], field: string): string {
   const values = new Set(events.flatMap((event) => event[field] ?? []).filter((value) => value !== ''));
   return values.size === 0 ? '' : `; possible are ${[...values].join(', ')}`;

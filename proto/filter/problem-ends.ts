@@ -1,6 +1,7 @@
 /**
- * Makes sure that a subscriber that has received the beginning of a problem or alert also receives its end. For example, with
- * `status=critical` the subscriber gets the `problem.resolved` of each problem that has been critical, although its status is `passing`.
+ * Makes sure that a subscriber that has received the beginning of a problem or alert also receives its end.
+ * For example, with `status=critical` the subscriber gets the `problem.resolved` of each problem that has
+ * been critical, although its status is `passing`.
  */
 import type { EventFilter } from '../rpc/rpc.ts';
 import { earlierStatesMax, eventKinds, isAboutProblem } from '../schema/constants.ts';
@@ -17,8 +18,9 @@ import { canMatch, possibleEvents, refuse } from './possible-events.ts';
 import { RegexEffort } from './regex.ts';
 
 /**
- * Compiles the filter of a subscription as `compileEventFilter` does, but also selects the end of a problem if an earlier event of that
- * problem has matched. The end carries what is needed to tell, so the result is the same after a reconnect.
+ * Compiles the filter of a subscription as `compileEventFilter` does, but also selects the end of a problem
+ * if an earlier event of that problem has matched. The end carries what is needed to tell, so the result is
+ * the same after a reconnect.
  */
 export function compileSubscription(
   filter: EventFilter,
@@ -46,7 +48,10 @@ function namesOf({ Kind, Node, Service, ServiceName, Check }: HealthEvent) {
   return { Kind: [Kind], Node: [Node], Service: [Service], ServiceName: [ServiceName], Check: [Check] };
 }
 
-/** Rebuilds what a subscriber can have got before `end`. One that starts from the open problems gets any state as a beginning. */
+/**
+ * Rebuilds what a subscriber can have got before `end`. One that starts from the open problems gets any state
+ * as a beginning.
+ */
 function earlierEvents(end: HealthEvent, earlier: NonNullable<ProblemEvidence['Earlier']>): HealthEvent[] {
   const states = [...earlier, { To: end.From, Suppressed: end.Suppressed ?? '' }];
   const kindOf = (step: string) => end.Kind.replace('resolved', step) as EventKind;
@@ -59,7 +64,10 @@ function earlierEvents(end: HealthEvent, earlier: NonNullable<ProblemEvidence['E
 /** The fields whose earlier values the end of a problem does not have. */
 const changingFields = ['Offset', 'Time', 'ObservedAt', 'Output', 'Ref', 'Life'];
 
-/** Throws BAD_REQUEST if a subscription with this filter could receive the beginning of a problem or alert without its end. */
+/**
+ * Throws BAD_REQUEST if a subscription with this filter could receive the beginning of a problem or alert
+ * without its end.
+ */
 export function requireProblemEnds(filter: EventFilter): void {
   const kinds: readonly string[] = filter.kinds.length === 0 ? eventKinds : filter.kinds.flatMap(kindsOf);
   const expression = parseFilter(filter.expression, eventFields);

@@ -1,6 +1,7 @@
 /**
- * Keeps the compiled regular expressions of a thread within one memory limit. A compiled pattern grows by up to 8 MiB
- * while it matches, so thousands of long-lived filters cannot each keep their own. A removed pattern is compiled again.
+ * Keeps the compiled regular expressions of a thread within one memory limit. A compiled pattern grows by up
+ * to 8 MiB while it matches, so thousands of long-lived filters cannot each keep their own. A removed pattern
+ * is compiled again.
  */
 import { createRequire } from 'node:module';
 import type { RE2JS } from 're2js';
@@ -17,7 +18,10 @@ export class RegexCache {
     this.#bytesMax = bytesMax;
   }
 
-  /** Returns the compiled pattern, which the caller must not keep. Throws the error of re2js for an invalid pattern. */
+  /**
+   * Returns the compiled pattern, which the caller must not keep. Throws the error of re2js for an invalid
+   * pattern.
+   */
   get(pattern: string): RE2JS {
     let program = this.#programs.get(pattern);
     if (program !== undefined) return program;
@@ -49,7 +53,10 @@ export class RegexCache {
   }
 }
 
-/** Estimates the memory of the instructions. Each can have a copy of a character class, and Unicode classes are large. */
+/**
+ * Estimates the memory of the instructions. Each can have a copy of a character class, and Unicode classes
+ * are large.
+ */
 function programBytes(program: RE2JS): number {
   const pattern = program.pattern();
   return 2_048 + program.programSize() * (/\\p/i.test(pattern) ? 16_384 : 128 + 8 * pattern.length);

@@ -1,29 +1,29 @@
 /**
- * Runs regular expressions that come from API clients and other agents. They use the syntax of RE2, as Go, Consul and
- * Serf do. JavaScript's own regular expressions backtrack, so a short pattern could block a server for hours. RE2 takes
- * time proportional to pattern size × text length. Both are limited here, because Raft and gossip run in the same
- * process.
+ * Runs regular expressions that come from API clients and other agents. They use the syntax of RE2, as Go,
+ * Consul and Serf do. JavaScript's own regular expressions backtrack, so a short pattern could block a server
+ * for hours. RE2 takes time proportional to pattern size × text length. Both are limited here, because Raft
+ * and gossip run in the same process.
  */
 import { ExpectedError, messageOf } from '../errors.ts';
 import { RegexCache } from './regex-cache.ts';
 
 export interface Regex {
   /**
-   * Whether the pattern matches anywhere in the text. Throws BAD_REQUEST if matching would take more than `stepsMax`
-   * steps.
+   * Whether the pattern matches anywhere in the text. Throws BAD_REQUEST if matching would take more than
+   * `stepsMax` steps.
    */
   test(text: string): boolean;
 }
 
 const patternLengthMax = 1_000;
 /**
- * Maximum number of instructions in a compiled pattern. Each character is one instruction, and `{n}` multiplies the
- * preceding part by n.
+ * Maximum number of instructions in a compiled pattern. Each character is one instruction, and `{n}`
+ * multiplies the preceding part by n.
  */
 const sizeMax = 500;
 /**
- * Maximum matching work, counted as pattern instructions × text characters. At about 25 ns per step in the worst case,
- * this is 100 ms.
+ * Maximum matching work, counted as pattern instructions × text characters. At about 25 ns per step in the
+ * worst case, this is 100 ms.
  */
 const stepsMax = 4_000_000;
 /** The highest Unicode code point that has an upper or lower case form. */
@@ -59,8 +59,8 @@ export class RegexEffort {
 const programs = new RegexCache(64 * 2 ** 20);
 
 /**
- * Compiles a pattern, or throws BAD_REQUEST if it is invalid or too large. Pass the same `effort` to make several
- * patterns share one limit.
+ * Compiles a pattern, or throws BAD_REQUEST if it is invalid or too large. Pass the same `effort` to make
+ * several patterns share one limit.
  */
 export function compileRegex(pattern: string, effort = new RegexEffort()): Regex {
   if (pattern.length > patternLengthMax) {
@@ -89,9 +89,9 @@ export function compileRegex(pattern: string, effort = new RegexEffort()): Regex
 }
 
 /**
- * Returns how much to add to a pattern's size for character classes that are slow to compile, although each is only one
- * instruction. Two kinds are slow: Unicode classes, and character ranges under the flag `i`, for which the compiler
- * looks up the other case of every character.
+ * Returns how much to add to a pattern's size for character classes that are slow to compile, although each
+ * is only one instruction. Two kinds are slow: Unicode classes, and character ranges under the flag `i`, for
+ * which the compiler looks up the other case of every character.
  */
 function unicodeSize(pattern: string): number {
   let size = 2 * (pattern.match(/\\p/gi)?.length ?? 0);

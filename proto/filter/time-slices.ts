@@ -1,7 +1,7 @@
 /**
- * Splits a long computation into time slices, so that it does not block the event loop. Use this for loops that also
- * await other things, and `runSliced` for purely synchronous computations. Both share one time budget per turn of the
- * event loop.
+ * Splits a long computation into time slices, so that it does not block the event loop. Use this for loops
+ * that also await other things, and `runSliced` for purely synchronous computations. Both share one time
+ * budget per turn of the event loop.
  */
 import { ExpectedError } from '../errors.ts';
 import type { Clock } from '../runtime/host.ts';
@@ -10,12 +10,15 @@ import { countTime, isBudgetUsed } from '../runtime/slices/scheduler.ts';
 /** Maximum length of a time slice. It is well below the 100 ms between Raft heartbeats. */
 const sliceMsMax = 10;
 /**
- * Length of a computation's first time slice if other computations have already used up the time budget of this event
- * loop turn. The slice is short because hundreds of computations may start in one turn.
+ * Length of a computation's first time slice if other computations have already used up the time budget of
+ * this event loop turn. The slice is short because hundreds of computations may start in one turn.
  */
 const firstSliceMs = 0.25;
 
-/** End of the queue of waiting computations. The queue lets only one computation resume per turn of the event loop. */
+/**
+ * End of the queue of waiting computations. The queue lets only one computation resume per turn of the event
+ * loop.
+ */
 let lastTurn: Promise<void> = Promise.resolve();
 
 export class TimeSlices {
@@ -40,8 +43,8 @@ export class TimeSlices {
   }
 
   /**
-   * Returns undefined while the current slice has time left, and otherwise a promise that resolves when the next slice
-   * may start. Throws BAD_REQUEST if all slices together exceed `totalMsMax`.
+   * Returns undefined while the current slice has time left, and otherwise a promise that resolves when the
+   * next slice may start. Throws BAD_REQUEST if all slices together exceed `totalMsMax`.
    */
   next(): Promise<void> | undefined {
     if (this.#sliceMs < (this.#totalMs === 0 && isBudgetUsed() ? firstSliceMs : sliceMsMax)) return undefined;

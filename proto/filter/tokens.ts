@@ -43,7 +43,8 @@ export class TokenReader {
   }
 
   /**
-   * If the next tokens are exactly these words or symbols, consumes them and returns true. Otherwise consumes nothing.
+   * If the next tokens are exactly these words or symbols, consumes them and returns true. Otherwise consumes
+   * nothing.
    */
   takeAll(...texts: readonly string[]): boolean {
     const found = texts.every((text, i) => {
@@ -63,7 +64,10 @@ export class TokenReader {
   }
 }
 
-/** Throws BAD_REQUEST for a syntax error. The message starts like Consul's, because API clients look for that text. */
+/**
+ * Throws BAD_REQUEST for a syntax error. The message starts like Consul's, because API clients look for that
+ * text.
+ */
 export function refuse(column: number, why: string, text: string): never {
   const shown = text.length > 200 ? `${text.slice(0, 200)}…` : text;
   throw new ExpectedError(

@@ -4,8 +4,8 @@ import { ExpectedError } from '../errors.ts';
 const wordsMax = 16;
 
 /**
- * Returns a function that tests whether every word of `search` occurs in at least one of the texts, ignoring case.
- * Throws BAD_REQUEST for more than 16 words.
+ * Returns a function that tests whether every word of `search` occurs in at least one of the texts, ignoring
+ * case. Throws BAD_REQUEST for more than 16 words.
  */
 export function compileSearch(search: string): (texts: readonly string[]) => boolean {
   const words = search.split(/\s+/).filter((word) => word !== '');

@@ -1,6 +1,6 @@
 /**
- * Errors of the decoders. Invalid packets are normal on a network, so the functions that decode whole packets and streams catch a
- * `DecodeError` and return its reason, which is then counted.
+ * Errors of the decoders. Invalid packets are normal on a network, so the functions that decode whole packets
+ * and streams catch a `DecodeError` and return its reason, which is then counted.
  */
 
 export const decodeErrorReasons = [
@@ -21,7 +21,9 @@ export const decodeErrorReasons = [
   'bad-compression',
   /** The data decompresses to more than the size limit. */
   'bomb',
-  /** Wrapper messages (such as compound or compressed messages) or MessagePack values are nested too deeply. */
+  /**
+   * Wrapper messages (such as compound or compressed messages) or MessagePack values are nested too deeply.
+   */
   'too-deep',
   /** Too many messages, members or elements. */
   'too-many',
@@ -32,7 +34,10 @@ export const decodeErrorReasons = [
   'bad-type',
   /** A number does not fit its field. */
   'out-of-range',
-  /** The list of protocol versions (`Vsn`) has neither 0 nor 6 bytes. Such a list crashes old memberlist versions. */
+  /**
+   * The list of protocol versions (`Vsn`) has neither 0 nor 6 bytes. Such a list crashes old memberlist
+   * versions.
+   */
   'bad-vsn',
   /** A query that would crash stock Serf agents if this agent forwarded it. */
   'bad-query',
@@ -55,8 +60,8 @@ export type Decoded<T> =
   | { readonly message?: undefined; readonly error: DecodeErrorReason };
 
 /**
- * Runs `decode` and returns its message, or the reason if it throws a `DecodeError`. Other exceptions are bugs and are
- * not caught.
+ * Runs `decode` and returns its message, or the reason if it throws a `DecodeError`. Other exceptions are
+ * bugs and are not caught.
  */
 export function decodeOrError<T>(decode: () => T): Decoded<T> {
   try {

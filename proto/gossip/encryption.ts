@@ -16,8 +16,8 @@ const tagBytes = 16;
 const headBytes = 1 + nonceBytes;
 const blockBytes = 16;
 /**
- * Longer messages are first decrypted in chunks of this size, only to verify their authentication tag. This avoids
- * allocating the whole plaintext of a large message that was encrypted with the wrong key.
+ * Longer messages are first decrypted in chunks of this size, only to verify their authentication tag. This
+ * avoids allocating the whole plaintext of a large message that was encrypted with the wrong key.
  */
 const pieceBytes = 64 * 1024;
 
@@ -63,7 +63,10 @@ export function seal(plaintext: Uint8Array, { key, nonce, version = 1 }: Seal, a
   return sealed;
 }
 
-/** Decrypts a message, trying the keys in order. Throws `DecodeError` with `not-encrypted`, `wrong-key` or `empty`. */
+/**
+ * Decrypts a message, trying the keys in order. Throws `DecodeError` with `not-encrypted`, `wrong-key` or
+ * `empty`.
+ */
 export function open(sealed: Uint8Array, keys: readonly Uint8Array[], aad: Uint8Array): Uint8Array {
   const version = sealed[0];
   if ((version !== 0 && version !== 1) || sealed.length < sealOverhead(version)) {

@@ -1,7 +1,7 @@
 /**
- * Codecs for Go structs, which are MessagePack maps with the field names as keys. Each struct is described once by a list of its
- * fields in alphabetical order. When reading, the order does not matter, unknown keys are skipped, and missing or nil fields get
- * their zero value, as in Go.
+ * Codecs for Go structs, which are MessagePack maps with the field names as keys. Each struct is described
+ * once by a list of its fields in alphabetical order. When reading, the order does not matter, unknown keys
+ * are skipped, and missing or nil fields get their zero value, as in Go.
  */
 import { assert } from '../assert.ts';
 import { encodeText } from './lossless-text.ts';
@@ -64,7 +64,8 @@ export const u8 = integer(0, 0xff);
 export const u16 = integer(0, 0xffff);
 export const u32 = integer(0, 0xffff_ffff);
 /**
- * Codecs for Go's 64-bit integers. They reject values beyond 2^53 − 1, which JavaScript numbers cannot hold exactly.
+ * Codecs for Go's 64-bit integers. They reject values beyond 2^53 − 1, which JavaScript numbers cannot hold
+ * exactly.
  */
 export const u64 = integer(0, wideIntegerMax);
 export const i64 = integer(-wideIntegerMax, wideIntegerMax);
@@ -130,8 +131,8 @@ export function omitEmpty<V>(codec: Codec<V>): Codec<V> {
 }
 
 /**
- * Returns a struct codec that adds a constant `type` property to each decoded value. That property is not sent on the
- * wire.
+ * Returns a struct codec that adds a constant `type` property to each decoded value. That property is not
+ * sent on the wire.
  */
 export function message<const Type extends string, const F extends Fields>(
   type: Type,

@@ -1,7 +1,7 @@
 /**
- * A buffer that collects the bytes of a stream. Above 16 KiB it grows in place instead of by copying, and `clear`
- * returns the memory to the system immediately. With ordinary buffers, a flood of large streams would create several
- * times their size in garbage.
+ * A buffer that collects the bytes of a stream. Above 16 KiB it grows in place instead of by copying, and
+ * `clear` returns the memory to the system immediately. With ordinary buffers, a flood of large streams would
+ * create several times their size in garbage.
  */
 
 const copiedBytesMax = 16 * 1024;
@@ -24,8 +24,8 @@ export class GrowingBuffer {
   }
 
   /**
-   * Appends a copy of `chunk` and returns all bytes collected so far, which stay valid until `clear`. The caller must
-   * keep the total within `bytesMax`.
+   * Appends a copy of `chunk` and returns all bytes collected so far, which stay valid until `clear`. The
+   * caller must keep the total within `bytesMax`.
    */
   append(chunk: Uint8Array): Uint8Array {
     const needed = this.#length + chunk.length;

@@ -1,6 +1,6 @@
 /**
- * The operations that an operator can run on the gossip keys of all members, either by a gossip query or through the
- * servers.
+ * The operations that an operator can run on the gossip keys of all members, either by a gossip query or
+ * through the servers.
  */
 
 export const keyringOperations = ['install', 'use', 'remove', 'list'] as const;
@@ -16,8 +16,8 @@ export interface KeyReport {
   /** Members that did not respond in time. */
   readonly silent: readonly string[];
   /**
-   * For each gossip key (in base64), the number of members that have installed it. `primaryKeys` counts the members
-   * that use the key as their primary key. Only the `list` operation fills these two fields.
+   * For each gossip key (in base64), the number of members that have installed it. `primaryKeys` counts the
+   * members that use the key as their primary key. Only the `list` operation fills these two fields.
    */
   readonly keys: Readonly<Record<string, number>>;
   readonly primaryKeys: Readonly<Record<string, number>>;
@@ -26,7 +26,7 @@ export interface KeyReport {
 }
 
 /**
- * Maximum number of keys in a keyring. The limit exists because an agent tries every key on each packet that it cannot
- * decrypt.
+ * Maximum number of keys in a keyring. The limit exists because an agent tries every key on each packet that
+ * it cannot decrypt.
  */
 export const gossipKeysMax = 16;

@@ -1,7 +1,7 @@
 /**
- * The label of a cluster (memberlist 0.3 and later) is an unencrypted prefix of packets and streams that keeps clusters
- * apart. An agent rejects packets that do not carry its own label. If gossip is encrypted, the label is also
- * authenticated, so it cannot be changed on the way.
+ * The label of a cluster (memberlist 0.3 and later) is an unencrypted prefix of packets and streams that
+ * keeps clusters apart. An agent rejects packets that do not carry its own label. If gossip is encrypted, the
+ * label is also authenticated, so it cannot be changed on the way.
  */
 import { ExpectedError } from '../errors.ts';
 import { DecodeError } from './decode-error.ts';
@@ -39,8 +39,8 @@ export function withLabel(label: Uint8Array, message: Uint8Array): Uint8Array {
 }
 
 /**
- * Verifies the label header and returns the position of the message after it, or -1 if the header is incomplete. Throws
- * `DecodeError` if the label does not match.
+ * Verifies the label header and returns the position of the message after it, or -1 if the header is
+ * incomplete. Throws `DecodeError` if the label does not match.
  */
 export function skipLabel(bytes: Uint8Array, label: Uint8Array): number {
   if (bytes.length === 0) return -1;

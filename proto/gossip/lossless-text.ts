@@ -1,8 +1,8 @@
 /**
- * Converts between strings and bytes that should be UTF-8 but may not be, without loss. An invalid byte is decoded as
- * the lone surrogate U+DC00 + byte, which valid UTF-8 never contains, and is encoded as the same byte again. As a
- * result, different names stay different, and messages are passed on unchanged. Python's `surrogateescape` does the
- * same.
+ * Converts between strings and bytes that should be UTF-8 but may not be, without loss. An invalid byte is
+ * decoded as the lone surrogate U+DC00 + byte, which valid UTF-8 never contains, and is encoded as the same
+ * byte again. As a result, different names stay different, and messages are passed on unchanged. Python's
+ * `surrogateescape` does the same.
  */
 
 const escapeBase = 0xdc00;
@@ -59,8 +59,8 @@ function encodeInvalid(text: string): Uint8Array {
 }
 
 /**
- * Returns the length in bytes of the UTF-8 sequence at `position`, or 0 if it is not well-formed (Unicode 15, table
- * 3-7).
+ * Returns the length in bytes of the UTF-8 sequence at `position`, or 0 if it is not well-formed (Unicode 15,
+ * table 3-7).
  */
 function sequenceLength(bytes: Uint8Array, position: number, end: number): number {
   const lead = bytes[position]!;

@@ -1,7 +1,7 @@
 /**
- * LZW compression as memberlist uses it (Go's compress/lzw, `docs/internals/gossip-protocol.md`, Compression): codes of 9 to 12 bits, least
- * significant bit first. Code 256 clears the table, 257 ends the data. `high` is the newest entry of the table; when it reaches a
- * power of two, codes get one bit longer.
+ * LZW compression as memberlist uses it (Go's compress/lzw, `docs/internals/gossip-protocol.md`,
+ * Compression): codes of 9 to 12 bits, least significant bit first. Code 256 clears the table, 257 ends the
+ * data. `high` is the newest entry of the table; when it reaches a power of two, codes get one bit longer.
  */
 import { assert } from '../assert.ts';
 import { freeBuffer } from '../runtime/listeners/free-buffer.ts';
@@ -12,16 +12,21 @@ const endCode = 257;
 const firstWidth = 9;
 const lastWidth = 12;
 const codesMax = 1 << lastWidth;
-/** The highest 12-bit code. The compressor never assigns it to a table entry, and clears the table instead. */
+/**
+ * The highest 12-bit code. The compressor never assigns it to a table entry, and clears the table instead.
+ */
 const lastCode = codesMax - 1;
 
 /**
- * The compressor's table: a hash table with open addressing that maps (prefix code, byte) to a code. Each 32-bit slot
- * holds the prefix (12 bits), the byte (8) and the code (12).
+ * The compressor's table: a hash table with open addressing that maps (prefix code, byte) to a code. Each
+ * 32-bit slot holds the prefix (12 bits), the byte (8) and the code (12).
  */
 const pairSlots = new Uint32Array(1 << 14);
 
-/** The decompressor's table, indexed by code: the code of the entry's prefix, its last byte, and its total length. */
+/**
+ * The decompressor's table, indexed by code: the code of the entry's prefix, its last byte, and its total
+ * length.
+ */
 const prefixes = new Uint16Array(codesMax);
 const suffixes = new Uint8Array(codesMax);
 const lengths = new Uint16Array(codesMax);
@@ -31,8 +36,8 @@ for (let literal = 0; literal < clearCode; literal++) {
 }
 
 /**
- * Compresses `data`, which must not be empty, because that crashes stock Serf agents. With `initialClear`, the output
- * begins with a clear code, as in Go 1.17 and later.
+ * Compresses `data`, which must not be empty, because that crashes stock Serf agents. With `initialClear`,
+ * the output begins with a clear code, as in Go 1.17 and later.
  */
 export function compress(data: Uint8Array, initialClear = true): Uint8Array {
   assert(data.length > 0, 'nothing to compress');
@@ -61,8 +66,8 @@ export function compress(data: Uint8Array, initialClear = true): Uint8Array {
 }
 
 /**
- * Decompresses `data`. Throws `DecodeError` with `bomb` if the result exceeds `bytesMax` bytes, with `empty` if it has
- * no bytes, or with `bad-compression`.
+ * Decompresses `data`. Throws `DecodeError` with `bomb` if the result exceeds `bytesMax` bytes, with `empty`
+ * if it has no bytes, or with `bad-compression`.
  */
 export function decompress(data: Uint8Array, bytesMax: number): Uint8Array {
   let output = new Uint8Array(Math.min(bytesMax, data.length * 4));
@@ -73,8 +78,8 @@ export function decompress(data: Uint8Array, bytesMax: number): Uint8Array {
   let width = firstWidth;
   let high = endCode;
   /**
-   * The previous code, which becomes the prefix of the next table entry. It is -1 when no entry is to be added: at the
-   * start, after a clear code, and while the table is full.
+   * The previous code, which becomes the prefix of the next table entry. It is -1 when no entry is to be
+   * added: at the start, after a clear code, and while the table is full.
    */
   let last = -1;
 
@@ -97,8 +102,8 @@ export function decompress(data: Uint8Array, bytesMax: number): Uint8Array {
     if (code === endCode) break;
     if (code > high) throw new DecodeError('bad-compression');
 
-    // The code may refer to the table entry that is still being built. That entry consists of the bytes of the previous
-    // code, plus a copy of the first of those bytes.
+    // The code may refer to the table entry that is still being built. That entry consists of the bytes of
+    // the previous code, plus a copy of the first of those bytes.
     const isNewest = code === high;
     const source = isNewest ? last : code;
     const length = lengths[source]! + (isNewest ? 1 : 0);
@@ -131,8 +136,8 @@ export function decompress(data: Uint8Array, bytesMax: number): Uint8Array {
 }
 
 /**
- * Returns the slot in `pairSlots` that holds (prefix, byte), or else a free slot for it. The search always ends,
- * because at most 3,837 of the 16,384 slots are used.
+ * Returns the slot in `pairSlots` that holds (prefix, byte), or else a free slot for it. The search always
+ * ends, because at most 3,837 of the 16,384 slots are used.
  */
 function slotOf(prefix: number, byte: number): number {
   const pair = (prefix << 8) | byte;
@@ -159,7 +164,8 @@ class CodeWriter {
   #bitCount = 0;
 
   constructor(dataLength: number) {
-    // Worst case: one code per byte, a clear code after every 3,837 codes, and three more at the start and end.
+    // Worst case: one code per byte, a clear code after every 3,837 codes, and three more at the start and
+    // end.
     const codes = dataLength + Math.ceil(dataLength / 3000) + 3;
     this.#bytes = new Uint8Array(Math.ceil((codes * lastWidth) / 8));
   }
@@ -175,8 +181,8 @@ class CodeWriter {
   }
 
   /**
-   * Advances `high` to the code of the next table entry. If the table is full, writes a clear code instead and returns
-   * true.
+   * Advances `high` to the code of the next table entry. If the table is full, writes a clear code instead
+   * and returns true.
    */
   raiseHigh(): boolean {
     this.high += 1;

@@ -1,6 +1,7 @@
 /**
- * Encodes and decodes memberlist's messages: a type byte and a MessagePack struct (`docs/internals/gossip-protocol.md`, memberlist messages).
- * `packet.ts` (UDP) and `stream.ts` (TCP) add labels, encryption and compression.
+ * Encodes and decodes memberlist's messages: a type byte and a MessagePack struct
+ * (`docs/internals/gossip-protocol.md`, memberlist messages). `packet.ts` (UDP) and `stream.ts` (TCP) add
+ * labels, encryption and compression.
  */
 import { assert } from '../assert.ts';
 import { type Decoded, DecodeError, decodeOrError } from './decode-error.ts';
@@ -97,8 +98,8 @@ export function readMessage(encoded: Uint8Array): PacketMessage {
 }
 
 /**
- * Decodes the struct of a message with the given type byte. Throws `DecodeError` if messages of that type are not a
- * single struct.
+ * Decodes the struct of a message with the given type byte. Throws `DecodeError` if messages of that type are
+ * not a single struct.
  */
 export function decodeStruct(type: number, reader: MsgpackReader): StructMessage {
   const codec = structByType.get(type);

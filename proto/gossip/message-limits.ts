@@ -1,12 +1,16 @@
 /**
- * Size limits for received gossip messages, which the decoders enforce. A limit on the whole message also limits each field, unknown
- * fields and padding, so a decoded message is small enough to be stored, answered or gossiped on.
+ * Size limits for received gossip messages, which the decoders enforce. A limit on the whole message also
+ * limits each field, unknown fields and padding, so a decoded message is small enough to be stored, answered
+ * or gossiped on.
  */
 import { DecodeError } from './decode-error.ts';
 
 /** Maximum number of characters in a member's name. A push/pull may have longer names, which are skipped. */
 export const nameLengthMax = 255;
-/** Serf's hard limit for the name and payload of a user event, in bytes. A push/pull may have larger events, which are skipped. */
+/**
+ * Serf's hard limit for the name and payload of a user event, in bytes. A push/pull may have larger events,
+ * which are skipped.
+ */
 export const eventBytesMax = 9_216;
 /** Number of buckets into which two rollcall agents divide their member lists to compare them. */
 export const bucketCount = 256;

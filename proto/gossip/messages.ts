@@ -1,9 +1,11 @@
 /**
- * The messages of memberlist, and of Serf inside memberlist's user messages, with their fields as they are sent
- * (`docs/internals/gossip-protocol.md`). `memberlist-codec.ts` and `serf/serf-codec.ts` encode and decode them.
+ * The messages of memberlist, and of Serf inside memberlist's user messages, with their fields as they are
+ * sent (`docs/internals/gossip-protocol.md`). `memberlist-codec.ts` and `serf/serf-codec.ts` encode and
+ * decode them.
  *
- * Byte fields of a decoded message are views into the packet: copy them to keep them. A field is null only where memberlist
- * distinguishes nil from empty. Text that is not valid UTF-8 is kept without loss (`lossless-text.ts`).
+ * Byte fields of a decoded message are views into the packet: copy them to keep them. A field is null only
+ * where memberlist distinguishes nil from empty. Text that is not valid UTF-8 is kept without loss
+ * (`lossless-text.ts`).
  */
 import { assert } from '../assert.ts';
 import { DecodeError } from './decode-error.ts';
@@ -28,14 +30,14 @@ import {
 } from './go-struct.ts';
 
 /**
- * The highest incarnation number (32 bits). A member cannot refute a suspicion at this incarnation, because there is no
- * higher number.
+ * The highest incarnation number (32 bits). A member cannot refute a suspicion at this incarnation, because
+ * there is no higher number.
  */
 export const incarnationMax = 0xffff_ffff;
 
 /**
- * Codec for the vector of protocol versions, which has 0 or 6 bytes. Any other length crashes memberlist before 0.2.4,
- * so it is rejected and never sent.
+ * Codec for the vector of protocol versions, which has 0 or 6 bytes. Any other length crashes memberlist
+ * before 0.2.4, so it is rejected and never sent.
  */
 const vsn: Codec<Uint8Array> = {
   zero: bytes.zero,
@@ -50,7 +52,10 @@ const vsn: Codec<Uint8Array> = {
   },
 };
 
-/** The state of a member in a push/pull. An unrecognized state number is decoded as `unknown`, which is never sent. */
+/**
+ * The state of a member in a push/pull. An unrecognized state number is decoded as `unknown`, which is never
+ * sent.
+ */
 type NodeStateName = 'alive' | 'suspect' | 'dead' | 'left' | 'unknown';
 
 const stateNames: readonly NodeStateName[] = ['alive', 'suspect', 'dead', 'left'];
@@ -64,7 +69,9 @@ const nodeState: Codec<NodeStateName> = {
   read: (reader) => stateNames[i64.read(reader)] ?? 'unknown',
 };
 
-/** The fields of a ping that say where to send the ack. Members older than memberlist 0.2.0 do not send them. */
+/**
+ * The fields of a ping that say where to send the ack. Members older than memberlist 0.2.0 do not send them.
+ */
 const source = {
   /** IP address of 4 or 16 bytes. If it is empty, the ack goes to the source address of the packet. */
   SourceAddr: ['sourceAddr', omitEmpty(bytes)],
@@ -81,8 +88,8 @@ const suspectOrDead = {
 /** memberlist's messages that are a single struct. */
 export const memberlistStructs = {
   /**
-   * A direct ping. `node` is the name of the member that should reply. If `node` is empty, whichever member receives
-   * the ping replies.
+   * A direct ping. `node` is the name of the member that should reply. If `node` is empty, whichever member
+   * receives the ping replies.
    */
   ping: message('ping', { Node: ['node', text], SeqNo: ['seqNo', u32], ...source }),
   /** A request to ping another member. */
@@ -103,8 +110,8 @@ export const memberlistStructs = {
   suspect: message('suspect', suspectOrDead),
   alive: message('alive', {
     /**
-     * IP address of the member. Forward it unchanged, because the 4-byte and 16-byte forms of one address count as
-     * different addresses.
+     * IP address of the member. Forward it unchanged, because the 4-byte and 16-byte forms of one address
+     * count as different addresses.
      */
     Addr: ['addr', bytes],
     Incarnation: ['incarnation', u32],
@@ -113,12 +120,15 @@ export const memberlistStructs = {
     Node: ['node', text],
     /** Gossip port of the member. 0 means the same port as the receiver's. */
     Port: ['port', u16],
-    /** Protocol versions of memberlist (minimum, maximum, current), then of Serf. 6 bytes, or empty when the sender has none. */
+    /**
+     * Protocol versions of memberlist (minimum, maximum, current), then of Serf. 6 bytes, or empty when the
+     * sender has none.
+     */
     Vsn: ['vsn', vsn],
   }),
   /**
-   * Announces that `node` is gone. If `from` equals `node`, the member is leaving voluntarily. Otherwise the member
-   * `from` has declared it dead.
+   * Announces that `node` is gone. If `from` equals `node`, the member is leaving voluntarily. Otherwise the
+   * member `from` has declared it dead.
    */
   dead: message('dead', suspectOrDead),
   /** Response to a stream that could not be decoded. TCP only. */
@@ -197,14 +207,18 @@ const conflictMember = struct({
 });
 export type ConflictMember = ValueOf<typeof conflictMember>;
 
-/** The payload of a response to a name conflict query. `member` is null if the responder does not know the name. */
+/**
+ * The payload of a response to a name conflict query. `member` is null if the responder does not know the
+ * name.
+ */
 interface SerfConflictResponse {
   readonly type: 'serf.conflictResponse';
   readonly member: ConflictMember | null;
 }
 
 /**
- * Codec for a conflict response. On the wire, the body is the member itself or nil, not a struct with a `member` field.
+ * Codec for a conflict response. On the wire, the body is the member itself or nil, not a struct with a
+ * `member` field.
  */
 const conflictResponse: Codec<SerfConflictResponse> = {
   zero: { type: 'serf.conflictResponse', member: null },
@@ -224,8 +238,8 @@ export const serfStructs = {
   'serf.pushPull': message('serf.pushPull', {
     EventLTime: ['eventLtime', u64],
     /**
-     * Recent user events. Serf sends null for each empty slot of its event buffer, but these slots may also be left
-     * out.
+     * Recent user events. Serf sends null for each empty slot of its event buffer, but these slots may also
+     * be left out.
      */
     Events: ['events', list(nullable(recentEvents))],
     LTime: ['ltime', u64],
@@ -236,7 +250,8 @@ export const serfStructs = {
   }),
   'serf.userEvent': message('serf.userEvent', {
     /**
-     * Whether the event may be coalesced: if several events have the same name, only the newest has to be delivered.
+     * Whether the event may be coalesced: if several events have the same name, only the newest has to be
+     * delivered.
      */
     CC: ['cc', bool],
     LTime: ['ltime', u64],

@@ -1,6 +1,6 @@
 /**
- * Finds the end of a MessagePack value without decoding it. Messages over TCP have no length prefix, so this tells when one is
- * complete. The scan continues when more bytes arrive, and never reads a byte twice.
+ * Finds the end of a MessagePack value without decoding it. Messages over TCP have no length prefix, so this
+ * tells when one is complete. The scan continues when more bytes arrive, and never reads a byte twice.
  */
 import { DecodeError } from './decode-error.ts';
 
@@ -10,8 +10,8 @@ const depthMax = 16;
 /** Size of the content after the headers 0xca to 0xd8: numbers and small extension types. */
 const fixedSizes = [4, 8, 1, 2, 4, 8, 1, 2, 4, 8, 2, 3, 5, 9, 17];
 /**
- * Size in bytes of the length field that follows the headers 0xc4 to 0xc9 (bin, ext) and 0xd9 to 0xdf (str, array,
- * map).
+ * Size in bytes of the length field that follows the headers 0xc4 to 0xc9 (bin, ext) and 0xd9 to 0xdf (str,
+ * array, map).
  */
 const binLengthSizes = [1, 2, 4, 1, 2, 4];
 const lengthSizes = [1, 2, 4, 2, 4, 2, 4];
@@ -24,8 +24,8 @@ export class ValueScanner {
   #position: number;
 
   /**
-   * Starts a scan at position `start`. `scan` throws `DecodeError` as soon as the headers show that the value is larger
-   * than `bytesMax`.
+   * Starts a scan at position `start`. `scan` throws `DecodeError` as soon as the headers show that the value
+   * is larger than `bytesMax`.
    */
   constructor(start: number, bytesMax: number) {
     this.#start = start;
@@ -34,8 +34,8 @@ export class ValueScanner {
   }
 
   /**
-   * Returns the position after the value, or -1 if the value is incomplete. In that case, call it again with all bytes
-   * from the beginning once more have arrived.
+   * Returns the position after the value, or -1 if the value is incomplete. In that case, call it again with
+   * all bytes from the beginning once more have arrived.
    */
   scan(bytes: Uint8Array, end = bytes.length): number {
     while (this.#open.length > 0) {
@@ -81,8 +81,8 @@ export class ValueScanner {
   }
 
   /**
-   * Counts one value of the innermost container as scanned. If the value has children, it becomes the new innermost
-   * container.
+   * Counts one value of the innermost container as scanned. If the value has children, it becomes the new
+   * innermost container.
    */
   #count(children: number): void {
     const innermost = this.#open.length - 1;
@@ -93,7 +93,10 @@ export class ValueScanner {
   }
 }
 
-/** Returns the position after the value that starts at `position`. Throws `DecodeError` if the value is incomplete. */
+/**
+ * Returns the position after the value that starts at `position`. Throws `DecodeError` if the value is
+ * incomplete.
+ */
 export function scanValue(bytes: Uint8Array, position: number): number {
   const end = new ValueScanner(position, Number.POSITIVE_INFINITY).scan(bytes);
   if (end < 0) throw new DecodeError('truncated');

@@ -1,8 +1,8 @@
 /**
- * Reads and writes MessagePack in the old format that memberlist uses (`docs/internals/gossip-protocol.md`, MessagePack). That
- * format has one type for both text and bytes, so the caller must know which one a field holds. The writer produces the
- * same bytes as memberlist, and the reader accepts what memberlist accepts. The reader never allocates memory for a
- * length in a header before it has seen that much data.
+ * Reads and writes MessagePack in the old format that memberlist uses (`docs/internals/gossip-protocol.md`,
+ * MessagePack). That format has one type for both text and bytes, so the caller must know which one a field
+ * holds. The writer produces the same bytes as memberlist, and the reader accepts what memberlist accepts.
+ * The reader never allocates memory for a length in a header before it has seen that much data.
  */
 import { assert } from '../assert.ts';
 import { DecodeError } from './decode-error.ts';
@@ -12,8 +12,8 @@ import { scanValue } from './msgpack-scan.ts';
 const twoTo32 = 0x1_0000_0000;
 
 /**
- * Maximum total number of array and map elements in one message. It limits memory, because one byte of a message can
- * decode to an object of 100 bytes.
+ * Maximum total number of array and map elements in one message. It limits memory, because one byte of a
+ * message can decode to an object of 100 bytes.
  */
 const elementsMax = 0x4_0000;
 
@@ -105,8 +105,8 @@ export class MsgpackWriter {
   }
 
   /**
-   * Writes an array or map header. The type byte is `small` for up to 15 elements, `wide` for a 16-bit count, and `wide
-   * + 1` for a 32-bit count.
+   * Writes an array or map header. The type byte is `small` for up to 15 elements, `wide` for a 16-bit count,
+   * and `wide + 1` for a 32-bit count.
    */
   #header(count: number, small: number, wide: number): void {
     if (count < 16) this.byte(small | count);
@@ -128,8 +128,8 @@ export class MsgpackWriter {
   }
 
   /**
-   * Fast path that writes ASCII text of fewer than 32 characters, such as names and keys. For other text, it writes
-   * nothing and returns false.
+   * Fast path that writes ASCII text of fewer than 32 characters, such as names and keys. For other text, it
+   * writes nothing and returns false.
    */
   #shortAscii(text: string): boolean {
     if (text.length >= 32) return false;
@@ -154,8 +154,8 @@ export class MsgpackWriter {
 }
 
 /**
- * Reads MessagePack values in sequence. Every method throws `DecodeError` if the next value has the wrong type or is
- * incomplete.
+ * Reads MessagePack values in sequence. Every method throws `DecodeError` if the next value has the wrong
+ * type or is incomplete.
  */
 export class MsgpackReader {
   readonly #bytes: Uint8Array;
@@ -193,7 +193,10 @@ export class MsgpackReader {
     return head === 0xc3;
   }
 
-  /** Reads an integer between `min` and `max`. Like memberlist, it accepts every integer format, but no floats. */
+  /**
+   * Reads an integer between `min` and `max`. Like memberlist, it accepts every integer format, but no
+   * floats.
+   */
   int(min: number, max: number): number {
     const value = this.#number(false);
     if (value < min || value > max) throw new DecodeError('out-of-range');
@@ -222,8 +225,8 @@ export class MsgpackReader {
   }
 
   /**
-   * Reads an array header and returns the number of elements. Throws if that number exceeds the number of remaining
-   * bytes.
+   * Reads an array header and returns the number of elements. Throws if that number exceeds the number of
+   * remaining bytes.
    */
   arrayHeader(): number {
     return this.#count(0x90, 0xdc, 1);
@@ -234,8 +237,8 @@ export class MsgpackReader {
   }
 
   /**
-   * Reads a map key and returns its index in `keys`, or -1 if it is unknown. For speed, the key at index `guess` is
-   * tried first.
+   * Reads a map key and returns its index in `keys`, or -1 if it is unknown. For speed, the key at index
+   * `guess` is tried first.
    */
   key(keys: readonly Uint8Array[], guess: number): number {
     const length = this.#rawLength(false);

@@ -1,5 +1,6 @@
 /**
- * UDP packets: one or more messages with optional layers around them (`docs/internals/gossip-protocol.md`, UDP packets):
+ * UDP packets: one or more messages with optional layers around them (`docs/internals/gossip-protocol.md`,
+ * UDP packets):
  *
  *     label | encryption | checksum | compression | compound
  *
@@ -16,9 +17,10 @@ import type { PacketMessage } from './messages.ts';
 import { MsgpackReader, MsgpackWriter } from './msgpack.ts';
 
 /**
- * Default maximum size of a UDP payload that rollcall sends, including label, encryption and checksum. With the IPv6
- * header (40 bytes) and the UDP header (8 bytes), it fits an MTU of 1,280, which is the minimum for IPv6 and is common
- * in VPNs. Larger incoming packets are accepted, because memberlist sends 1,400 bytes and more.
+ * Default maximum size of a UDP payload that rollcall sends, including label, encryption and checksum. With
+ * the IPv6 header (40 bytes) and the UDP header (8 bytes), it fits an MTU of 1,280, which is the minimum for
+ * IPv6 and is common in VPNs. Larger incoming packets are accepted, because memberlist sends 1,400 bytes and
+ * more.
  */
 export const packetBytesDefault = 1232;
 /** Bytes that each message adds to a compound message, for its length field. */
@@ -55,8 +57,8 @@ export interface DecryptOptions {
 export interface DecodedPacket {
   readonly messages: readonly PacketMessage[];
   /**
-   * One error for each part that could not be decoded. A packet that is invalid as a whole has one error and no
-   * messages.
+   * One error for each part that could not be decoded. A packet that is invalid as a whole has one error and
+   * no messages.
    */
   readonly errors: readonly DecodeErrorReason[];
 }
@@ -113,8 +115,8 @@ export function encodeCompressed(body: Uint8Array, initialClear = true): Uint8Ar
 }
 
 /**
- * Unwraps a compress message and returns its content. Throws `DecodeError` if the data is invalid or decompresses to
- * more than `bytesMax` bytes.
+ * Unwraps a compress message and returns its content. Throws `DecodeError` if the data is invalid or
+ * decompresses to more than `bytesMax` bytes.
  */
 export function decodeCompressed(encoded: Uint8Array, bytesMax: number): Uint8Array {
   const { algorithm, buffer } = compressBody.read(new MsgpackReader(encoded, 1));
@@ -128,8 +130,8 @@ class PacketReader {
   #bytesLeft = decompressedBytesMax;
 
   /**
-   * Runs `read` and records a `DecodeError` instead of throwing it, so that the other parts of the packet are still
-   * decoded.
+   * Runs `read` and records a `DecodeError` instead of throwing it, so that the other parts of the packet are
+   * still decoded.
    */
   attempt(read: () => void): void {
     try {
@@ -149,8 +151,9 @@ class PacketReader {
   }
 
   /**
-   * Decompresses one part of the packet, and subtracts its size from the bytes that the packet may still decompress to.
-   * After a failure no bytes remain, so a packet with many decompression bombs costs no more than a packet with one.
+   * Decompresses one part of the packet, and subtracts its size from the bytes that the packet may still
+   * decompress to. After a failure no bytes remain, so a packet with many decompression bombs costs no more
+   * than a packet with one.
    */
   #decompress(body: Uint8Array): Uint8Array {
     const bytesLeft = this.#bytesLeft;
@@ -161,7 +164,8 @@ class PacketReader {
   }
 
   /**
-   * Decodes the parts of a compound message. If the message is truncated, the parts before the cut are still decoded.
+   * Decodes the parts of a compound message. If the message is truncated, the parts before the cut are still
+   * decoded.
    */
   #readCompound(body: Uint8Array, depth: number): void {
     const count = body[1];
@@ -222,8 +226,8 @@ function decrypt(body: Uint8Array, { keys, label }: DecryptOptions): Uint8Array 
     return open(body, keys, label);
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
-    // An unencrypted ping has the same first byte as an encrypted packet. If the bytes are a valid plain message,
-    // report that encryption is missing instead of reporting a wrong key.
+    // An unencrypted ping has the same first byte as an encrypted packet. If the bytes are a valid plain
+    // message, report that encryption is missing instead of reporting a wrong key.
     throw decodeMessage(body).message === undefined ? error : new DecodeError('not-encrypted');
   }
 }

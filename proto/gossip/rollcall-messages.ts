@@ -1,7 +1,7 @@
 /**
- * The gossip messages that rollcall adds to Serf's protocol. They are sent as memberlist user messages, and only to
- * members whose tags show that they understand them. Each consists of a first byte that no Serf message begins with
- * (`rollcallMark`), a message number, and a MessagePack struct.
+ * The gossip messages that rollcall adds to Serf's protocol. They are sent as memberlist user messages, and
+ * only to members whose tags show that they understand them. Each consists of a first byte that no Serf
+ * message begins with (`rollcallMark`), a message number, and a MessagePack struct.
  */
 
 import { type Decoded, DecodeError, decodeOrError } from './decode-error.ts';
@@ -33,20 +33,21 @@ const clocks = {
 /** The codec of each message, keyed by its message number. */
 const structs = {
   /**
-   * Response to the indirect ping request with this `seqNo`: the host of the pinged member refuses TCP connections to
-   * the gossip port.
+   * Response to the indirect ping request with this `seqNo`: the host of the pinged member refuses TCP
+   * connections to the gossip port.
    */
   1: message('rollcall.portClosed', { From: ['from', text], SeqNo: ['seqNo', u32] }),
   /** Digest of the sender's member list. The receiver replies with `rollcall.buckets`. TCP only. */
   2: message('rollcall.digest', { Digest: ['digest', bytes], ...clocks }),
   /**
-   * Reply to `rollcall.digest`. The member list is divided into buckets, and `buckets` contains the hash of each. If
-   * both digests are equal, `same` is true and `buckets` is empty.
+   * Reply to `rollcall.digest`. The member list is divided into buckets, and `buckets` contains the hash of
+   * each. If both digests are equal, `same` is true and `buckets` is empty.
    */
   3: message('rollcall.buckets', { Buckets: ['buckets', bytes], ...clocks, Same: ['same', bool] }),
   /**
-   * The states of the members in some buckets of the sender's member list (the list is divided into buckets, so that
-   * only the differing parts are exchanged). The receiver replies with its own states for the same buckets. TCP only.
+   * The states of the members in some buckets of the sender's member list (the list is divided into buckets,
+   * so that only the differing parts are exchanged). The receiver replies with its own states for the same
+   * buckets. TCP only.
    */
   4: message('rollcall.nodeStates', {
     /** Bitmap of the included buckets, with one bit per bucket. */
@@ -57,7 +58,8 @@ const structs = {
     Table: ['pushPull', bytes],
   }),
   /**
-   * Tells the receiver that its packets arrive from this address, which differs from the address that it advertises.
+   * Tells the receiver that its packets arrive from this address, which differs from the address that it
+   * advertises.
    */
   5: message('rollcall.observedAddress', {
     Addr: ['addr', bytes],

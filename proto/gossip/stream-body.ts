@@ -1,7 +1,7 @@
 /**
- * Decodes the message of a TCP stream incrementally, as its bytes arrive. The message has no length prefix, so the
- * reader finds its end from its parts: the type byte and the struct, and for a push/pull also the node count and user
- * state length in its header.
+ * Decodes the message of a TCP stream incrementally, as its bytes arrive. The message has no length prefix,
+ * so the reader finds its end from its parts: the type byte and the struct, and for a push/pull also the node
+ * count and user state length in its header.
  */
 
 import { DecodeError } from './decode-error.ts';
@@ -16,7 +16,10 @@ export interface StreamLimits {
   readonly nodesMax: number;
   /** Maximum size in bytes of the user state of a push/pull, or of one user message. */
   readonly userBytesMax: number;
-  /** Maximum number of bytes that one side of a stream may send. It applies both before and after decompression. */
+  /**
+   * Maximum number of bytes that one side of a stream may send. It applies both before and after
+   * decompression.
+   */
   readonly bytesMax: number;
 }
 
@@ -32,8 +35,8 @@ const structBytesMax = 0x1_0000;
 const structTypes: ReadonlySet<number> = new Set([messageType.ping, messageType.ackResp, messageType.err]);
 
 /**
- * Reads one stream message. Whenever more data arrives, call `read` again with all bytes from the start. `read` throws
- * `DecodeError` for invalid data.
+ * Reads one stream message. Whenever more data arrives, call `read` again with all bytes from the start.
+ * `read` throws `DecodeError` for invalid data.
  */
 export class BodyReader {
   readonly #limits: StreamLimits;
@@ -104,7 +107,10 @@ export class BodyReader {
   }
 }
 
-/** Copies a range of bytes, because the decoded message is still used after the stream's buffer has been freed. */
+/**
+ * Copies a range of bytes, because the decoded message is still used after the stream's buffer has been
+ * freed.
+ */
 function copyOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
   return new Uint8Array(bytes.subarray(start, end));
 }

@@ -1,9 +1,11 @@
 /**
- * TCP streams: each side sends one message with optional layers around it (`docs/internals/gossip-protocol.md`, TCP streams):
+ * TCP streams: each side sends one message with optional layers around it
+ * (`docs/internals/gossip-protocol.md`, TCP streams):
  *
  *     label (client only) | encryption with a length | compression | message
  *
- * The decoder gets the data in chunks and tells when the message is complete. Timeouts are up to the owner of the socket.
+ * The decoder gets the data in chunks and tells when the message is complete. Timeouts are up to the owner of
+ * the socket.
  */
 import { assert } from '../assert.ts';
 import { freeBuffer } from '../runtime/listeners/free-buffer.ts';
@@ -25,8 +27,8 @@ export type StreamSide = 'client' | 'server';
 
 export interface StreamOptions extends Pick<PacketOptions, 'label' | 'seal' | 'lzwInitialClear'> {
   /**
-   * Which side of the connection sends this message. Only the client sends the label. The server's response does not
-   * contain the label, but its encryption uses the label as additional authenticated data.
+   * Which side of the connection sends this message. Only the client sends the label. The server's response
+   * does not contain the label, but its encryption uses the label as additional authenticated data.
    */
   readonly sender: StreamSide;
   /** Whether to compress. As in memberlist, the compressed form is sent even if it is larger. */
@@ -41,8 +43,8 @@ export function encodeStream(message: StreamMessage, options: StreamOptions): Ui
 }
 
 /**
- * Returns the error message to send back when a stream could not be decrypted. Other errors get no reply, so the result
- * is undefined.
+ * Returns the error message to send back when a stream could not be decrypted. Other errors get no reply, so
+ * the result is undefined.
  */
 export function errorReply(reason: DecodeErrorReason): Err | undefined {
   switch (reason) {
@@ -65,20 +67,22 @@ export type StreamProgress =
 const incomplete: StreamProgress = { state: 'incomplete' };
 
 /**
- * Decodes the message of one TCP stream. Call `push` with each chunk while the state is `incomplete`. Later chunks are
- * ignored.
+ * Decodes the message of one TCP stream. Call `push` with each chunk while the state is `incomplete`. Later
+ * chunks are ignored.
  */
 export class StreamDecoder {
   readonly #sender: StreamSide;
   readonly #options: DecryptOptions;
   readonly #limits: StreamLimits;
   /**
-   * The bytes received so far. The buffer grows only as data arrives, never because of a length that the message
-   * claims.
+   * The bytes received so far. The buffer grows only as data arrives, never because of a length that the
+   * message claims.
    */
   readonly #buffer: GrowingBuffer;
   #length = 0;
-  /** Position at which the message starts, after the client's label. It is -1 while the label is incomplete. */
+  /**
+   * Position at which the message starts, after the client's label. It is -1 while the label is incomplete.
+   */
   #start: number;
   readonly #body: BodyReader;
   #scanner: ValueScanner | undefined;
@@ -109,8 +113,8 @@ export class StreamDecoder {
   }
 
   /**
-   * Call this when the connection has closed. Frees the buffer and returns the decode error, or undefined if the
-   * message was complete or nothing was sent.
+   * Call this when the connection has closed. Frees the buffer and returns the decode error, or undefined if
+   * the message was complete or nothing was sent.
    */
   end(): DecodeErrorReason | undefined {
     this.#buffer.clear();
@@ -160,8 +164,8 @@ export class StreamDecoder {
     try {
       return this.#complete(bytes);
     } finally {
-      // Free the buffer right away. A few KiB can decompress to 20 MiB, and if gossip is not encrypted, anybody can
-      // send such a message.
+      // Free the buffer right away. A few KiB can decompress to 20 MiB, and if gossip is not encrypted,
+      // anybody can send such a message.
       freeBuffer(new Uint8Array(bytes.buffer));
     }
   }

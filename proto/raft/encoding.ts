@@ -1,6 +1,7 @@
 /**
- * The form in which servers send each other Raft messages. Each write takes an append and a response for each follower, so these two
- * are sent as lists of values without their keys. All other messages are sent as they are.
+ * The form in which servers send each other Raft messages. Each write takes an append and a response for each
+ * follower, so these two are sent as lists of values without their keys. All other messages are sent as they
+ * are.
  */
 import type { AppendRequest, AppendResponse, HistorySummary, RaftMessage } from './raft.ts';
 

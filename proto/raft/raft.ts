@@ -1,6 +1,6 @@
 /**
- * Types of Raft entries, hard state, membership and messages. The rules are in `server/raft/core`. Fields follow
- * figure 2 of the Raft paper and Ongaro's thesis (pre-vote 9.6, joint consensus 4.3, read index 6.4,
+ * Types of Raft entries, hard state, membership and messages. The rules are in `server/raft/core`. Fields
+ * follow figure 2 of the Raft paper and Ongaro's thesis (pre-vote 9.6, joint consensus 4.3, read index 6.4,
  * leadership transfer 3.10).
  */
 
@@ -30,8 +30,8 @@ export interface HardState {
 }
 
 /**
- * The Raft configuration. During a membership change (joint consensus, thesis 4.3), `outgoing` holds the old voters,
- * and decisions need a majority of both `voters` and `outgoing`.
+ * The Raft configuration. During a membership change (joint consensus, thesis 4.3), `outgoing` holds the old
+ * voters, and decisions need a majority of both `voters` and `outgoing`.
  */
 export interface Membership {
   readonly voters: readonly ServerId[];
@@ -49,7 +49,10 @@ export interface SnapshotMeta {
   readonly membershipIndex: number;
 }
 
-/** A committed entry that an operator has told the servers not to apply; see `server/raft/consensus/skipped-entries.ts`. */
+/**
+ * A committed entry that an operator has told the servers not to apply; see
+ * `server/raft/consensus/skipped-entries.ts`.
+ */
 export interface SkippedEntry {
   readonly index: number;
   /** Offset of the last event that was added to the event log before the skipped entry. */
@@ -58,7 +61,10 @@ export interface SkippedEntry {
   readonly key: string;
 }
 
-/** How far the history of a server goes. Servers compare it to notice restored disks; see `server/raft/consensus/history-guard.ts`. */
+/**
+ * How far the history of a server goes. Servers compare it to notice restored disks; see
+ * `server/raft/consensus/history-guard.ts`.
+ */
 export interface HistorySummary {
   /** Index of the last applied entry as API clients see it. */
   readonly index: number;
@@ -67,9 +73,15 @@ export interface HistorySummary {
   /** Raft index of the last applied entry that changed the set of voters; 0 if there is none. */
   readonly votersIndex: number;
   readonly hasLeader: boolean;
-  /** Whether the server has caught up with a leader since its start. Until then, its disk may lack entries that it once had. */
+  /**
+   * Whether the server has caught up with a leader since its start. Until then, its disk may lack entries
+   * that it once had.
+   */
   readonly hasCaughtUp: boolean;
-  /** The commit index and the last entry of the Raft log. Null if the server is no voter or its log is damaged. */
+  /**
+   * The commit index and the last entry of the Raft log. Null if the server is no voter or its log is
+   * damaged.
+   */
   readonly log: { readonly commit: number; readonly lastIndex: number; readonly lastTerm: number } | null;
 }
 
@@ -91,8 +103,8 @@ interface Addressed {
   /** The sender's summary, in the first message of each batch. The Raft core ignores this field. */
   readonly history?: HistorySummary;
   /**
-   * The log entries that the sending server skips on an operator's instruction. Missing if there are none. The Raft
-   * core ignores this field.
+   * The log entries that the sending server skips on an operator's instruction. Missing if there are none.
+   * The Raft core ignores this field.
    */
   readonly skipped?: readonly SkippedEntry[];
   readonly from: ServerId;
@@ -104,8 +116,8 @@ export interface VoteRequest extends Addressed {
   readonly type: 'vote';
   readonly pre: boolean;
   /**
-   * True if a leadership transfer started this election. The receiver then votes even if the old leader's lease has not
-   * expired.
+   * True if a leadership transfer started this election. The receiver then votes even if the old leader's
+   * lease has not expired.
    */
   readonly transfer: boolean;
   readonly lastIndex: number;
@@ -125,14 +137,14 @@ export interface AppendRequest extends Addressed {
   readonly entries: readonly Entry[];
   readonly commit: number;
   /**
-   * True if the only purpose of this append is to announce `commit`. The follower does not acknowledge such an append.
-   * If it is lost, the next append or heartbeat announces the index.
+   * True if the only purpose of this append is to announce `commit`. The follower does not acknowledge such
+   * an append. If it is lost, the next append or heartbeat announces the index.
    */
   readonly isCommitOnly?: boolean;
   /**
-   * Identifies the period since the receiver was last added to the Raft configuration. The value changes if the
-   * receiver is removed and added again. The response echoes it, so that the leader can ignore responses from before
-   * the removal.
+   * Identifies the period since the receiver was last added to the Raft configuration. The value changes if
+   * the receiver is removed and added again. The response echoes it, so that the leader can ignore responses
+   * from before the removal.
    */
   readonly session?: number | undefined;
 }
@@ -141,24 +153,24 @@ export interface AppendResponse extends Addressed {
   readonly type: 'appendResponse';
   readonly rejected: boolean;
   /**
-   * If the request was accepted, the last index known to match the leader's log. If it was rejected, the `prevIndex` of
-   * the request.
+   * If the request was accepted, the last index known to match the leader's log. If it was rejected, the
+   * `prevIndex` of the request.
    */
   readonly index: number;
   /**
-   * After a rejection, tells the leader where to retry: the follower's last index <= prevIndex whose term is <=
-   * prevTerm. `hintTerm` is the term of that entry.
+   * After a rejection, tells the leader where to retry: the follower's last index <= prevIndex whose term is
+   * <= prevTerm. `hintTerm` is the term of that entry.
    */
   readonly hintIndex: number;
   readonly hintTerm: number;
   /**
-   * Echoes `AppendRequest.session`. The leader uses it to ignore responses that the follower sent before it was removed
-   * from the Raft configuration and added again.
+   * Echoes `AppendRequest.session`. The leader uses it to ignore responses that the follower sent before it
+   * was removed from the Raft configuration and added again.
    */
   readonly session?: number | undefined;
   /**
-   * True if subscribers or blocking queries wait on the sender, which therefore needs each new commit index at once.
-   * The Raft core ignores this field; see `server/raft/consensus/append-coalescer.ts`.
+   * True if subscribers or blocking queries wait on the sender, which therefore needs each new commit index
+   * at once. The Raft core ignores this field; see `server/raft/consensus/append-coalescer.ts`.
    */
   readonly hasReaders?: boolean;
 }
@@ -166,12 +178,13 @@ export interface AppendResponse extends Addressed {
 export interface Heartbeat extends Addressed {
   readonly type: 'heartbeat';
   /**
-   * The leader's commit index, capped at the receiver's match index so that it never points beyond the receiver's log.
+   * The leader's commit index, capped at the receiver's match index so that it never points beyond the
+   * receiver's log.
    */
   readonly commit: number;
   /**
-   * Sequence number of this heartbeat, which the response echoes. The response confirms the leadership for the reads
-   * that the leader received before it sent this heartbeat (read index).
+   * Sequence number of this heartbeat, which the response echoes. The response confirms the leadership for
+   * the reads that the leader received before it sent this heartbeat (read index).
    */
   readonly round: number;
 }
@@ -180,7 +193,8 @@ export interface HeartbeatResponse extends Addressed {
   readonly type: 'heartbeatResponse';
   readonly round: number;
   /**
-   * The last index in the sender's log. It is set only if the sender has lost entries that it had already acknowledged.
+   * The last index in the sender's log. It is set only if the sender has lost entries that it had already
+   * acknowledged.
    */
   readonly lostAfter?: number;
 }

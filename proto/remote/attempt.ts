@@ -15,7 +15,10 @@ import { type DialStep, RemoteDialError } from './network.ts';
 import { endpointOf } from './url.ts';
 import { streamOf, webSocketOptions } from './websocket-stream.ts';
 
-/** How long one address of a name may take before the next is tried. The default of Node.js is too short for a slow link. */
+/**
+ * How long one address of a name may take before the next is tried. The default of Node.js is too short for a
+ * slow link.
+ */
 const addressTimeoutMs = 2_500;
 
 export interface AttemptOptions {
@@ -57,7 +60,8 @@ export class Attempt implements DialAttempt {
       await this.#do('tcp', this.#connect(host, port, addresses));
       const remote = { host: this.#socket.remoteAddress ?? host, port };
       let socket = this.#socket;
-      // The proxy gets a password, so its certificate is verified. The certificate of the URL protects no secret.
+      // The proxy gets a password, so its certificate is verified. The certificate of the URL protects no
+      // secret.
       if (proxy?.protocol === 'https:') socket = await this.#do('proxy', secure(socket, proxy, true));
       if (proxy !== null) await this.#do('proxy', this.#openTunnel(socket, proxy, address));
       if (url.protocol === 'https:') socket = await this.#do('https', secure(socket, url, false));
@@ -101,7 +105,10 @@ export class Attempt implements DialAttempt {
     await once(this.#socket, 'connect');
   }
 
-  /** Uses CONNECT also for an `http://` URL, because proxies drop the upgrade from a request that they forward. */
+  /**
+   * Uses CONNECT also for an `http://` URL, because proxies drop the upgrade from a request that they
+   * forward.
+   */
   async #openTunnel(socket: net.Socket, proxy: URL, address?: string): Promise<void> {
     const { url } = this.#route;
     const { host, port } = endpointOf(url);

@@ -1,4 +1,7 @@
-/** Decides which attempts one connection to a remote port gets, and when they end. It opens no socket, so the simulator runs it too. */
+/**
+ * Decides which attempts one connection to a remote port gets, and when they end. It opens no socket, so the
+ * simulator runs it too.
+ */
 
 import type { ByteStream } from '../rpc/byte-stream.ts';
 import type { Clock } from '../runtime/host.ts';
@@ -12,10 +15,15 @@ const timeoutMs = 30_000;
 const proxyPatienceMs = 3_000;
 
 export interface DialAttempt {
-  /** Resolves when `stream` is set, or rejects with a `RemoteDialError`. Call `cancel` unless the stream is used. */
+  /**
+   * Resolves when `stream` is set, or rejects with a `RemoteDialError`. Call `cancel` unless the stream is
+   * used.
+   */
   readonly connected: Promise<DialAttempt>;
   readonly stream: ByteStream | undefined;
-  /** Whether the proxy has not reached the server yet, or has answered that it cannot. False once cancelled. */
+  /**
+   * Whether the proxy has not reached the server yet, or has answered that it cannot. False once cancelled.
+   */
   readonly isHeldByProxy: boolean;
   /** Rejects when `cancel` is called. */
   readonly cancelled: Promise<never>;
@@ -57,8 +65,9 @@ export async function dial(ports: DialPorts, url: string, signal?: AbortSignal):
 }
 
 /**
- * A proxy resolves the name itself, and Squid remembers a failed lookup or an old address for a minute. So if the proxy
- * fails or is slow, this also asks it for the address that this host finds. Rejects with the error for the name.
+ * A proxy resolves the name itself, and Squid remembers a failed lookup or an old address for a minute. So if
+ * the proxy fails or is slow, this also asks it for the address that this host finds. Rejects with the error
+ * for the name.
  */
 async function throughProxy(
   { clock, names, start }: DialPorts,

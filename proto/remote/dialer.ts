@@ -31,8 +31,8 @@ export class RemoteDialer {
   }
 
   /**
-   * Opens a connection for the exchange of `proto/enrollment/exchange.ts`, and rejects like `dial`. Without `ca` the
-   * server is not verified, so send it no secret. `signal` has no effect on the open stream.
+   * Opens a connection for the exchange of `proto/enrollment/exchange.ts`, and rejects like `dial`. Without
+   * `ca` the server is not verified, so send it no secret. `signal` has no effect on the open stream.
    */
   dialEnrollment(
     url: string,

@@ -33,7 +33,10 @@ const checkTheUrl = `check ${urlLeadsToPort}`;
 const passUpgrades =
   'let the proxy pass WebSockets: nginx needs `proxy_http_version 1.1` and `proxy_set_header` for Upgrade and Connection, and a Squid that inspects TLS needs `http_upgrade_request_protocols websocket allow all`';
 const timeoutCodes = ['ABORT_ERR', 'ETIMEDOUT'];
-/** The packets that open a TCP connection are small. Those of a TLS handshake are the first that have the full size. */
+/**
+ * The packets that open a TCP connection are small. Those of a TLS handshake are the first that have the full
+ * size.
+ */
 const checkMtu =
   'if so, the link may lose large packets because its MTU is too small (as with a VPN or PPPoE): try a lower MTU on this host (`ip link set dev INTERFACE mtu 1280`), or turn on MSS clamping on the router';
 const proxyPassword =
@@ -72,7 +75,10 @@ export function failureOfError(step: DialStep, error: unknown, { url, proxy }: R
   return failure(server, timeoutCodes.includes(code) ? `${checkServers}; ${checkMtu}` : checkServers);
 }
 
-/** Describes a refused CONNECT. The proxy has refused, whatever the status: tinyproxy answers a wrong password with 401. */
+/**
+ * Describes a refused CONNECT. The proxy has refused, whatever the status: tinyproxy answers a wrong password
+ * with 401.
+ */
 export function failureOfConnect(answer: HttpAnswer, url: URL, proxy: URL): DialFailure {
   const { statusCode = 0 } = answer;
   const port =

@@ -1,4 +1,7 @@
-/** HTTP and HTTPS on the remote port, up to the request for a WebSocket. No answer names the program or the server. */
+/**
+ * HTTP and HTTPS on the remote port, up to the request for a WebSocket. No answer names the program or the
+ * server.
+ */
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import tls from 'node:tls';
@@ -22,8 +25,9 @@ const refusals: Readonly<Record<Refusal, readonly [status: number, text: string]
 };
 
 /**
- * Returns the function that takes each accepted socket. A connection serves one request. Port scans and the health
- * checks of proxies are normal here, so a connection that ends without asking for a WebSocket is not reported.
+ * Returns the function that takes each accepted socket. A connection serves one request. Port scans and the
+ * health checks of proxies are normal here, so a connection that ends without asking for a WebSocket is not
+ * reported.
  */
 export function acceptHttp(
   certificate: tls.SecureContextOptions,

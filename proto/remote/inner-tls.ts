@@ -1,7 +1,7 @@
 /**
- * The mutual TLS inside the WebSocket. Both ends verify the other's certificate here and not in OpenSSL, because they
- * accept some wrong dates: OpenSSL reports only the last of several errors, so "expired" can hide a wrong signature.
- * OpenSSL still verifies that the other side has the private key of its certificate.
+ * The mutual TLS inside the WebSocket. Both ends verify the other's certificate here and not in OpenSSL,
+ * because they accept some wrong dates: OpenSSL reports only the last of several errors, so "expired" can
+ * hide a wrong signature. OpenSSL still verifies that the other side has the private key of its certificate.
  *
  * Do not use `getPeerX509Certificate` here. Before Node.js 24, that method can leak memory.
  */
@@ -15,8 +15,8 @@ import type { BudgetedConnection } from '../runtime/listeners/connection-budget.
 import type { WebSocketStream } from './websocket-stream.ts';
 
 /**
- * The only name in the certificate of a remote port. TLS shows the certificate before the caller has authenticated, so
- * it names neither the server nor the datacenter. No certificate of a host has this name.
+ * The only name in the certificate of a remote port. TLS shows the certificate before the caller has
+ * authenticated, so it names neither the server nor the datacenter. No certificate of a host has this name.
  */
 export const remotePortName = 'remote-port.invalid';
 
@@ -38,7 +38,10 @@ class RemoteStream extends SocketStream {
   }
 }
 
-/** Whether the other side has shown the certificate of a remote port that this CA has signed, whatever its dates. */
+/**
+ * Whether the other side has shown the certificate of a remote port that this CA has signed, whatever its
+ * dates.
+ */
 function isPortOf(socket: tls.TLSSocket, ca: string): boolean {
   const raw = socket.getPeerCertificate()?.raw;
   const certificate = raw === undefined ? undefined : new X509Certificate(raw);
@@ -55,8 +58,9 @@ export interface Credentials {
 }
 
 /**
- * Performs the caller's handshake. Resolves with null if the other side is no remote port of the CA. The dates of its
- * certificate do not count, because a host may boot with a wrong clock, and every server has the key of the CA anyway.
+ * Performs the caller's handshake. Resolves with null if the other side is no remote port of the CA. The
+ * dates of its certificate do not count, because a host may boot with a wrong clock, and every server has the
+ * key of the CA anyway.
  */
 export async function connectTls(
   socket: WebSocketStream,
@@ -65,7 +69,8 @@ export async function connectTls(
 ): Promise<ByteStream | null> {
   const secured = tls.connect({
     socket,
-    // With the CA here, OpenSSL would send it along, and the server would parse and keep a copy for each connection.
+    // With the CA here, OpenSSL would send it along, and the server would parse and keep a copy for each
+    // connection.
     ca: [],
     cert,
     key,
@@ -79,12 +84,17 @@ export async function connectTls(
 }
 
 export interface Acceptor {
-  /** The port's certificate. The context has no CA, so that TLS does not tell the caller which CA it expects. */
+  /**
+   * The port's certificate. The context has no CA, so that TLS does not tell the caller which CA it expects.
+   */
   readonly secureContext: tls.SecureContext;
   readonly caKey: KeyObject;
 }
 
-/** Performs the port's handshake, and accepts any certificate or none. `PeerCertificate` says what the caller has shown. */
+/**
+ * Performs the port's handshake, and accepts any certificate or none. `PeerCertificate` says what the caller
+ * has shown.
+ */
 export async function acceptTls(
   socket: WebSocketStream,
   remote: Endpoint,
@@ -142,8 +152,8 @@ function destroyThis(this: tls.TLSSocket, error: Error): void {
 }
 
 /**
- * Creates the context for one of the port's two layers of TLS. No agent resumes a session, and a session ticket would make OpenSSL
- * encode and parse the agent's certificate again.
+ * Creates the context for one of the port's two layers of TLS. No agent resumes a session, and a session
+ * ticket would make OpenSSL encode and parse the agent's certificate again.
  */
 export function portContext(options: tls.SecureContextOptions): tls.SecureContext {
   return tls.createSecureContext({ ...options, secureOptions: constants.SSL_OP_NO_TICKET });

@@ -1,9 +1,13 @@
 /**
- * Limits the time that a server spends on the data of remote agents in one turn of the event loop. Node.js reads all sockets that have
- * data before it runs any timer. When thousands of agents send at once, that takes seconds, in which Raft would send no heartbeat.
+ * Limits the time that a server spends on the data of remote agents in one turn of the event loop. Node.js
+ * reads all sockets that have data before it runs any timer. When thousands of agents send at once, that
+ * takes seconds, in which Raft would send no heartbeat.
  */
 
-/** Time per turn. It equals the time for applying Raft entries, so that a server under load both takes new changes and finishes old ones. */
+/**
+ * Time per turn. It equals the time for applying Raft entries, so that a server under load both takes new
+ * changes and finishes old ones.
+ */
 const turnMsMax = 20;
 
 export class InputPacer {
@@ -11,7 +15,10 @@ export class InputPacer {
   #usedMs = 0;
   #isScheduled = false;
 
-  /** Runs `work` now if this turn has time left, and otherwise in a later turn, after all earlier work. Work that is waiting runs only once. */
+  /**
+   * Runs `work` now if this turn has time left, and otherwise in a later turn, after all earlier work. Work
+   * that is waiting runs only once.
+   */
   run(work: () => void): void {
     if (this.#waiting.size === 0 && this.#usedMs < turnMsMax) this.#timed(work);
     else this.#waiting.add(work);

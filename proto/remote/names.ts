@@ -1,4 +1,7 @@
-/** Resolves the names of servers and proxies for each connection, and falls back to the addresses that last worked. */
+/**
+ * Resolves the names of servers and proxies for each connection, and falls back to the addresses that last
+ * worked.
+ */
 import type { LookupAddress } from 'node:dns';
 import { lookup } from 'node:dns/promises';
 import { LRUCache } from 'lru-cache';
@@ -10,7 +13,10 @@ import { sharePending } from '../runtime/tasks/share-pending.ts';
 export type Addresses = readonly LookupAddress[];
 export type Lookup = (name: string) => Promise<Addresses>;
 
-/** How long to wait for DNS if an earlier address is known. The system waits 5 s for each name server that is down. */
+/**
+ * How long to wait for DNS if an earlier address is known. The system waits 5 s for each name server that is
+ * down.
+ */
 const patienceMs = 2_000;
 
 export class Names {
@@ -25,8 +31,8 @@ export class Names {
   }
 
   /**
-   * Returns the addresses of a name, or rejects with the error of the lookup. Each call begins with another address,
-   * so that a server that accepts connections but hangs does not get all attempts.
+   * Returns the addresses of a name, or rejects with the error of the lookup. Each call begins with another
+   * address, so that a server that accepts connections but hangs does not get all attempts.
    */
   async resolve(name: string): Promise<Addresses> {
     const known = this.#lastGood.get(name);

@@ -1,6 +1,6 @@
 /**
- * The interface between RPC and the connections of remote agents. Production carries mutual TLS inside a WebSocket
- * (`dialer.ts`, `port.ts`); the simulator uses memory.
+ * The interface between RPC and the connections of remote agents. Production carries mutual TLS inside a
+ * WebSocket (`dialer.ts`, `port.ts`); the simulator uses memory.
  */
 import { ExpectedError } from '../errors.ts';
 import type { ByteStream, OnRejected, StreamServer } from '../rpc/byte-stream.ts';
@@ -9,12 +9,17 @@ import type { Endpoint } from '../runtime/host.ts';
 export interface ServerStatus {
   /** Whether this server knows a leader. The health check for reverse proxies fails while it does not. */
   hasLeader(): boolean;
-  /** Whether this server is still reading its snapshot and replaying its log. The port closes all new connections in that time. */
+  /**
+   * Whether this server is still reading its snapshot and replaying its log. The port closes all new
+   * connections in that time.
+   */
   isLoading(): boolean;
 }
 
 export interface RemotePortEvents extends ServerStatus {
-  /** Called with each RPC connection whose certificate our CA has signed. The certificate may have expired. */
+  /**
+   * Called with each RPC connection whose certificate our CA has signed. The certificate may have expired.
+   */
   onStream(stream: ByteStream): void;
   /** Called with each connection of a host that wants to enroll. Such a host needs no signed certificate. */
   onEnrollment(stream: ByteStream): void;
@@ -24,8 +29,9 @@ export interface RemotePortEvents extends ServerStatus {
 /** All streams of this network have `isRemote`. */
 export interface RemoteNetwork {
   /**
-   * Connects to the remote port at an `http://` or `https://` URL, through `remote.proxy` if that is set. Rejects with
-   * a `RemoteDialError`, also when `signal` cancels the attempt: the error then names the step that had no answer.
+   * Connects to the remote port at an `http://` or `https://` URL, through `remote.proxy` if that is set.
+   * Rejects with a `RemoteDialError`, also when `signal` cancels the attempt: the error then names the step
+   * that had no answer.
    */
   dial(url: string, signal?: AbortSignal): Promise<ByteStream>;
   /** Opens the remote port, or rejects with a Node.js error (`EADDRINUSE` …). */
@@ -54,7 +60,10 @@ export interface DialFailure {
   readonly detail: string;
   /** What to change. */
   readonly advice: string;
-  /** Whether a reverse proxy has chosen a server that is down, so that the next attempt may reach another. Default: false. */
+  /**
+   * Whether a reverse proxy has chosen a server that is down, so that the next attempt may reach another.
+   * Default: false.
+   */
   readonly isRetryableAtOnce?: boolean;
 }
 

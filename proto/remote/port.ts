@@ -1,11 +1,12 @@
 /**
- * The remote port of a server. It is meant to be open to the internet, so it tells a stranger nothing (`upgrade.ts`).
+ * The remote port of a server. It is meant to be open to the internet, so it tells a stranger nothing
+ * (`upgrade.ts`).
  *
  *     TCP ─▶ TLS, if the first byte says so ─▶ HTTP request ─▶ WebSocket ─▶ mutual TLS ─▶ RPC or enrollment
  *     └───────────── budget of the port ─────────────────┘    └─── budget for callers that know the CA ───┘
  *
- * A budget tells callers apart by their address, and behind a reverse proxy all have the same. With a budget of their
- * own, the agents do not compete with a flood that comes through the same proxy.
+ * A budget tells callers apart by their address, and behind a reverse proxy all have the same. With a budget
+ * of their own, the agents do not compete with a flood that comes through the same proxy.
  */
 import { X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
@@ -37,9 +38,9 @@ export interface PortCertificates {
 }
 
 /**
- * Limits for callers that know the CA but have not authenticated yet. After a reload of a reverse proxy, all its agents
- * come at once from one address, and wait here for their turn. A turn may take many seconds on a slow link or a busy
- * server, and closing it then would only waste the work that was done.
+ * Limits for callers that know the CA but have not authenticated yet. After a reload of a reverse proxy, all
+ * its agents come at once from one address, and wait here for their turn. A turn may take many seconds on a
+ * slow link or a busy server, and closing it then would only waste the work that was done.
  */
 const limits = {
   connectionsMax: Math.min(4_096, connectionLimit.max('remote') / 3),
@@ -58,9 +59,11 @@ export async function listenRemote(
   const accept = acceptHttp(certificates.outer, events, (request, head, budgeted) =>
     port.upgrade(request, head, budgeted),
   );
-  // A full port closes a connection before any handshake, so that the agent or its reverse proxy tries another server.
+  // A full port closes a connection before any handshake, so that the agent or its reverse proxy tries
+  // another server.
   const admit: OnSocket = (socket, budgeted) => {
-    // A server that is still loading can answer no agent, and their handshakes would take the time that it needs to load.
+    // A server that is still loading can answer no agent, and their handshakes would take the time that it
+    // needs to load.
     if (events.isLoading()) socket.destroy();
     else if (limit.admit('remote', socket)) accept(socket, budgeted);
     else budgeted.evict(`the port has reached its limit of ${limit.max('remote')} connections`);
@@ -135,7 +138,8 @@ class RemotePort {
     const stream = await acceptTls(streamOf(webSocket, this.#pacer), remote, budgeted, this.#acceptor).catch(
       (error) => {
         socket.destroy();
-        // A connection that just ends is nobody's fault: a proxy has reloaded, or the agent has kept another connection.
+        // A connection that just ends is nobody's fault: a proxy has reloaded, or the agent has kept another
+        // connection.
         if (error?.code !== 'ECONNRESET') reject(`TLS: ${messageOf(error).trim()}`);
       },
     );

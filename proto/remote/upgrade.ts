@@ -1,10 +1,10 @@
 /**
  * What both ends say in HTTP, before the WebSocket carries TLS.
  *
- * The caller asks for the subprotocol `rpc.HASH` or `enroll.HASH`, where HASH is derived from the cluster's CA. Only
- * somebody who has had a join token can compute it. The port refuses all other callers at once, so a stranger sees no
- * certificate of the cluster, and holds no connection of a reverse proxy. The hash grants nothing else, and a proxy may
- * read it: the TLS inside the WebSocket authenticates both ends.
+ * The caller asks for the subprotocol `rpc.HASH` or `enroll.HASH`, where HASH is derived from the cluster's
+ * CA. Only somebody who has had a join token can compute it. The port refuses all other callers at once, so a
+ * stranger sees no certificate of the cluster, and holds no connection of a reverse proxy. The hash grants
+ * nothing else, and a proxy may read it: the TLS inside the WebSocket authenticates both ends.
  */
 import { createHash } from 'node:crypto';
 
@@ -16,8 +16,8 @@ export function subprotocolOf(purpose: Purpose, caFingerprint: string): string {
 }
 
 /**
- * The header by which a caller tells a refusal of the remote port from that of a proxy. Its value is a `Refusal`. Like
- * everything that a stranger can see, it does not name the program.
+ * The header by which a caller tells a refusal of the remote port from that of a proxy. Its value is a
+ * `Refusal`. Like everything that a stranger can see, it does not name the program.
  */
 export const refusalHeader = 'x-upgrade-refused';
 

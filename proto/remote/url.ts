@@ -1,4 +1,7 @@
-/** The URLs of remote ports and of HTTP proxies. The texts here never repeat a URL, because it may hold a password. */
+/**
+ * The URLs of remote ports and of HTTP proxies. The texts here never repeat a URL, because it may hold a
+ * password.
+ */
 import type { Endpoint } from '../runtime/host.ts';
 
 /** Says why `text` is not the URL of a remote port, or returns null if it is one. */

@@ -9,10 +9,16 @@ export type WebSocketStream = Duplex & { readonly waitedMs: number };
 /** Size of the largest message. A receiver holds a whole message in memory before TLS sees its first byte. */
 const messageBytesMax = 32 * 1024;
 
-/** TLS gets a message in pieces that fit into its first buffer of 1 KiB. Otherwise Node.js adds a buffer of 16 KiB, and never frees it. */
+/**
+ * TLS gets a message in pieces that fit into its first buffer of 1 KiB. Otherwise Node.js adds a buffer of
+ * 16 KiB, and never frees it.
+ */
 const pieceBytes = 1_000;
 
-/** The options of `ws` for both ends. The limits on parts bound the memory of a message that arrives byte by byte. */
+/**
+ * The options of `ws` for both ends. The limits on parts bound the memory of a message that arrives byte by
+ * byte.
+ */
 export const webSocketOptions = {
   maxPayload: messageBytesMax,
   maxFragments: 256,
@@ -21,8 +27,9 @@ export const webSocketOptions = {
 };
 
 /**
- * Unlike `createWebSocketStream` of `ws`, this stream splits a large write into messages, and does not wait for the
- * closing handshake when it is destroyed, because the other side may be gone. With `pacer`, received data may have to wait for its turn.
+ * Unlike `createWebSocketStream` of `ws`, this stream splits a large write into messages, and does not wait
+ * for the closing handshake when it is destroyed, because the other side may be gone. With `pacer`, received
+ * data may have to wait for its turn.
  */
 export function streamOf(webSocket: WebSocket, pacer?: InputPacer): WebSocketStream {
   const stream = new Duplex({

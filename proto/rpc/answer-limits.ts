@@ -1,19 +1,24 @@
 /**
- * Limits the large answers that wait or are being sent. An answer lasts as long as its reader takes, so each reader has its own share
- * of every limit. Otherwise a host that reads slowly would make the reads of other hosts fail.
+ * Limits the large answers that wait or are being sent. An answer lasts as long as its reader takes, so each
+ * reader has its own share of every limit. Otherwise a host that reads slowly would make the reads of other
+ * hosts fail.
  */
 import { ExpectedError } from '../errors.ts';
 import type { Clock } from '../runtime/host.ts';
 import { Admission } from '../runtime/slices/admission.ts';
 
 /**
- * Limits how many large answers one reader receives at a time. Each answer counts 1 per 8 MiB, up to 3, toward this limit, because the
- * reader keeps whole answers in memory. For example, two very large answers (3 + 3) leave room for two answers of up to 8 MiB.
+ * Limits how many large answers one reader receives at a time. Each answer counts 1 per 8 MiB, up to 3,
+ * toward this limit, because the reader keeps whole answers in memory. For example, two very large answers
+ * (3 + 3) leave room for two answers of up to 8 MiB.
  */
 const transfersPerReaderMax = 8;
 const weightMax = 3;
 const bytesPerWeight = 8 * 1024 * 1024;
-/** Limits the memory of a follower that relays answers to many hosts. It buffers `answerWindowBytes` of each answer. */
+/**
+ * Limits the memory of a follower that relays answers to many hosts. It buffers `answerWindowBytes` of each
+ * answer.
+ */
 const transfersPerConnectionMax = 64;
 /** Maximum number of large answers that are waiting or being sent. Each of them keeps its rows in memory. */
 const answersPerThreadMax = 1_024;
@@ -21,10 +26,16 @@ const answersPerThreadMax = 1_024;
 const readerShare = 1 / 4;
 export const answersPerReaderMax = readerShare * answersPerThreadMax;
 
-/** Runs `send` once it is the turn of an answer with this size. Rejects with TOO_MANY_READS if that takes too long. */
+/**
+ * Runs `send` once it is the turn of an answer with this size. Rejects with TOO_MANY_READS if that takes too
+ * long.
+ */
 type Transfer = (bytes: number, send: () => Promise<void>) => Promise<void>;
 
-/** The number of answers by client host, over all its connections. A connection of another kind is a reader by itself. */
+/**
+ * The number of answers by client host, over all its connections. A connection of another kind is a reader by
+ * itself.
+ */
 const answersByReader = new Map<string | AnswerLimits, number>();
 let answersOfThread = 0;
 
@@ -39,7 +50,10 @@ export class AnswerLimits {
     this.#ofConnection = new Admission(clock, transfersPerConnectionMax, answersPerThreadMax);
   }
 
-  /** Counts one answer while `answer` runs. `host` is the client host that reads it, or ''. Rejects with TOO_MANY_READS. */
+  /**
+   * Counts one answer while `answer` runs. `host` is the client host that reads it, or ''. Rejects with
+   * TOO_MANY_READS.
+   */
   async run(host: string, answer: (transfer: Transfer) => Promise<void>): Promise<void> {
     const reader = host || this;
     const own = answersByReader.get(reader) ?? 0;

@@ -1,6 +1,6 @@
 /**
- * RPC client: connects to an address and performs the handshake. `RpcHost` contains everything that it needs from outside
- * (network, clock, randomness).
+ * RPC client: connects to an address and performs the handshake. `RpcHost` contains everything that it needs
+ * from outside (network, clock, randomness).
  */
 import { ExpectedError } from '../errors.ts';
 import type { Endpoint } from '../runtime/host.ts';
@@ -23,15 +23,15 @@ export interface RpcHost extends HandshakeHost, ConnectionHost {
 }
 
 /**
- * The options of `makeRpcHost`. By default there are no handlers and no gossip keys. Without gossip keys, the handshake
- * does not require the other side to prove that it knows one.
+ * The options of `makeRpcHost`. By default there are no handlers and no gossip keys. Without gossip keys, the
+ * handshake does not require the other side to prove that it knows one.
  */
 export type RpcHostOptions = Omit<RpcHost, 'keys' | 'handlers' | 'defer' | 'instance' | 'seenNonces'> &
   Partial<Pick<RpcHost, 'keys' | 'handlers' | 'defer'>>;
 
 /**
- * Creates the `RpcHost` for this process. Its random instance ID lets peers tell this process from the one before a
- * restart.
+ * Creates the `RpcHost` for this process. Its random instance ID lets peers tell this process from the one
+ * before a restart.
  */
 export function makeRpcHost(options: RpcHostOptions): RpcHost {
   return {
@@ -44,7 +44,10 @@ export function makeRpcHost(options: RpcHostOptions): RpcHost {
   };
 }
 
-/** Rejects with CONNECTION_LOST, or with the reason why one side rejected the other (FOREIGN_CLUSTER, PROTOCOL …). */
+/**
+ * Rejects with CONNECTION_LOST, or with the reason why one side rejected the other (FOREIGN_CLUSTER, PROTOCOL
+ * …).
+ */
 export async function connectRpc(
   to: Endpoint,
   host: RpcHost,

@@ -8,10 +8,11 @@
  *     credit       ─▶                more items may be sent
  *     cancel       ─▶                the caller does not need the rest
  *
- * A large item is sent as `piece` frames. A large answer is `large`, pieces while there is credit, then end or failure.
+ * A large item is sent as `piece` frames. A large answer is `large`, pieces while there is credit, then end
+ * or failure.
  *
- * Both sides can also send `ping`, which the other side answers with `pong`, `cluster` with a new cluster id, and `closing`, after which
- * the connection accepts no new calls.
+ * Both sides can also send `ping`, which the other side answers with `pong`, `cluster` with a new cluster id,
+ * and `closing`, after which the connection accepts no new calls.
  *
  * `dispatcher.ts` handles the calls of the other side.
  */
@@ -63,11 +64,14 @@ import { WriteBuffer } from './write-buffer.ts';
 export interface ConnectionHost
   extends DispatcherHost,
     Pick<HandshakeHost, 'checkCertificate' | 'identity' | 'seenNonces'> {
-  /** Runs a function after the current event was handled: `process.nextTick`, or `queueMicrotask` in virtual time. */
+  /**
+   * Runs a function after the current event was handled: `process.nextTick`, or `queueMicrotask` in virtual
+   * time.
+   */
   readonly defer: (run: () => void) => void;
   /**
-   * Returns the secret of the ACL token for calls that do not specify one. Servers need no token, because they trust
-   * each other.
+   * Returns the secret of the ACL token for calls that do not specify one. Servers need no token, because
+   * they trust each other.
    */
   readonly ownToken?: () => string | undefined;
 }
@@ -126,7 +130,8 @@ export class RpcConnection implements Rpc {
     this.#dispatcher = new Dispatcher(host, this.#writeBuffer, () =>
       stream.waitedMs ? { ...this.#peer, waitedMs: stream.waitedMs } : this.#peer,
     );
-    // A remote agent sends its own, rarer pings (`remote.ping`). Its connection is only closed here when these stay away.
+    // A remote agent sends its own, rarer pings (`remote.ping`). Its connection is only closed here when
+    // these stay away.
     this.#keepalive = new Keepalive(
       host.clock,
       stream.isRemote ? () => {} : () => this.#send('ping', 0),
@@ -192,10 +197,10 @@ export class RpcConnection implements Rpc {
   }
 
   /**
-   * Asks the connected process whether it received this nonce in a handshake that is still in progress. The answer
-   * tells whether this connection and that handshake lead to the same process: a cloned virtual machine has the same
-   * IDs in memory as the original, but has not seen the nonces that were sent to the original. Rejects with the same
-   * errors as `call`.
+   * Asks the connected process whether it received this nonce in a handshake that is still in progress. The
+   * answer tells whether this connection and that handshake lead to the same process: a cloned virtual
+   * machine has the same IDs in memory as the original, but has not seen the nonces that were sent to the
+   * original. Rejects with the same errors as `call`.
    */
   async hasSeen(nonce: string, signal: AbortSignal): Promise<boolean> {
     if (!this.usable) throw this.#closedError();
@@ -247,8 +252,8 @@ export class RpcConnection implements Rpc {
   }
 
   /**
-   * Closes the connection once pending calls have ended, or after `drainMs` at the latest. Streams that the other side
-   * is reading end immediately with STOPPING, so that their readers switch to another server.
+   * Closes the connection once pending calls have ended, or after `drainMs` at the latest. Streams that the
+   * other side is reading end immediately with STOPPING, so that their readers switch to another server.
    */
   async close(drainMs = 0): Promise<void> {
     if (this.#open && this.#closing !== 'local') {
@@ -263,7 +268,8 @@ export class RpcConnection implements Rpc {
   }
 
   /**
-   * Closes the connection immediately. Used when this process has too many connections, or they use too much memory.
+   * Closes the connection immediately. Used when this process has too many connections, or they use too much
+   * memory.
    */
   drop(reason: string): void {
     this.#fail(new HandshakeError('too_many_connections', 'BUSY', reason));
@@ -271,7 +277,8 @@ export class RpcConnection implements Rpc {
 
   #request(method: string, params: unknown, credit: number, given?: string, relayHost?: string): Uint8Array {
     const token = given ?? this.#host.ownToken?.();
-    // Enforce the server's frame limit here, because the server would close the whole connection on a larger frame.
+    // Enforce the server's frame limit here, because the server would close the whole connection on a larger
+    // frame.
     const isClient = this.dialed && this.#host.identity().kind !== 'server';
     const limit = isClient ? { bytesMax: agentFrameBytesMax - headerBytes } : undefined;
     if (relayHost !== undefined) return encode([method, params, credit, token ?? null, relayHost], limit);
@@ -298,8 +305,8 @@ export class RpcConnection implements Rpc {
     this.#keepalive.received();
     this.#receivedMs = this.#host.clock.nowMs() - (this.#stream.waitedMs ?? 0);
     try {
-      // Check the other side's certificate again: since the handshake, a reload may have turned on the verification of
-      // servers, or the node may have been removed.
+      // Check the other side's certificate again: since the handshake, a reload may have turned on the
+      // verification of servers, or the node may have been removed.
       checkRole(this.#peer, this.#stream, this.#host);
       for (let frame = this.#nextFrame(); frame !== undefined; frame = this.#nextFrame())
         this.#dispatch(frame);
@@ -333,8 +340,8 @@ export class RpcConnection implements Rpc {
         this.#receiveLargeAnswer(id);
         return;
       case 'piece':
-        // Reject empty `piece` frames. Flow control counts only their bytes, so the other side could send an unlimited
-        // number of them.
+        // Reject empty `piece` frames. Flow control counts only their bytes, so the other side could send an
+        // unlimited number of them.
         if (body.length === 0) throw invalidInput('empty piece frame');
         this.#streams.get(id)?.push(new EncodedPiece(body), body.length);
         return;
@@ -405,9 +412,9 @@ export class RpcConnection implements Rpc {
   }
 
   /**
-   * Maximum size in bytes of a value that arrives in several `piece` frames. There is no limit if the sender is a
-   * server. Values from a client agent are limited, because servers also call client agents, and an agent must not be
-   * able to fill a server's memory.
+   * Maximum size in bytes of a value that arrives in several `piece` frames. There is no limit if the sender
+   * is a server. Values from a client agent are limited, because servers also call client agents, and an
+   * agent must not be able to fill a server's memory.
    */
   get #valueBytesMax(): number {
     return this.#peer.kind === 'server' ? Number.POSITIVE_INFINITY : frameBytesMax;
@@ -427,15 +434,15 @@ export class RpcConnection implements Rpc {
 
   #startClosing(by: 'peer' | 'local'): void {
     const first = this.#closing === 'no';
-    // If both sides start closing at the same time, keep `local`. Only a side in the state `local` ends the byte
-    // stream, so each side would otherwise wait for the other.
+    // If both sides start closing at the same time, keep `local`. Only a side in the state `local` ends the
+    // byte stream, so each side would otherwise wait for the other.
     if (this.#closing !== 'local') this.#closing = by;
     if (first) this.#onUnusable();
   }
 
   /**
-   * Ends the byte stream once no calls or streams are running. Only the side that started closing does this, so that no
-   * answer is lost.
+   * Ends the byte stream once no calls or streams are running. Only the side that started closing does this,
+   * so that no answer is lost.
    */
   #endWhenIdle(): void {
     if (

@@ -1,6 +1,6 @@
 /**
- * Runs the handlers for calls, messages and streams of the other side and sends the results. The number of running
- * handlers is limited; further requests are rejected with BUSY.
+ * Runs the handlers for calls, messages and streams of the other side and sends the results. The number of
+ * running handlers is limited; further requests are rejected with BUSY.
  */
 
 import { beyondLimit, decode, encode, type InputLimit, isWithin } from '../encoding/codec.ts';
@@ -41,7 +41,10 @@ interface RunningStream {
 
 interface ClientHost {
   readonly hostKey: string;
-  /** Counts a request toward the budget of the host, and returns the function that releases it. Throws BUSY beyond the budget. */
+  /**
+   * Counts a request toward the budget of the host, and returns the function that releases it. Throws BUSY
+   * beyond the budget.
+   */
   reserve(kind: 'calls' | 'streams', params: unknown, encodedBytes: number): () => void;
 }
 
@@ -50,7 +53,9 @@ export interface DispatcherHost {
   readonly handlers: Handlers;
   /** Called when a handler throws an error that is not an `ExpectedError`. */
   readonly onBug: (error: unknown, method: string) => void;
-  /** Present if the other side is a client host. All connections with the same `hostKey` share their limits. */
+  /**
+   * Present if the other side is a client host. All connections with the same `hostKey` share their limits.
+   */
   readonly client?: ClientHost | undefined;
 }
 
@@ -59,7 +64,9 @@ export class Dispatcher {
   readonly #writeBuffer: WriteBuffer;
   readonly #peer: () => RpcPeer;
   readonly #streams = new Map<number, RunningStream>();
-  /** The running calls by ID. If a call is cancelled, its handler keeps running, but the answer is not sent. */
+  /**
+   * The running calls by ID. If a call is cancelled, its handler keeps running, but the answer is not sent.
+   */
   readonly #calls = new Map<number, SendWindow>();
   readonly #results: ResultSender;
   /** The size of the requests that are not decoded yet, because their token is being looked up. */
@@ -83,8 +90,8 @@ export class Dispatcher {
   }
 
   /**
-   * Handles a frame from the calling side. Throws a `HandshakeError` if the frame is invalid. `onIdle` is called
-   * whenever a call or stream has ended.
+   * Handles a frame from the calling side. Throws a `HandshakeError` if the frame is invalid. `onIdle` is
+   * called whenever a call or stream has ended.
    */
   receive(frame: Frame, onIdle: () => void): void {
     const { kind, id, body } = frame;
@@ -133,8 +140,8 @@ export class Dispatcher {
   }
 
   /**
-   * Starts a large request if its method and token allow that size, and otherwise refuses it without decoding it. The
-   * connection stays open, because an agent also sends the requests of its API clients.
+   * Starts a large request if its method and token allow that size, and otherwise refuses it without decoding
+   * it. The connection stays open, because an agent also sends the requests of its API clients.
    */
   async #startLarge(frame: Frame, onIdle: () => void): Promise<void> {
     const bytes = frame.body.length;
@@ -165,7 +172,8 @@ export class Dispatcher {
   }
 
   async #answer(id: number, { method, params, token, bytes, relayHost }: Request): Promise<void> {
-    // A follower forwards the calls of many hosts, and one busy host must leave room for the health changes of the others.
+    // A follower forwards the calls of many hosts, and one busy host must leave room for the health changes
+    // of the others.
     const isServer = this.#peer().kind === 'server';
     if (this.#calls.size >= (isServer ? callsWaitingMax : callsServedMax))
       return this.#fail(id, new ExpectedError('BUSY'));
@@ -196,7 +204,8 @@ export class Dispatcher {
   }
 
   async #stream(id: number, { method, params, credit, token, bytes }: Request): Promise<void> {
-    // If the ID is in use, end the earlier stream. Nothing could end it later, not even the end of the connection.
+    // If the ID is in use, end the earlier stream. Nothing could end it later, not even the end of the
+    // connection.
     this.#stopStream(id);
     if (this.#streams.size >= streamsServedMax) return this.#fail(id, new ExpectedError('BUSY'));
     const stream = { window: new SendWindow(credit), abort: new AbortController() };
@@ -266,8 +275,8 @@ interface Request {
   /** See `CallOptions`. */
   readonly relayHost: string | undefined;
   /**
-   * Number of bytes that may be sent on a new stream before its reader must grant more (flow control). 0 for calls and
-   * messages.
+   * Number of bytes that may be sent on a new stream before its reader must grant more (flow control). 0 for
+   * calls and messages.
    */
   readonly credit: number;
   readonly bytes: number;
@@ -280,8 +289,8 @@ function decodeRequest(frame: Frame): Request {
   }
   const [method, params, credit, token, relayHost] = body as [string, ...unknown[]];
   const bytes = frame.body.length;
-  // Free the buffer of a large request now, or such buffers would pile up until the next garbage collection. This is
-  // safe unless the parameters contain byte fields, which are views into the buffer.
+  // Free the buffer of a large request now, or such buffers would pile up until the next garbage collection.
+  // This is safe unless the parameters contain byte fields, which are views into the buffer.
   if (hasOwnBuffer(frame) && !mayHaveBytes(params, 16)) freeBuffer(new Uint8Array(frame.body.buffer));
   return {
     method,
@@ -298,8 +307,8 @@ function hasOwnBuffer({ body }: Frame): boolean {
 }
 
 /**
- * Whether `value` may contain a Uint8Array. To be safe, this also returns true if the value is nested more than `depth`
- * levels.
+ * Whether `value` may contain a Uint8Array. To be safe, this also returns true if the value is nested more
+ * than `depth` levels.
  */
 function mayHaveBytes(value: unknown, depth: number): boolean {
   if (typeof value !== 'object' || value === null) return false;

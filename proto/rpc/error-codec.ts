@@ -3,8 +3,8 @@ import { decode, encode } from '../encoding/codec.ts';
 import { type ErrorCode, ExpectedError, errorCodes, isExpected } from '../errors.ts';
 
 /**
- * Encodes an error for the other side. An error that is not an `ExpectedError` is a local bug, and is sent as INTERNAL
- * without details.
+ * Encodes an error for the other side. An error that is not an `ExpectedError` is a local bug, and is sent as
+ * INTERNAL without details.
  */
 export function encodeError(error: unknown): Uint8Array {
   const expected = isExpected(error) ? error : new ExpectedError('INTERNAL');
@@ -12,8 +12,8 @@ export function encodeError(error: unknown): Uint8Array {
 }
 
 /**
- * Decodes an error from the other side. An unknown code, which a newer version may send, becomes INTERNAL and keeps its
- * message.
+ * Decodes an error from the other side. An unknown code, which a newer version may send, becomes INTERNAL and
+ * keeps its message.
  */
 export function decodeError(body: Uint8Array): ExpectedError {
   const failure = decode(body);

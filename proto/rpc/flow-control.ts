@@ -1,14 +1,15 @@
 /**
- * Flow control of one stream. The reader allows the writer to send a number of bytes (the credit). The writer pauses
- * when the credit is used up, and the reader grants more as it consumes items. A reader that stops consuming therefore
- * holds only about `windowBytes` of memory, and does not block other streams.
+ * Flow control of one stream. The reader allows the writer to send a number of bytes (the credit). The writer
+ * pauses when the credit is used up, and the reader grants more as it consumes items. A reader that stops
+ * consuming therefore holds only about `windowBytes` of memory, and does not block other streams.
  */
 import { HandshakeError } from './handshake/handshake-error.ts';
 
 /** Maximum bytes that a reader buffers; the last item may exceed it. */
 export const windowBytes = 64 * 1024;
 /**
- * Maximum number of bytes that the receiver buffers for an answer that is so large that it is sent in several frames.
+ * Maximum number of bytes that the receiver buffers for an answer that is so large that it is sent in several
+ * frames.
  */
 export const answerWindowBytes = 256 * 1024;
 
@@ -53,7 +54,9 @@ export class SendWindow {
 
 /** Received items that were not read yet. */
 export class ReceiveWindow {
-  /** The number of values in all pieces so far. Counted only if the writer is not a server; see `checkFrame`. */
+  /**
+   * The number of values in all pieces so far. Counted only if the writer is not a server; see `checkFrame`.
+   */
   receivedValues = 0;
   readonly #grant: (bytes: number) => void;
   readonly #items: Array<{ readonly value: unknown; readonly bytes: number }> = [];
@@ -70,7 +73,10 @@ export class ReceiveWindow {
     this.#bytesMax = bytesMax;
   }
 
-  /** Buffers a received item. Throws a `HandshakeError` if the writer has sent more bytes than the reader allowed. */
+  /**
+   * Buffers a received item. Throws a `HandshakeError` if the writer has sent more bytes than the reader
+   * allowed.
+   */
   push(value: unknown, bytes: number): void {
     if (this.#heldBytes > this.#bytesMax) {
       throw new HandshakeError(
@@ -85,8 +91,8 @@ export class ReceiveWindow {
   }
 
   /**
-   * Marks the stream as ended, with an error or with null. Later calls have no effect. `take` still returns the items
-   * that were received before.
+   * Marks the stream as ended, with an error or with null. Later calls have no effect. `take` still returns
+   * the items that were received before.
    */
   end(reason: Error | null): void {
     if (this.#ending === undefined) this.#ending = reason;
@@ -112,8 +118,8 @@ export class ReceiveWindow {
   #account(bytes: number): void {
     this.#heldBytes -= bytes;
     this.#takenBytes += bytes;
-    // Grant new credit only after half of the window has been consumed. A credit frame for every item would double the
-    // traffic.
+    // Grant new credit only after half of the window has been consumed. A credit frame for every item would
+    // double the traffic.
     if (this.#takenBytes * 2 >= this.#bytesMax && this.#ending === undefined) {
       this.#grant(this.#takenBytes);
       this.#takenBytes = 0;

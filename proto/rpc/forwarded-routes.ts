@@ -1,6 +1,7 @@
 /**
- * The HTTP routes that the servers answer. An agent forwards the path parameter and the query to the RPC method whose
- * name is the route. These routes are declared in `proto/` because agents and servers both check their `access`.
+ * The HTTP routes that the servers answer. An agent forwards the path parameter and the query to the RPC
+ * method whose name is the route. These routes are declared in `proto/` because agents and servers both check
+ * their `access`.
  */
 import type { Permission } from '../acl/permission.ts';
 import type * as schemas from '../schema/api/index.ts';

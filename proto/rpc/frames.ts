@@ -12,8 +12,8 @@ import { ExpectedError } from '../errors.ts';
 import { freeBuffer } from '../runtime/listeners/free-buffer.ts';
 
 /**
- * The number that identifies each kind of frame on the wire. New kinds can be added, but existing numbers must never
- * change.
+ * The number that identifies each kind of frame on the wire. New kinds can be added, but existing numbers
+ * must never change.
  */
 export const frameKinds = {
   hello: 1,
@@ -47,16 +47,19 @@ const kindAndIdBytes = 5;
 export const headerBytes = lengthBytes + kindAndIdBytes;
 
 /**
- * Maximum size of a frame in bytes. In practice this limits only calls and messages, because large answers and stream
- * items are split into several frames.
+ * Maximum size of a frame in bytes. In practice this limits only calls and messages, because large answers
+ * and stream items are split into several frames.
  */
 export const frameBytesMax = 64 * 1024 * 1024;
 /**
- * Maximum size of a frame that a client agent sends to a server. A Raft command has at most 8 MiB, so a larger request
- * could not succeed anyway.
+ * Maximum size of a frame that a client agent sends to a server. A Raft command has at most 8 MiB, so a
+ * larger request could not succeed anyway.
  */
 export const agentFrameBytesMax = 9 * 1024 * 1024;
-/** Maximum size of a frame during the handshake. It is small so that unauthenticated callers cannot use much memory. */
+/**
+ * Maximum size of a frame during the handshake. It is small so that unauthenticated callers cannot use much
+ * memory.
+ */
 export const handshakeFrameBytesMax = 4096;
 
 export interface Frame {
@@ -67,15 +70,16 @@ export interface Frame {
 }
 
 /**
- * A frame whose body is larger than this never shares its buffer with a later frame, so the code that handles the frame
- * may free the buffer.
+ * A frame whose body is larger than this never shares its buffer with a later frame, so the code that handles
+ * the frame may free the buffer.
  */
 export const ownBufferBytesMin = 256 * 1024;
 
 const nothing = new Uint8Array(0);
 
 /**
- * Builds a frame. Throws TOO_LARGE if the frame would exceed `frameBytesMax`, because the other side would reject it.
+ * Builds a frame. Throws TOO_LARGE if the frame would exceed `frameBytesMax`, because the other side would
+ * reject it.
  */
 export function encodeFrame(kind: FrameKind, id: number, body: Uint8Array = nothing): Uint8Array {
   if (body.length + headerBytes > frameBytesMax) {
@@ -95,20 +99,21 @@ export function encodeFrame(kind: FrameKind, id: number, body: Uint8Array = noth
 /** Splits a byte stream into frames. After an error the stream cannot be used any more. */
 export class FrameReader {
   /**
-   * Whether to free pushed chunks as soon as they are copied into a frame. Set this only if no other code uses the
-   * chunks.
+   * Whether to free pushed chunks as soon as they are copied into a frame. Set this only if no other code
+   * uses the chunks.
    */
   freesChunks = false;
   bytesMax: number;
   /**
-   * Emptied, but never replaced. Between two frames, V8 may move the array to the old generation. A discarded array there would keep its
-   * chunks alive until the next full collection, and the smallest chunk can be part of a buffer of 64 KiB.
+   * Emptied, but never replaced. Between two frames, V8 may move the array to the old generation. A discarded
+   * array there would keep its chunks alive until the next full collection, and the smallest chunk can be
+   * part of a buffer of 64 KiB.
    */
   readonly #chunks: Uint8Array[] = [];
   #bytes = 0;
   /**
-   * Number of bytes to wait for: the size of the header until the frame's length is known, and then the size of the
-   * whole frame.
+   * Number of bytes to wait for: the size of the header until the frame's length is known, and then the size
+   * of the whole frame.
    */
   #wanted = headerBytes;
 
@@ -127,7 +132,10 @@ export class FrameReader {
     this.#bytes += chunk.length;
   }
 
-  /** The next complete frame, or undefined. Throws PROTOCOL for an invalid frame and TOO_LARGE above the limit. */
+  /**
+   * The next complete frame, or undefined. Throws PROTOCOL for an invalid frame and TOO_LARGE above the
+   * limit.
+   */
   next(): Frame | undefined {
     if (this.#bytes < this.#wanted) return undefined;
     let bytes = this.#joined();
@@ -151,8 +159,8 @@ export class FrameReader {
   }
 
   /**
-   * Joins the received chunks into one buffer. This happens twice per frame: when its header has arrived, and when it
-   * is complete.
+   * Joins the received chunks into one buffer. This happens twice per frame: when its header has arrived, and
+   * when it is complete.
    */
   #joined(): Buffer {
     const first = this.#chunks[0]!;

@@ -1,6 +1,7 @@
 /**
- * Detects a dead connection: pings the other side after a time without contact and gives up after three unanswered pings. It counts pings
- * instead of measuring time, so that a pause of this process does not close healthy connections.
+ * Detects a dead connection: pings the other side after a time without contact and gives up after three
+ * unanswered pings. It counts pings instead of measuring time, so that a pause of this process does not close
+ * healthy connections.
  */
 import type { Clock, Timer } from '../runtime/host.ts';
 

@@ -1,4 +1,7 @@
-/** Reassembles large RPC answers and stream items, which `result-sender.ts` splits into several `piece` frames. */
+/**
+ * Reassembles large RPC answers and stream items, which `result-sender.ts` splits into several `piece`
+ * frames.
+ */
 
 import { decode } from '../encoding/codec.ts';
 import { ExpectedError, isExpected } from '../errors.ts';
@@ -12,8 +15,8 @@ import { CallTimeout } from './pending-calls.ts';
 export const transferMsMax = 120_000;
 
 /**
- * The body of a `piece` frame, which carries one part of a large value. The body is decoded only when it is read, so
- * that the decoding can run in a time slice.
+ * The body of a `piece` frame, which carries one part of a large value. The body is decoded only when it is
+ * read, so that the decoding can run in a time slice.
  */
 export class EncodedPiece {
   readonly bytes: Uint8Array;
@@ -24,8 +27,8 @@ export class EncodedPiece {
 }
 
 /**
- * Reassembles a value from the piece `first` and the following pieces in `window`. Returns undefined if the stream ends
- * before the value is complete. Rejects with TOO_LARGE if the pieces exceed `bytesMax`.
+ * Reassembles a value from the piece `first` and the following pieces in `window`. Returns undefined if the
+ * stream ends before the value is complete. Rejects with TOO_LARGE if the pieces exceed `bytesMax`.
  */
 export async function joinPieces(
   clock: Clock,
@@ -46,8 +49,8 @@ export async function joinPieces(
 }
 
 /**
- * A large RPC answer that is split into several frames, which are still arriving. If an RPC handler returns this
- * object, the frames are forwarded to the handler's caller without being decoded.
+ * A large RPC answer that is split into several frames, which are still arriving. If an RPC handler returns
+ * this object, the frames are forwarded to the handler's caller without being decoded.
  */
 export class LargeAnswer {
   readonly #clock: Clock;
@@ -101,8 +104,8 @@ export function answerTooLarge(bytesMax: number): ExpectedError {
 const interrupted = 'relay interrupted';
 
 /**
- * Whether the error means that a server lost its connection to the leader while it was forwarding the leader's answer.
- * The call can be retried on the same server.
+ * Whether the error means that a server lost its connection to the leader while it was forwarding the
+ * leader's answer. The call can be retried on the same server.
  */
 export function isInterruptedRelay(error: unknown): boolean {
   return isExpected(error) && error.data === interrupted;

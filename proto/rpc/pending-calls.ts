@@ -31,8 +31,9 @@ interface Waiting {
 }
 
 /**
- * Tracks the calls that wait for an answer. All calls share one timer, which is set for the earliest deadline. Most
- * calls are answered long before their deadline, so under load the timer is set only about once in ten seconds.
+ * Tracks the calls that wait for an answer. All calls share one timer, which is set for the earliest
+ * deadline. Most calls are answered long before their deadline, so under load the timer is set only about
+ * once in ten seconds.
  */
 export class PendingCalls {
   readonly #clock: Clock;
@@ -49,14 +50,17 @@ export class PendingCalls {
     return this.#waiting.size;
   }
 
-  /** Call this method whenever data arrives on the connection, so that a `CallTimeout` can say whether the connection was silent. */
+  /**
+   * Call this method whenever data arrives on the connection, so that a `CallTimeout` can say whether the
+   * connection was silent.
+   */
   noteData(): void {
     this.#receivedChunks += 1;
   }
 
   /**
-   * Registers a call and returns a promise for its answer. `onGivenUp` is called if the call times out or its `signal`
-   * aborts.
+   * Registers a call and returns a promise for its answer. `onGivenUp` is called if the call times out or its
+   * `signal` aborts.
    */
   wait(id: number, what: string, options: CallOptions | undefined, onGivenUp: () => void): Promise<unknown> {
     if (this.#waiting.size >= callsWaitingMax) {
@@ -86,8 +90,8 @@ export class PendingCalls {
   }
 
   /**
-   * Removes a call and returns its callbacks. Returns undefined if the call is not pending any more, for example after
-   * a timeout.
+   * Removes a call and returns its callbacks. Returns undefined if the call is not pending any more, for
+   * example after a timeout.
    */
   settle(id: number): Pick<Waiting, 'resolve' | 'reject' | 'options' | 'deadlineMs'> | undefined {
     const call = this.#waiting.get(id);

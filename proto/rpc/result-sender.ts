@@ -23,7 +23,10 @@ import { encodeFrame, type FrameKind } from './frames.ts';
 import { LargeAnswer } from './large-answer.ts';
 import type { WriteBuffer } from './write-buffer.ts';
 
-/** How long to wait for the receiver of a large answer to accept more data (grant credit) before the answer fails. */
+/**
+ * How long to wait for the receiver of a large answer to accept more data (grant credit) before the answer
+ * fails.
+ */
 export const stalledMsMax = 10_000;
 
 export class ResultSender {
@@ -37,9 +40,9 @@ export class ResultSender {
   }
 
   /**
-   * Sends an answer or a stream item. Returns undefined if the value was sent immediately, and otherwise a promise.
-   * Sending stops when `window` is closed. For an answer, the promise can reject with TOO_MANY_READS or TIMEOUT.
-   * `host` is the client host that reads the answer in the end, if there is one.
+   * Sends an answer or a stream item. Returns undefined if the value was sent immediately, and otherwise a
+   * promise. Sending stops when `window` is closed. For an answer, the promise can reject with TOO_MANY_READS
+   * or TIMEOUT. `host` is the client host that reads the answer in the end, if there is one.
    */
   send(
     kind: 'answer' | 'item',
@@ -76,9 +79,9 @@ export class ResultSender {
   #sendLargeAnswer(id: number, value: Container, window: SendWindow, host: string): Promise<void> {
     this.#limits ??= new AnswerLimits(this.#clock);
     return this.#limits.run(host, async (transfer) => {
-      // Send the `large` frame first, which tells the caller that its answer is coming. The steps below may have to
-      // wait. Without this frame, the call could time out, and a follower that forwarded the call would conclude that
-      // it has lost the leader.
+      // Send the `large` frame first, which tells the caller that its answer is coming. The steps below may
+      // have to wait. Without this frame, the call could time out, and a follower that forwarded the call
+      // would conclude that it has lost the leader.
       this.#write('large', id, undefined, window);
       const { pieces, bytes } = await runSliced(this.#clock, splitValue(value), 'answers');
       await transfer(bytes, async () => {
@@ -92,8 +95,8 @@ export class ResultSender {
   }
 
   /**
-   * Forwards a large answer from another connection. The next frame is read only when the final receiver accepts more
-   * data, so the original sender slows down to the speed of the final receiver.
+   * Forwards a large answer from another connection. The next frame is read only when the final receiver
+   * accepts more data, so the original sender slows down to the speed of the final receiver.
    */
   async #relay(id: number, answer: LargeAnswer, window: SendWindow): Promise<void> {
     try {

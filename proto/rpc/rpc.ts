@@ -1,7 +1,8 @@
 /**
- * RPC on port 8300. One connection carries calls (one response), messages (no response) and streams (many items) in both
- * directions. `proto/schema/rpc/` has the methods, `proto/rpc/` the frames and the handshake. Values are encoded with `proto/encoding/codec.ts`.
- * This file has only types, so that agents do not load the schemas.
+ * RPC on port 8300. One connection carries calls (one response), messages (no response) and streams (many
+ * items) in both directions. `proto/schema/rpc/` has the methods, `proto/rpc/` the frames and the handshake.
+ * Values are encoded with `proto/encoding/codec.ts`. This file has only types, so that agents do not load the
+ * schemas.
  */
 
 import type { z } from 'zod';
@@ -38,17 +39,20 @@ export type RpcStreams = { [M in StreamMethod]: { params: Sent<ParamsOf<M>>; ite
 
 export interface CallOptions {
   /**
-   * Returns a large answer still encoded, as a `LargeAnswer`. Set this only in a handler that forwards the answer to
-   * another connection without reading it. Default: false.
+   * Returns a large answer still encoded, as a `LargeAnswer`. Set this only in a handler that forwards the
+   * answer to another connection without reading it. Default: false.
    */
   readonly relay?: boolean;
-  /** With `relay`: the `hostKey` of the host that reads the answer, for `rpc/answer-limits.ts`. Ignored unless a server sends it. */
+  /**
+   * With `relay`: the `hostKey` of the host that reads the answer, for `rpc/answer-limits.ts`. Ignored unless
+   * a server sends it.
+   */
   readonly relayHost?: string;
   /** How long to wait for the answer to begin, in milliseconds. Default: 10,000. */
   readonly timeoutMs?: number;
   /**
-   * For a call to a peer that is not trusted: a larger answer is rejected with TOO_LARGE, and the whole answer must arrive within
-   * `timeoutMs`. By default, only the limits of the connection apply.
+   * For a call to a peer that is not trusted: a larger answer is rejected with TOO_LARGE, and the whole
+   * answer must arrive within `timeoutMs`. By default, only the limits of the connection apply.
    */
   readonly answerBytesMax?: number;
   readonly signal?: AbortSignal;
@@ -57,13 +61,13 @@ export interface CallOptions {
 }
 
 /**
- * Interface for making RPC calls. It is implemented for a single connection, for the pool of servers, and for the
- * server in this process.
+ * Interface for making RPC calls. It is implemented for a single connection, for the pool of servers, and for
+ * the server in this process.
  */
 export interface Rpc {
   /**
-   * Calls a method and returns its answer. Rejects with an `ExpectedError`, for example TIMEOUT after `timeoutMs`
-   * (default 10,000).
+   * Calls a method and returns its answer. Rejects with an `ExpectedError`, for example TIMEOUT after
+   * `timeoutMs` (default 10,000).
    */
   call<M extends CallMethod>(
     method: M,
@@ -71,7 +75,8 @@ export interface Rpc {
     options?: CallOptions,
   ): Promise<RpcCalls[M]['answer']>;
   /**
-   * Opens a stream and yields its items until the server ends it. Throws an `ExpectedError` if the connection is lost.
+   * Opens a stream and yields its items until the server ends it. Throws an `ExpectedError` if the connection
+   * is lost.
    */
   stream<M extends StreamMethod>(
     method: M,
@@ -82,22 +87,36 @@ export interface Rpc {
   send<M extends MessageMethod>(method: M, params: RpcMessages[M]): void;
 }
 
-/** The identity that the other side of a connection claims. `server/api/rpc/caller.ts` decides how far to trust it. */
+/**
+ * The identity that the other side of a connection claims. `server/api/rpc/caller.ts` decides how far to
+ * trust it.
+ */
 export interface RpcPeer {
   readonly nodeId: string;
   readonly node: string;
   readonly kind: 'agent' | 'server';
   /** The cluster ID of the other side, or '' if it does not know its cluster yet. */
   readonly clusterId: string;
-  /** Earlier IDs of the cluster, which gets a new ID when it is recovered (see `ClusterIdentity`). Only servers send them. */
+  /**
+   * Earlier IDs of the cluster, which gets a new ID when it is recovered (see `ClusterIdentity`). Only
+   * servers send them.
+   */
   readonly formerly?: readonly string[];
   /** True if the caller is the server's own agent, in the same process. */
   readonly inProcess?: boolean;
-  /** True if the caller has connected to the remote port. Its certificate then proves `node`. The other side cannot set this. */
+  /**
+   * True if the caller has connected to the remote port. Its certificate then proves `node`. The other side
+   * cannot set this.
+   */
   readonly isRemote?: boolean;
-  /** The number that the listener has given to the connection of a client host. The other side cannot set it. */
+  /**
+   * The number that the listener has given to the connection of a client host. The other side cannot set it.
+   */
   readonly connectionId?: number;
-  /** For how many milliseconds the current call has waited in this process before it was decoded. The other side cannot set it. */
+  /**
+   * For how many milliseconds the current call has waited in this process before it was decoded. The other
+   * side cannot set it.
+   */
   readonly waitedMs?: number;
   /** The key under which the listener counts the limits of a client host. The other side cannot set it. */
   readonly hostKey?: string;
@@ -108,11 +127,14 @@ export interface RpcPeer {
 /** The server side: one function per method. Streams stop when `signal` aborts. */
 export type RpcHandlers = {
   /**
-   * Returns the limit for a request that is beyond `inputLimits.small`, before its parameters are decoded. May throw or
-   * reject to refuse the request. Default: `inputLimits.usual`.
+   * Returns the limit for a request that is beyond `inputLimits.small`, before its parameters are decoded.
+   * May throw or reject to refuse the request. Default: `inputLimits.usual`.
    */
   limitOf?(method: string, peer: RpcPeer): InputLimit | Promise<InputLimit>;
-  /** Returns the small answer to a frequent call that needs no token and no waiting, or undefined to leave the call to `calls`. */
+  /**
+   * Returns the small answer to a frequent call that needs no token and no waiting, or undefined to leave the
+   * call to `calls`.
+   */
   answerAtOnce?(method: string, params: unknown, peer: RpcPeer): object | undefined;
   calls: {
     [M in CallMethod]: (params: RpcCalls[M]['params'], peer: RpcPeer) => Promise<RpcCalls[M]['answer']>;

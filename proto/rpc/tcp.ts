@@ -57,8 +57,8 @@ export function whenConnected(
 }
 
 /**
- * Limits for connections that have not finished the handshake. They must allow for a restart of the server, after which
- * all its agents reconnect at once.
+ * Limits for connections that have not finished the handshake. They must allow for a restart of the server,
+ * after which all its agents reconnect at once.
  */
 const limits = { connectionsMax: connectionLimit.reserved(1_024), bytesMax: 16 * 1024 * 1024 };
 
@@ -92,8 +92,8 @@ export function listenTcp(at: Endpoint, onSocket: OnSocket, onRejected: OnReject
 }
 
 /**
- * Adapts a connected socket to `ByteStream`. If the socket closes before `receive` is called, `onClose` is still called
- * afterwards.
+ * Adapts a connected socket to `ByteStream`. If the socket closes before `receive` is called, `onClose` is
+ * still called afterwards.
  */
 export class SocketStream implements ByteStream {
   readonly hasOwnChunks = true;

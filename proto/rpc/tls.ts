@@ -1,9 +1,9 @@
 /**
- * RPC over mutual TLS. It is just another `StreamNetwork`, so the rest of the RPC code does not depend on it. The first
- * byte of a connection distinguishes TLS, plain RPC and enrollment. While `verifyIncoming` is off, both TLS and plain
- * RPC are accepted, so that a cluster can move to TLS one agent at a time. Certificates are read for each new
- * connection. A reload leaves existing connections open, except those to servers that the new settings would not accept
- * as servers.
+ * RPC over mutual TLS. It is just another `StreamNetwork`, so the rest of the RPC code does not depend on it.
+ * The first byte of a connection distinguishes TLS, plain RPC and enrollment. While `verifyIncoming` is off,
+ * both TLS and plain RPC are accepted, so that a cluster can move to TLS one agent at a time. Certificates
+ * are read for each new connection. A reload leaves existing connections open, except those to servers that
+ * the new settings would not accept as servers.
  */
 import { X509Certificate } from 'node:crypto';
 import type net from 'node:net';
@@ -30,8 +30,8 @@ export interface TlsMaterial {
   /** Connect with TLS and verify the server's certificate. */
   readonly verifyOutgoing: boolean;
   /**
-   * Require one of `serverNames` in a server's certificate, so that a client agent cannot pose as a server. With
-   * `verifyIncoming`, this also applies to incoming connections that claim to come from a server.
+   * Require one of `serverNames` in a server's certificate, so that a client agent cannot pose as a server.
+   * With `verifyIncoming`, this also applies to incoming connections that claim to come from a server.
    */
   readonly verifyServerHostname: boolean;
   /** The names that mark a certificate as a server's (see `serverNameOf`). There is at least one. */
@@ -42,8 +42,8 @@ export interface TlsMaterial {
 }
 
 /**
- * Returns the name that a server's certificate must contain. For certificates that were made for Consul, pass Consul's
- * domain.
+ * Returns the name that a server's certificate must contain. For certificates that were made for Consul, pass
+ * Consul's domain.
  */
 export function serverNameOf(datacenter: string, domain = 'rollcall'): string {
   return `server.${datacenter}.${domain}`;
@@ -51,13 +51,22 @@ export function serverNameOf(datacenter: string, domain = 'rollcall'): string {
 
 /** The organizational unit in certificates from enrollment, whose common name is the node name. */
 export const enrolledUnit = 'enrolled node';
-/** A certificate from enrollment has one URI with this prefix for each pattern of the services that its host may register. */
+/**
+ * A certificate from enrollment has one URI with this prefix for each pattern of the services that its host
+ * may register.
+ */
 export const serviceUriPrefix = 'rollcall:service/';
 
-/** The certificate of a remote agent has one URI with this prefix, followed by the name of its site if it has one. */
+/**
+ * The certificate of a remote agent has one URI with this prefix, followed by the name of its site if it has
+ * one.
+ */
 export const remoteUriPrefix = 'rollcall:remote/';
 
-/** Reads `PeerCertificate.services` from the subject alternative names, in the form in which Node.js lists them. */
+/**
+ * Reads `PeerCertificate.services` from the subject alternative names, in the form in which Node.js lists
+ * them.
+ */
 export function servicesIn(altNames = ''): Pick<PeerCertificate, 'services'> {
   const services = urisIn(altNames, serviceUriPrefix);
   return services.length === 0 ? {} : { services };
@@ -82,8 +91,9 @@ function urisIn(altNames: string, prefix: string): string[] {
 export type Verification = Pick<PeerCertificate, 'isVerified' | 'validUntilWallMs'>;
 
 /**
- * Returns a function that returns the other side's certificate. The certificate is parsed only on the first call.
- * `verify` decides whether the certificate is trusted. Default: OpenSSL's verification in the handshake decides.
+ * Returns a function that returns the other side's certificate. The certificate is parsed only on the first
+ * call. `verify` decides whether the certificate is trusted. Default: OpenSSL's verification in the handshake
+ * decides.
  */
 export function certificateOf(
   socket: net.Socket,
@@ -107,8 +117,8 @@ export function certificateOf(
         ...servicesIn(subjectaltname),
       };
     } catch {
-      // Node.js throws for public keys of a type that it cannot export. Enrolled hosts never use such keys, so treat
-      // the certificate as missing.
+      // Node.js throws for public keys of a type that it cannot export. Enrolled hosts never use such keys,
+      // so treat the certificate as missing.
       return null;
     }
     return parsed;
@@ -125,8 +135,8 @@ function describe(certificate: X509Certificate): Pick<PeerCertificate, 'publicKe
 }
 
 /**
- * Verifies like `tls.checkServerIdentity` that the certificate is valid for at least one of the names. Returns an error
- * if it is not.
+ * Verifies like `tls.checkServerIdentity` that the certificate is valid for at least one of the names.
+ * Returns an error if it is not.
  */
 function checkServerNames(names: readonly string[], certificate: tls.PeerCertificate): Error | undefined {
   const wrong = names.map((name) => tls.checkServerIdentity(name, certificate));
@@ -156,8 +166,8 @@ export function tlsNetwork(material: () => TlsMaterial | null): StreamNetwork {
     const mayBeServer = () => {
       const rules = material();
       if (isVerified || rules === null || !rules.verifyServerHostname) return true;
-      // Require a server certificate only if TLS is enforced in this direction. While a cluster moves to TLS, other
-      // servers still connect without a certificate.
+      // Require a server certificate only if TLS is enforced in this direction. While a cluster moves to TLS,
+      // other servers still connect without a certificate.
       return !(direction === 'incoming' ? rules.verifyIncoming : rules.verifyOutgoing);
     };
     return new SocketStream(socket, budgeted, mayBeServer, certificateOf(socket, isVerified));
@@ -228,13 +238,13 @@ class TlsListener {
   readonly #onRejected: OnRejected;
   readonly #onEnrollment: OnSocket | undefined;
   /**
-   * The TLS servers for the current settings. They do not listen on a port: `accept` hands them sockets that are
-   * already accepted.
+   * The TLS servers for the current settings. They do not listen on a port: `accept` hands them sockets that
+   * are already accepted.
    */
   #tls: { readonly rules: TlsMaterial; rpc?: tls.Server; enrollment?: tls.Server } | undefined;
   /**
-   * The pending connections, keyed by `connectionKey`, because the events of a TLS server do not provide the original
-   * TCP socket.
+   * The pending connections, keyed by `connectionKey`, because the events of a TLS server do not provide the
+   * original TCP socket.
    */
   readonly #pending = new Map<string, Pending>();
 

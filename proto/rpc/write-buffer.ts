@@ -1,17 +1,18 @@
 /**
- * Buffers the outgoing frames of one connection. Frames that are sent while one event is handled are written together,
- * because system calls are expensive. The buffer has a size limit, in case the other side stops reading.
+ * Buffers the outgoing frames of one connection. Frames that are sent while one event is handled are written
+ * together, because system calls are expensive. The buffer has a size limit, in case the other side stops
+ * reading.
  */
 import type { ByteStream } from './byte-stream.ts';
 
 /**
- * While more than this many bytes are buffered, streams and medium or large answers wait before they send more. Small
- * answers never wait.
+ * While more than this many bytes are buffered, streams and medium or large answers wait before they send
+ * more. Small answers never wait.
  */
 export const highWaterMark = 1024 * 1024;
 /**
- * The connection is closed once more than this many bytes are buffered. This limit is needed because small answers and
- * messages are added even if the buffer is full.
+ * The connection is closed once more than this many bytes are buffered. This limit is needed because small
+ * answers and messages are added even if the buffer is full.
  */
 export const writeBufferBytesMax = 192 * 1024 * 1024;
 const joinBytesMax = 64 * 1024;
@@ -60,7 +61,8 @@ export class WriteBuffer {
     } else {
       for (const part of parts) this.#stream.write(part);
     }
-    // Wake the waiting senders here, because there is no drain event if the kernel accepts everything at once.
+    // Wake the waiting senders here, because there is no drain event if the kernel accepts everything at
+    // once.
     if (this.waitingBytes <= highWaterMark) this.onDrain();
   }
 

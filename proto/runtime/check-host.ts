@@ -1,6 +1,6 @@
 /**
- * The interfaces through which checks reach the host and the network. `checks/host/` implements them, and tests pass
- * fakes.
+ * The interfaces through which checks reach the host and the network. `checks/host/` implements them, and
+ * tests pass fakes.
  */
 
 import type { StarttlsProtocol, TlsSettings } from '../schema/definitions.ts';
@@ -11,13 +11,13 @@ import type { LightAbortSignal } from './tasks/light-abort.ts';
 export class NetworkError extends Error {
   override readonly name = 'NetworkError';
   /**
-   * The Node.js error code, such as `ECONNREFUSED`, `ENOTFOUND` or `CERT_HAS_EXPIRED`. It is `ETIMEDOUT` if the check's
-   * timeout expired.
+   * The Node.js error code, such as `ECONNREFUSED`, `ENOTFOUND` or `CERT_HAS_EXPIRED`. It is `ETIMEDOUT` if
+   * the check's timeout expired.
    */
   readonly code: string;
   /**
-   * Whether this host could not even try to reach the other side, for example because it has no IPv6, no free file
-   * descriptor or no readable CA file. Such an error says nothing about the health of the other side.
+   * Whether this host could not even try to reach the other side, for example because it has no IPv6, no free
+   * file descriptor or no readable CA file. Such an error says nothing about the health of the other side.
    */
   readonly isLocal: boolean;
 
@@ -69,24 +69,25 @@ export interface HttpRequest {
   /** TLS settings for https URLs. By default the certificate must be valid for the host of the URL. */
   readonly tls?: TlsSettings;
   /**
-   * Whether to fill in `certificate` in the response, which is expensive. This does not affect the verification of the
-   * certificate. Default: false.
+   * Whether to fill in `certificate` in the response, which is expensive. This does not affect the
+   * verification of the certificate. Default: false.
    */
   readonly needsCertificate?: boolean;
   /**
-   * URL of the proxy for the request and its redirects, or null for no proxy. Default: the proxy from the environment
-   * variables.
+   * URL of the proxy for the request and its redirects, or null for no proxy. Default: the proxy from the
+   * environment variables.
    */
   readonly proxy?: string | null | undefined;
   /**
-   * Name server that resolves all host names of the request. By default, names are resolved as configured on this host.
+   * Name server that resolves all host names of the request. By default, names are resolved as configured on
+   * this host.
    */
   readonly nameServer?: Endpoint | undefined;
   /** Unix socket to connect to instead of the URL's host. */
   readonly socketPath?: string;
   /**
-   * Receives each part of an endless body as it arrives, and resolves with whether to read on. The response then has an empty
-   * body. Only for HTTP/1 without compression. Default: the body is collected.
+   * Receives each part of an endless body as it arrives, and resolves with whether to read on. The response
+   * then has an empty body. Only for HTTP/1 without compression. Default: the body is collected.
    */
   readonly onBodyPart?: (part: Uint8Array) => Promise<boolean>;
   readonly signal?: LightAbortSignal;
@@ -106,8 +107,8 @@ export interface HttpResponse {
    */
   readonly bodyError?: NetworkError | null;
   /**
-   * The certificate that expires first, among the chains of all servers that the request and its redirects reached.
-   * Null unless one of these connections used TLS and the request set `needsCertificate`.
+   * The certificate that expires first, among the chains of all servers that the request and its redirects
+   * reached. Null unless one of these connections used TLS and the request set `needsCertificate`.
    */
   readonly certificate: CertificateFacts | null;
 }
@@ -131,8 +132,8 @@ export interface DialRequest {
 export interface DatagramSocket {
   send(datagram: Uint8Array): void;
   /**
-   * `isFromTarget` is false for a datagram from another address or port. It may be the response of a device with
-   * several addresses, or have nothing to do with the request.
+   * `isFromTarget` is false for a datagram from another address or port. It may be the response of a device
+   * with several addresses, or have nothing to do with the request.
    */
   onDatagram(listener: (datagram: Uint8Array, isFromTarget: boolean) => void): void;
   /** Aborts when the exchange has ended, for whatever reason. */
@@ -144,8 +145,9 @@ export type DatagramExchange<Result> = (socket: DatagramSocket) => Promise<Resul
 /** Opens connections only to test them. Expected failures reject with a NetworkError. */
 export interface Dialer {
   /**
-   * Connects, does the TLS handshake if `tls` is given, and closes. With `needsCertificate` it connects twice, because a
-   * server can have both an RSA and an ECDSA certificate, and returns the certificate that expires first.
+   * Connects, does the TLS handshake if `tls` is given, and closes. With `needsCertificate` it connects
+   * twice, because a server can have both an RSA and an ECDSA certificate, and returns the certificate that
+   * expires first.
    */
   tcp(
     request: DialRequest & Pick<HttpRequest, 'needsCertificate'>,
@@ -153,8 +155,8 @@ export interface Dialer {
   /** Sends a datagram and waits for a response; false if none arrives. */
   udp(request: Omit<DialRequest, 'tls'>): Promise<boolean>;
   /**
-   * Runs `exchange` on each IP address that the request's host resolves to, until one attempt succeeds. An exchange is
-   * aborted if the port is closed or the timeout expires.
+   * Runs `exchange` on each IP address that the request's host resolves to, until one attempt succeeds. An
+   * exchange is aborted if the port is closed or the timeout expires.
    */
   exchangeDatagrams<Result>(
     request: Omit<DialRequest, 'tls'>,
@@ -189,8 +191,8 @@ export type RecordType = 'A' | 'AAAA' | 'CNAME' | 'MX' | 'NS' | 'PTR' | 'SRV' | 
 /** DNS queries. Expected failures reject with a NetworkError. */
 export interface Resolver {
   /**
-   * Looks up `name` and returns each record as text (`10 mail.example.test` for MX). If `server` is null, the host's
-   * name servers are asked.
+   * Looks up `name` and returns each record as text (`10 mail.example.test` for MX). If `server` is null, the
+   * host's name servers are asked.
    */
   resolve(
     name: string,
@@ -214,19 +216,25 @@ export interface FileFacts {
 
 export interface ProcessFacts {
   readonly pid: number;
-  /** Start time of the process, in clock ticks since boot. Together with the pid, it identifies a process uniquely. */
+  /**
+   * Start time of the process, in clock ticks since boot. Together with the pid, it identifies a process
+   * uniquely.
+   */
   readonly startTicks: number;
   readonly parentPid: number;
   /** Program name, at most 15 bytes. */
   readonly name: string;
-  /** Program and arguments; empty for kernel threads and zombies, and if they could never be read because the process hangs. */
+  /**
+   * Program and arguments; empty for kernel threads and zombies, and if they could never be read because the
+   * process hangs.
+   */
   readonly argv: readonly string[];
 }
 
 export interface RunningProcess extends ProcessFacts {
   /**
-   * Path of the program file, with symbolic links resolved, even if the file was replaced after the start. Null if the
-   * agent may not read the path.
+   * Path of the program file, with symbolic links resolved, even if the file was replaced after the start.
+   * Null if the agent may not read the path.
    */
   readonly executable: string | null;
   /** Working directory of the process, or null if the agent may not read it. */
@@ -243,7 +251,9 @@ export interface HostMount {
   readonly source: string;
   /** Device number as `MAJOR:MINOR`. All mounts of one file system share it. */
   readonly device: string;
-  /** The folder of the file system that is mounted. It is `/`, except for bind mounts and Btrfs subvolumes. */
+  /**
+   * The folder of the file system that is mounted. It is `/`, except for bind mounts and Btrfs subvolumes.
+   */
   readonly root: string;
   /** The options of the file system, as opposed to those of the mount. Examples: `ro`, `subvolid=256`. */
   readonly fileSystemOptions: readonly string[];
@@ -254,7 +264,9 @@ export interface HostMount {
    * agent's systemd sandbox has made it read-only.
    */
   readonly isReadOnly: boolean;
-  /** Whether the file system is read-only although the mount is not. The kernel does that after a disk error. */
+  /**
+   * Whether the file system is read-only although the mount is not. The kernel does that after a disk error.
+   */
   readonly isReadOnlyAfterError: boolean;
 }
 
@@ -282,39 +294,52 @@ export interface FstabEntry {
 
 /** What is mounted on this host, and what should be. */
 export interface MountTable {
-  /** One entry for each mount point. A mount that is covered by another mount at the same path is left out. */
+  /**
+   * One entry for each mount point. A mount that is covered by another mount at the same path is left out.
+   */
   readonly mounts: readonly HostMount[];
-  /** The lines of /etc/fstab that have a mount point, which excludes swap. Lines with `noauto` are included. */
+  /**
+   * The lines of /etc/fstab that have a mount point, which excludes swap. Lines with `noauto` are included.
+   */
   readonly fstab: readonly FstabEntry[];
 }
 
 /**
- * What a check remembers from its earlier runs. It survives restarts of the agent and changes of the definition, and ends
- * when the check is removed. The values must be JSON, and the code that adds keys must limit their number.
+ * What a check remembers from its earlier runs. It survives restarts of the agent and changes of the
+ * definition, and ends when the check is removed. The values must be JSON, and the code that adds keys must
+ * limit their number.
  */
 export type CheckMemory = Map<string, unknown>;
 
 /**
- * Facts about this host. Failures reject with a Node.js error that has a `code`. The methods that take a path wait for
- * its file system until `signal` fires, and then reject with a `FileSystemHangError`.
+ * Facts about this host. Failures reject with a Node.js error that has a `code`. The methods that take a path
+ * wait for its file system until `signal` fires, and then reject with a `FileSystemHangError`.
  */
 export interface HostFacts {
   /** Returns a text that differs in each boot, or '' if the system has none. */
   bootId(): Promise<string>;
   /**
-   * Lists the mounts as the host sees them, even if the agent runs in the sandbox of a systemd service. It does not
-   * access the mounted file systems, so it also returns while one of them hangs. Both lists are empty on systems
-   * without /proc and /etc/fstab.
+   * Lists the mounts as the host sees them, even if the agent runs in the sandbox of a systemd service. It
+   * does not access the mounted file systems, so it also returns while one of them hangs. Both lists are
+   * empty on systems without /proc and /etc/fstab.
    */
   mounts(): Promise<MountTable>;
-  /** Returns the space and inodes of the file system that holds the path. Rejects if `stat` fails for the path. */
+  /**
+   * Returns the space and inodes of the file system that holds the path. Rejects if `stat` fails for the
+   * path.
+   */
   disk(path: string, signal?: LightAbortSignal): Promise<DiskSpace>;
   /** Reads a file below /proc or /sys. Returns '' if the file is missing or not readable. */
   kernelFile(path: string): Promise<string>;
-  /** Lists the folders and links in a folder below /proc or /sys. Empty if that folder is missing or not readable. */
+  /**
+   * Lists the folders and links in a folder below /proc or /sys. Empty if that folder is missing or not
+   * readable.
+   */
   kernelFolders(path: string): Promise<readonly string[]>;
   memory(): Promise<{ readonly totalBytes: number; readonly availableBytes: number }>;
-  /** Returns the load averages of the host and its number of CPUs, including those that the agent may not use. */
+  /**
+   * Returns the load averages of the host and its number of CPUs, including those that the agent may not use.
+   */
   load(): Promise<{
     readonly averages: readonly [one: number, five: number, fifteen: number];
     readonly cpus: number;
@@ -322,33 +347,39 @@ export interface HostFacts {
   file(path: string, signal?: LightAbortSignal): Promise<FileFacts>;
   /** Returns the SHA-256 hash of a file's content. */
   sha256(path: string, signal?: LightAbortSignal): Promise<string>;
-  /** Returns the first line of a file, without the newline and cut to 256 bytes. Rejects if the file cannot be read. */
+  /**
+   * Returns the first line of a file, without the newline and cut to 256 bytes. Rejects if the file cannot be
+   * read.
+   */
   firstLine(path: string, signal?: LightAbortSignal): Promise<string>;
   /** False if the path, or a symbolic link in it, leads to a file system that may hang, such as NFS. */
   isDirectlyAccessible(path: string, signal?: LightAbortSignal): Promise<boolean>;
   /**
-   * Lists the running processes. If `/proc` is mounted with `hidepid`, the processes of other users are missing,
-   * including process 1.
+   * Lists the running processes. If `/proc` is mounted with `hidepid`, the processes of other users are
+   * missing, including process 1.
    */
   processes(): Promise<readonly RunningProcess[]>;
   /**
-   * Looks up a user; null if there is no such user. `group` does the same for groups. A numeric name is taken as the
-   * id.
+   * Looks up a user; null if there is no such user. `group` does the same for groups. A numeric name is taken
+   * as the id.
    */
   user(name: string): Promise<{ readonly uid: number; readonly gid: number; readonly home: string } | null>;
   group(name: string): Promise<number | null>;
 }
 
-/** The agent's control group (cgroup v2). Scripts cannot escape from it, because they lack the rights to do so. */
+/**
+ * The agent's control group (cgroup v2). Scripts cannot escape from it, because they lack the rights to do
+ * so.
+ */
 export interface ControlGroup {
   /**
-   * Moves this process into the control group, so that all processes that it starts afterwards belong to the group too.
-   * Returns false if that is not possible.
+   * Moves this process into the control group, so that all processes that it starts afterwards belong to the
+   * group too. Returns false if that is not possible.
    */
   enter(): Promise<boolean>;
   /**
-   * Returns the pids of all processes in the control group, except this process. Before `enter`, these are the
-   * processes left over from the agent's previous run.
+   * Returns the pids of all processes in the control group, except this process. Before `enter`, these are
+   * the processes left over from the agent's previous run.
    */
   members(): Promise<ReadonlySet<number>>;
   /** Moves this process back to its original control group and removes the group. */
@@ -358,16 +389,16 @@ export interface ControlGroup {
 /** A process that was started by a run of a script. */
 export interface ScriptProcess extends ProcessFacts {
   /**
-   * Value of the environment variable that identifies the script run that started the process. Null if the process has
-   * removed the variable.
+   * Value of the environment variable that identifies the script run that started the process. Null if the
+   * process has removed the variable.
    */
   readonly run: string | null;
 }
 
 export interface ScriptProcesses {
   /**
-   * Finds the processes that have an environment entry (`NAME=value`) starting with `prefix`. Also returns the
-   * processes in `members` (the pids in the agent's control group) that have no such entry.
+   * Finds the processes that have an environment entry (`NAME=value`) starting with `prefix`. Also returns
+   * the processes in `members` (the pids in the agent's control group) that have no such entry.
    */
   find(prefix: string, members: ReadonlySet<number>): Promise<readonly ScriptProcess[]>;
   /** Sends SIGKILL. False when the process has ended, or may not be killed by this user. */

@@ -1,4 +1,7 @@
-/** Clocks and timers of the host. The monotonic clock starts at boot, so that the schedules of checks survive a restart of the agent. */
+/**
+ * Clocks and timers of the host. The monotonic clock starts at boot, so that the schedules of checks survive
+ * a restart of the agent.
+ */
 import type { Clock, Timer } from './host.ts';
 
 /** Longest delay that `setTimeout` supports. With a longer delay, Node.js fires the timer immediately. */
@@ -18,8 +21,8 @@ export function hostClock({ keepAlive = false }: HostClockOptions = {}): Clock {
 }
 
 /**
- * Milliseconds from boot to the start of this process. `nowMs` adds `performance.now()` to it, which is much faster
- * than calling `hrtime` each time.
+ * Milliseconds from boot to the start of this process. `nowMs` adds `performance.now()` to it, which is much
+ * faster than calling `hrtime` each time.
  */
 const startedAtMs = Number(process.hrtime.bigint()) / 1e6 - performance.now();
 
@@ -40,8 +43,8 @@ class HostTimer implements Timer {
   }
 
   /**
-   * Schedules `run` for `dueMs`. A Node.js timer may fire a millisecond early, so this starts another timer if the time
-   * has not come yet.
+   * Schedules `run` for `dueMs`. A Node.js timer may fire a millisecond early, so this starts another timer
+   * if the time has not come yet.
    */
   #start(dueMs: number, run: () => void, keepAlive: boolean): void {
     const delayMs = Math.min(delayMsMax, Math.max(0, Math.ceil(dueMs - nowMs())));

@@ -1,7 +1,7 @@
 /**
- * Interfaces to the operating system. All code that the simulator runs receives them through its constructors.
- * Production passes the real host (`agent/run/daemon/real-host.ts`). The simulator passes virtual time, a seeded network,
- * and a disk that loses unsynced writes.
+ * Interfaces to the operating system. All code that the simulator runs receives them through its
+ * constructors. Production passes the real host (`agent/run/daemon/real-host.ts`). The simulator passes
+ * virtual time, a seeded network, and a disk that loses unsynced writes.
  */
 import type { LightAbortSignal } from './tasks/light-abort.ts';
 
@@ -10,13 +10,17 @@ export interface Timer {
   cancel(): void;
 }
 
-/** Clocks and timers. Use `nowMs` for durations and timeouts, and `wallMs` only for times that people read. */
+/**
+ * Clocks and timers. Use `nowMs` for durations and timeouts, and `wallMs` only for times that people read.
+ */
 export interface Clock {
   /** Monotonic time in milliseconds, with fractions. */
   nowMs(): number;
   /** Unix time in milliseconds. It may jump, so it must not decide about order or timeouts. */
   wallMs(): number;
-  /** Runs the callback once, after `delayMs` (>= 0). The callback never runs synchronously within this call. */
+  /**
+   * Runs the callback once, after `delayMs` (>= 0). The callback never runs synchronously within this call.
+   */
   after(delayMs: number, run: () => void): Timer;
 }
 
@@ -51,15 +55,18 @@ export interface Disk {
   readFile(path: string): Promise<Uint8Array | undefined>;
   /** Creates the folder and its parents. No error if it exists. */
   makeFolder(folder: string): Promise<void>;
-  /** Renames a file. This is atomic within a file system, but durable only after `syncFolder` of the parent folder. */
+  /**
+   * Renames a file. This is atomic within a file system, but durable only after `syncFolder` of the parent
+   * folder.
+   */
   rename(from: string, to: string): Promise<void>;
   /** Removes a file. No error if it does not exist. Durable only after `syncFolder` of the parent. */
   remove(path: string): Promise<void>;
   /** Makes creations, renames and removals in this folder durable. */
   syncFolder(folder: string): Promise<void>;
   /**
-   * Returns the free and total space of the file system that holds the folder. Optional: implementations without a size
-   * limit leave this method out.
+   * Returns the free and total space of the file system that holds the folder. Optional: implementations
+   * without a size limit leave this method out.
    */
   space?(folder: string): Promise<DiskSpace>;
   /**
@@ -83,8 +90,8 @@ export interface OpenOptions {
   /** Permissions of a newly created file, regardless of the umask. Default: 0o600. */
   readonly mode?: number;
   /**
-   * Makes each `write` durable by the time it resolves. This takes one device operation, whereas `write` followed by
-   * `sync` takes two.
+   * Makes each `write` durable by the time it resolves. This takes one device operation, whereas `write`
+   * followed by `sync` takes two.
    */
   readonly durable?: boolean;
 }
@@ -104,14 +111,17 @@ export interface DiskFile {
   /** Extends the file with allocated zeros, so that later writes change no metadata. */
   preallocate(length: number): Promise<void>;
   /**
-   * Flushes the file to disk with fdatasync. Do not retry after a failure, because the kernel may have dropped the data
-   * (docs/internals/raft.md, Durability).
+   * Flushes the file to disk with fdatasync. Do not retry after a failure, because the kernel may have
+   * dropped the data (docs/internals/raft.md, Durability).
    */
   sync(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** Result of running a child process. If the process was stopped for several reasons, the first reason is reported. */
+/**
+ * Result of running a child process. If the process was stopped for several reasons, the first reason is
+ * reported.
+ */
 export interface SpawnResult {
   /** Exit code; null if a signal ended the process or it did not start. */
   readonly exitCode: number | null;
@@ -157,13 +167,14 @@ export interface SpawnRequest {
   readonly nice?: number;
   readonly limits?: SpawnLimits;
   /**
-   * Whether rollcall itself has chosen the program, as with `systemctl` and `ping`, and not a user. Such a program reads
-   * no `input` and starts no daemons, so it is run in a way that needs less memory. Default: false.
+   * Whether rollcall itself has chosen the program, as with `systemctl` and `ping`, and not a user. Such a
+   * program reads no `input` and starts no daemons, so it is run in a way that needs less memory. Default:
+   * false.
    */
   readonly isSystemTool?: boolean;
   /**
-   * Whether the program, its interpreter or `cwd` is on a file system that may hang, if the caller has just examined these
-   * paths. By default the spawner examines them.
+   * Whether the program, its interpreter or `cwd` is on a file system that may hang, if the caller has just
+   * examined these paths. By default the spawner examines them.
    */
   readonly mayHang?: boolean;
   /** Kills the program as soon as the output that is kept matches. Default: the program runs to its end. */

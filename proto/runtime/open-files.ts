@@ -2,8 +2,8 @@
 import { closeSync, openSync, readFileSync } from 'node:fs';
 
 /**
- * Returns the maximum number of file descriptors of this process, or 1,024 if the limit cannot be read. Node.js raises
- * its soft limit to the hard limit at start.
+ * Returns the maximum number of file descriptors of this process, or 1,024 if the limit cannot be read.
+ * Node.js raises its soft limit to the hard limit at start.
  */
 export function openFilesMax(): number {
   try {
@@ -16,8 +16,8 @@ export function openFilesMax(): number {
 }
 
 /**
- * Number of file descriptors that must be free before a module is loaded. A library such as zod opens about this many
- * files at once.
+ * Number of file descriptors that must be free before a module is loaded. A library such as zod opens about
+ * this many files at once.
  */
 const filesMax = 128;
 

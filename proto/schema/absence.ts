@@ -1,6 +1,7 @@
 /**
- * Why a host was gone. The agent of the host works this out from the record of its own runs, and the leader writes it into the
- * `Evidence` of `node.recovered`, and of `node.joined` for a known host. This file does not import zod, so client agents may load it.
+ * Why a host was gone. The agent of the host works this out from the record of its own runs, and the leader
+ * writes it into the `Evidence` of `node.recovered`, and of `node.joined` for a known host. This file does
+ * not import zod, so client agents may load it.
  */
 
 export const absenceReasons = [

@@ -1,4 +1,7 @@
-/** Tokens, policies, roles, auth methods and binding rules as the servers store them. Secrets are stored as hashes only. */
+/**
+ * Tokens, policies, roles, auth methods and binding rules as the servers store them. Secrets are stored as
+ * hashes only.
+ */
 
 import { z } from 'zod';
 import { resources } from '../acl/permission.ts';
@@ -6,13 +9,13 @@ import { boundedMap } from './bounded.ts';
 
 const text = z.string().max(1_024);
 /**
- * A UUID. `z.uuid()` would be too strict, because the built-in IDs and those that Consul generates have no valid
- * version digit.
+ * A UUID. `z.uuid()` would be too strict, because the built-in IDs and those that Consul generates have no
+ * valid version digit.
  */
 const id = z.guid().max(36);
 /**
- * Lifetime of a token in milliseconds. The maximum is about 300 years, which is more than a duration in Consul's API
- * can express.
+ * Lifetime of a token in milliseconds. The maximum is about 300 years, which is more than a duration in
+ * Consul's API can express.
  */
 const lifetimeMs = z.int().positive().max(1e13);
 const names = z.array(z.string().max(256)).max(100);
@@ -20,7 +23,10 @@ const names = z.array(z.string().max(256)).max(100);
 /** One rule of a policy. An exact name wins over a prefix, and a longer prefix over a shorter one. */
 export const policyRule = z.object({
   resource: z.enum(resources),
-  /** The name or prefix that the rule applies to. It is '' for `acl`, `keyring` and `operator`, which take no names. */
+  /**
+   * The name or prefix that the rule applies to. It is '' for `acl`, `keyring` and `operator`, which take no
+   * names.
+   */
   name: text,
   isPrefix: z.boolean(),
   access: z.enum(['deny', 'read', 'write']),
@@ -46,8 +52,8 @@ export type AclPolicy = Readonly<z.infer<typeof aclPolicy>>;
 const identityName = text.min(1, 'must not be empty');
 
 /**
- * Consul's service and node identities. Each is a shorthand for a policy with everything that an instance of the
- * service, or the agent of the node, needs.
+ * Consul's service and node identities. Each is a shorthand for a policy with everything that an instance of
+ * the service, or the agent of the node, needs.
  */
 const identities = {
   serviceIdentities: z.array(z.object({ name: identityName, datacenters: names })).max(100),
@@ -72,8 +78,8 @@ export const tokenInput = z.object({
   ...identities,
   local: z.boolean(),
   /**
-   * Time until the token expires, in milliseconds. With null, a new token never expires and an existing token keeps its
-   * expiry time.
+   * Time until the token expires, in milliseconds. With null, a new token never expires and an existing token
+   * keeps its expiry time.
    */
   expiresInMs: lifetimeMs.nullable(),
 });
@@ -92,12 +98,14 @@ export const aclToken = tokenInput
     createdWallMs: z.number(),
     expiresWallMs: z.number().nullable(),
     /**
-     * The token's expiry time on the cluster's elapsed-time clock, which does not jump when a wall clock is changed.
-     * The token is deleted only when both this time and the wall-clock time `expiresWallMs` have passed.
+     * The token's expiry time on the cluster's elapsed-time clock, which does not jump when a wall clock is
+     * changed. The token is deleted only when both this time and the wall-clock time `expiresWallMs` have
+     * passed.
      */
     expiresClusterMs: z.number().optional(),
     /**
-     * The node and purpose of a token that was created by enrollment. Such tokens are deleted when the node is removed.
+     * The node and purpose of a token that was created by enrollment. Such tokens are deleted when the node
+     * is removed.
      */
     enrolled: z
       .object({
@@ -120,8 +128,8 @@ export const aclRole = roleInput
 export type AclRole = Readonly<z.infer<typeof aclRole>>;
 
 /**
- * The accepted JWT signature algorithms. HMAC is excluded, because anybody who knows the public key could use it as the
- * HMAC key and sign a JWT.
+ * The accepted JWT signature algorithms. HMAC is excluded, because anybody who knows the public key could use
+ * it as the HMAC key and sign a JWT.
  */
 const jwtAlgorithms = [
   'RS256',
@@ -140,8 +148,8 @@ const jwtAlgorithms = [
 const claimMappings = boundedMap(text, 100, text);
 
 /**
- * The configuration of a JWT auth method. It keeps Consul's key names, because API clients compare what they read with
- * what they wrote.
+ * The configuration of a JWT auth method. It keeps Consul's key names, because API clients compare what they
+ * read with what they wrote.
  */
 export const jwtConfig = z.strictObject({
   JWKSURL: text.optional(),
@@ -163,8 +171,8 @@ export const authMethodInput = z.object({
   /** Lifetime of the tokens that this method creates, or null if they do not expire. */
   maxTokenTtlMs: lifetimeMs.nullable(),
   /**
-   * Sets the field `Local` of the tokens that this method creates. It has no other effect, because there is only one
-   * datacenter.
+   * Sets the field `Local` of the tokens that this method creates. It has no other effect, because there is
+   * only one datacenter.
    */
   tokenLocality: z.enum(['', 'local', 'global']),
   config: jwtConfig,
@@ -176,8 +184,8 @@ export type AclAuthMethod = Readonly<z.infer<typeof aclAuthMethod>>;
 export const bindTypes = ['service', 'node', 'role', 'policy'] as const;
 
 /**
- * A binding rule. If the claims of a login match the selector, the rule gives the new token an identity, a role or a
- * policy.
+ * A binding rule. If the claims of a login match the selector, the rule gives the new token an identity, a
+ * role or a policy.
  */
 export const bindingRuleInput = z.object({
   id,
@@ -186,7 +194,10 @@ export const bindingRuleInput = z.object({
   /** A filter expression; '' matches every login. */
   selector: z.string().max(4_096),
   bindType: z.enum(bindTypes),
-  /** Name of the service, node, role or policy to bind. It may contain variables that are replaced with claims. */
+  /**
+   * Name of the service, node, role or policy to bind. It may contain variables that are replaced with
+   * claims.
+   */
   bindName: text,
 });
 export type BindingRuleInput = z.infer<typeof bindingRuleInput>;

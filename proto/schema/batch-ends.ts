@@ -1,13 +1,16 @@
 /**
- * Decides where a batch of journal records may end. A service without checks counts as passing, so the catalog must get
- * a service and its checks in one command. Agents and servers both shorten batches.
+ * Decides where a batch of journal records may end. A service without checks counts as passing, so the
+ * catalog must get a service and its checks in one command. Agents and servers both shorten batches.
  */
 import type { JournalRecord } from './journal.ts';
 
 /** A check that is registered at most this long after its service belongs to the same registration. */
 const registrationMs = 5_000;
 
-/** Returns the records before which a batch should not end: all that follow a service, up to the last of its checks. */
+/**
+ * Returns the records before which a batch should not end: all that follow a service, up to the last of its
+ * checks.
+ */
 export function insideRegistrations(records: readonly JournalRecord[]): Set<JournalRecord> {
   const inside = new Set<JournalRecord>();
   const services = new Map<string, { lastAt: number; readonly wallMs: number }>();
@@ -22,9 +25,10 @@ export function insideRegistrations(records: readonly JournalRecord[]): Set<Jour
 }
 
 /**
- * Returns the length of a batch that divides no registration: the largest up to `wanted`, or else the smallest up to
- * `lengthMax`. If registrations overlap so that there is none, the batch ends before a service, which keeps at least the
- * checks that directly follow each service with it. Returns undefined if that is impossible too.
+ * Returns the length of a batch that divides no registration: the largest up to `wanted`, or else the
+ * smallest up to `lengthMax`. If registrations overlap so that there is none, the batch ends before a
+ * service, which keeps at least the checks that directly follow each service with it. Returns undefined if
+ * that is impossible too.
  */
 export function batchLength(
   records: readonly JournalRecord[],

@@ -1,4 +1,6 @@
-/** Schemas of values with a size limit, from which the rows of the catalog and the Raft commands are built. */
+/**
+ * Schemas of values with a size limit, from which the rows of the catalog and the Raft commands are built.
+ */
 import { z } from 'zod';
 import {
   checkIdLengthMax,
@@ -12,8 +14,8 @@ import {
 } from './limits.ts';
 
 /**
- * Registry of the schemas that enforce their size limit with a custom function. A test uses it to tell them from
- * schemas that have no limit.
+ * Registry of the schemas that enforce their size limit with a custom function. A test uses it to tell them
+ * from schemas that have no limit.
  */
 export const customLimits = z.registry();
 
@@ -34,8 +36,8 @@ export function shortenedTo(lengthMax: number) {
 export const shortenedText = shortenedTo(textLengthMax);
 
 /**
- * Returns the schema of a map with user-chosen keys, of which there may be at most `keysMax`. The key `__proto__` is
- * dropped.
+ * Returns the schema of a map with user-chosen keys, of which there may be at most `keysMax`. The key
+ * `__proto__` is dropped.
  */
 export function boundedMap<Value extends z.ZodType>(value: Value, keysMax = mapKeysMax, key = boundedName) {
   const map = z
@@ -59,7 +61,7 @@ export function boundedBytes(bytesMax: number) {
 }
 
 /**
- * Requires a schema for every key of `Type`, including optional keys. Adding a key to the type but not to its schema is
- * then a compile error.
+ * Requires a schema for every key of `Type`, including optional keys. Adding a key to the type but not to its
+ * schema is then a compile error.
  */
 export type ShapeOf<Type> = { readonly [Key in keyof Required<Type>]: z.ZodType<Type[Key]> };

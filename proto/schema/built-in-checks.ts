@@ -1,7 +1,7 @@
 /**
- * The checks that rollcall writes itself. Their IDs are reserved, because notifications, DNS and the web page treat
- * them specially. For example, if a user could register a check `_node_maintenance`, it would suppress the
- * notifications of the whole host.
+ * The checks that rollcall writes itself. Their IDs are reserved, because notifications, DNS and the web page
+ * treat them specially. For example, if a user could register a check `_node_maintenance`, it would suppress
+ * the notifications of the whole host.
  */
 
 import { serfHealthName } from '../text/plain-words.ts';
@@ -10,18 +10,22 @@ import { consulServiceName, nodeMaintenance, serfHealth, serviceMaintenancePrefi
 
 export interface BuiltInCheck extends Pick<OwnCheck, 'id' | 'name' | 'notes' | 'type'> {
   /**
-   * Who may write this check. `agent` is the node's own agent, when it syncs its checks to the catalog. `catalog` is an
-   * API client with `node:write`, as Consul's catalog API allows.
+   * Who may write this check. `agent` is the node's own agent, when it syncs its checks to the catalog.
+   * `catalog` is an API client with `node:write`, as Consul's catalog API allows.
    */
   readonly writers: ReadonlyArray<'agent' | 'leader' | 'catalog'>;
 }
 
 /**
- * Prefix of reserved check IDs. Every ID with this prefix is reserved, so that later versions can add built-in checks.
+ * Prefix of reserved check IDs. Every ID with this prefix is reserved, so that later versions can add
+ * built-in checks.
  */
 export const agentPrefix = '_agent_';
 
-/** Each `name` says what is checked and not what is wrong, because titles continue it with "has a warning" or "has recovered". */
+/**
+ * Each `name` says what is checked and not what is wrong, because titles continue it with "has a warning" or
+ * "has recovered".
+ */
 export const builtInChecks = {
   serfHealth: {
     id: serfHealth,
@@ -163,8 +167,8 @@ export function builtInRow(
 }
 
 /**
- * Whether this is a built-in check that the leader maintains from its own observations. Anti-entropy must not remove or
- * change these checks, because the node's agent cannot know when their cause has ended.
+ * Whether this is a built-in check that the leader maintains from its own observations. Anti-entropy must not
+ * remove or change these checks, because the node's agent cannot know when their cause has ended.
  */
 export function isLivenessCheckId(id: string): boolean {
   return id === serfHealth || id === builtInChecks.reachability.id || id === builtInChecks.rateLimit.id;
@@ -175,16 +179,16 @@ export function isMaintenanceId(id: string): boolean {
 }
 
 /**
- * Whether the ID is reserved for a built-in check. Check definitions in files or in the agent API may not use such an
- * ID.
+ * Whether the ID is reserved for a built-in check. Check definitions in files or in the agent API may not use
+ * such an ID.
  */
 export function isReservedCheckId(id: string): boolean {
   return id === serfHealth || id.startsWith(agentPrefix) || isMaintenanceId(id);
 }
 
 /**
- * Whether this is the ID of the `consul` service, which represents a server. Only changes of the Raft configuration
- * write that service.
+ * Whether this is the ID of the `consul` service, which represents a server. Only changes of the Raft
+ * configuration write that service.
  */
 export function isReservedServiceId(id: string): boolean {
   return id === consulServiceName;
@@ -222,7 +226,10 @@ export function checkRowError(
   return null;
 }
 
-/** Whether a check reports a second agent with its node's name. In an enrolled cluster, a conflict that only gossip reports does not count. */
+/**
+ * Whether a check reports a second agent with its node's name. In an enrolled cluster, a conflict that only
+ * gossip reports does not count.
+ */
 export function isAboutSecondAgent(id: string, labels: Readonly<Record<string, string>>): boolean {
   return id === builtInChecks.nameConflict.id && labels.source !== 'gossip';
 }

@@ -1,8 +1,8 @@
 /**
- * The `Definition` of a check in the catalog. It comes from API clients and agents, and the state machine reads it, so
- * only known keys with known types are kept. A value that made the state machine throw would crash every server, and
- * crash it again on each restart. Unknown keys are dropped and not refused, because a newer agent may send them, and its
- * checks must still be recorded.
+ * The `Definition` of a check in the catalog. It comes from API clients and agents, and the state machine
+ * reads it, so only known keys with known types are kept. A value that made the state machine throw would
+ * crash every server, and crash it again on each restart. Unknown keys are dropped and not refused, because a
+ * newer agent may send them, and its checks must still be recorded.
  */
 
 import { z } from 'zod';
@@ -11,8 +11,8 @@ import { maintenanceMsMax } from './limits.ts';
 
 /**
  * Limits on the labels and dependencies of one check. A check from `rollcall apply` can have 32 labels and 64
- * dependencies of its own, and can inherit the same numbers again from its service or from the agentless node (target)
- * that it checks.
+ * dependencies of its own, and can inherit the same numbers again from its service or from the agentless node
+ * (target) that it checks.
  */
 const labelsMax = 128;
 const dependenciesMax = 256;
@@ -60,24 +60,36 @@ export const catalogDefinition = z.object({
   AffectsDiscovery: flag,
   Scheduled: flag,
   /**
-   * On the maintenance check of an agent: when the maintenance ends by itself. `UntilMs` is in Unix milliseconds on the clock of the agent,
-   * and changes when that clock is set. `ID` changes only when somebody enables the maintenance again.
+   * On the maintenance check of an agent: when the maintenance ends by itself. `UntilMs` is in Unix
+   * milliseconds on the clock of the agent, and changes when that clock is set. `ID` changes only when
+   * somebody enables the maintenance again.
    */
   TimeLimit: z
     .object({ ID: z.int(), DurationMs: z.int().positive().max(maintenanceMsMax), UntilMs: z.int() })
     .optional(),
   /**
-   * True if the check is a fleet check: one that `rollcall apply` has stored for many hosts, not one from the agent's
-   * own configuration.
+   * True if the check is a fleet check: one that `rollcall apply` has stored for many hosts, not one from the
+   * agent's own configuration.
    */
   FleetCheck: flag,
-  /** True if the host's administrator has defined this check, and a fleet check with its id therefore does not run. */
+  /**
+   * True if the host's administrator has defined this check, and a fleet check with its id therefore does not
+   * run.
+   */
   OverridesFleetCheck: flag,
-  /** True for a default check of the package, for a fleet check that replaces a default check, and for their items. */
+  /**
+   * True for a default check of the package, for a fleet check that replaces a default check, and for their
+   * items.
+   */
   HasDefault: flag,
-  /** On the warning that a host refuses a fleet check and runs its default check instead: the id of the fleet check. */
+  /**
+   * On the warning that a host refuses a fleet check and runs its default check instead: the id of the fleet
+   * check.
+   */
   RefusedFleetCheck: text,
-  /** On the check of a failing mount, unit or container: the id of the check whose pattern found that item. */
+  /**
+   * On the check of a failing mount, unit or container: the id of the check whose pattern found that item.
+   */
   ItemOf: text,
   Labels: mapOf(z.string().max(4_096), labelsMax),
   DependsOn: z

@@ -1,6 +1,7 @@
 /**
- * Reads and writes the parts of a check's definition that the servers need. They are stored in the `definition` of the
- * check's catalog row, in the same form in which API clients can register them for external nodes:
+ * Reads and writes the parts of a check's definition that the servers need. They are stored in the
+ * `definition` of the check's catalog row, in the same form in which API clients can register them for
+ * external nodes:
  *
  *     Definition: { Labels: { team: shop }, DependsOn: [{ Node: router-1 }], StartPeriodMs: 0, AffectsDiscovery: false }
  */
@@ -11,13 +12,14 @@ import { startPeriodDefaultMs } from './constants.ts';
 type Row = Pick<CheckRow, 'definition'>;
 
 /**
- * Something that a check depends on: a node, a service or another check. A service or check may be combined with the
+ * Something that a check depends on: a node, a service or another check. A service or check may be combined
+ * with the
  * node on which it runs. Fields that are not used are ''.
  */
 export interface Dependency {
   /**
-   * Name of the node. If it is '', `check` refers to a check on the same node as the dependent check, and `service`
-   * refers to all instances of the service.
+   * Name of the node. If it is '', `check` refers to a check on the same node as the dependent check, and
+   * `service` refers to all instances of the service.
    */
   readonly node: string;
   /** Name of the service. */
@@ -76,8 +78,8 @@ export function dependenciesOf(row: Row | undefined): readonly Dependency[] {
 }
 
 /**
- * Whether a failure of this check affects service discovery. False for checks that are configured only to notify, and
- * for the built-in `_agent_` checks, which say nothing about the services on the host.
+ * Whether a failure of this check affects service discovery. False for checks that are configured only to
+ * notify, and for the built-in `_agent_` checks, which say nothing about the services on the host.
  */
 export function affectsDiscovery({
   id = '',
@@ -87,8 +89,9 @@ export function affectsDiscovery({
 }
 
 /**
- * Returns the start period of a check in milliseconds: the time after registration or a reboot in which its failures
- * are not notified. Built-in checks have no start period, because they are only added when they fail.
+ * Returns the start period of a check in milliseconds: the time after registration or a reboot in which its
+ * failures are not notified. Built-in checks have no start period, because they are only added when they
+ * fail.
  */
 export function startPeriodOf({ id, definition }: Pick<CheckRow, 'id' | 'definition'>): number {
   if (isReservedCheckId(id)) return 0;

@@ -1,4 +1,7 @@
-/** The Raft commands that agents send over RPC, and values that occur in commands. All commands are in `server/state/fsm/tables/`. */
+/**
+ * The Raft commands that agents send over RPC, and values that occur in commands. All commands are in
+ * `server/state/fsm/tables/`.
+ */
 
 import { z } from 'zod';
 import { authMethodInput, bindingRuleInput, policyInput, roleInput, tokenInput } from './acl.ts';
@@ -22,7 +25,10 @@ export const autopilotConfig = z.object({
   lastContactThresholdMs: z.number().positive(),
   /** Number of log entries that a healthy server may be behind. */
   maxTrailingLogs: count,
-  /** Consul's minimum number of voters. It has no effect here, because autopilot never reduces the number of voters. */
+  /**
+   * Consul's minimum number of voters. It has no effect here, because autopilot never reduces the number of
+   * voters.
+   */
   minQuorum: count,
   /** A new server becomes a voter after it has been healthy for this time. */
   serverStabilizationTimeMs: z.number().nonnegative(),
@@ -30,8 +36,8 @@ export const autopilotConfig = z.object({
 export type AutopilotConfig = z.infer<typeof autopilotConfig>;
 
 /**
- * The commands that the RPC `acl.write` accepts. If `create` is true, the row must not exist yet, and otherwise it must
- * exist.
+ * The commands that the RPC `acl.write` accepts. If `create` is true, the row must not exist yet, and
+ * otherwise it must exist.
  */
 export const aclCommand = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('acl.token.put'), v: z.literal(1), token: tokenInput, create: z.boolean() }),
@@ -50,7 +56,8 @@ export const aclCommand = z.discriminatedUnion('kind', [
   }),
   z.object({ kind: z.literal('acl.bindingRule.delete'), v: z.literal(1), id: z.string().max(64) }),
   /**
-   * Bootstraps the ACL system. This is allowed only once, unless `resetIndex` equals the index of the last bootstrap.
+   * Bootstraps the ACL system. This is allowed only once, unless `resetIndex` equals the index of the last
+   * bootstrap.
    */
   z.object({ kind: z.literal('acl.bootstrap'), v: z.literal(1), token: tokenInput, resetIndex: count }),
 ]);

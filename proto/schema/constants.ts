@@ -51,14 +51,17 @@ export const eventKinds = [
   'agent.clock_jumped',
 ] as const;
 
-/** Whether this is one of the kinds `problem.*` and `alert.*`, whose events tell of a problem from its beginning to its end. */
+/**
+ * Whether this is one of the kinds `problem.*` and `alert.*`, whose events tell of a problem from its
+ * beginning to its end.
+ */
 export function isAboutProblem(kind: string): boolean {
   return kind.startsWith('problem.') || kind.startsWith('alert.');
 }
 
 /**
- * Patterns for all event kinds but `problem.*` and `alert.*`. Lists for people select these by default, because each event about a
- * problem repeats what another event has said.
+ * Patterns for all event kinds but `problem.*` and `alert.*`. Lists for people select these by default,
+ * because each event about a problem repeats what another event has said.
  */
 export const kindsWithoutProblems = [...new Set(eventKinds.map((kind) => kind.replace(/\..*/, '.*')))].filter(
   (pattern) => !isAboutProblem(pattern),
@@ -85,8 +88,8 @@ export const eventCauses = [
   'security',
   'raft',
   /**
-   * The change happened while there was no leader. Agents detected it by gossip and reported it later. `ObservedAt` is
-   * the time when it happened.
+   * The change happened while there was no leader. Agents detected it by gossip and reported it later.
+   * `ObservedAt` is the time when it happened.
    */
   'late',
 ] as const;
@@ -100,7 +103,8 @@ export const nodeMaintenance = '_node_maintenance';
 export const serviceMaintenancePrefix = '_service_maintenance:';
 
 /**
- * Defaults of the settings `start_period` and `missing_after`. Catalog rows omit a setting that has its default value.
+ * Defaults of the settings `start_period` and `missing_after`. Catalog rows omit a setting that has its
+ * default value.
  */
 export const startPeriodDefaultMs = 60_000;
 export const missingAfterDefaultMs = 10 * 60_000;
@@ -109,20 +113,23 @@ export const missingAfterDefaultMs = 10 * 60_000;
 export const availabilityDays = 400;
 
 /**
- * If a check fails for less than this time before its service restarts, the failure counts as part of the shutdown. The
- * restarted service then gets a new start period, in which its failures are not notified.
+ * If a check fails for less than this time before its service restarts, the failure counts as part of the
+ * shutdown. The restarted service then gets a new start period, in which its failures are not notified.
  */
 export const stoppingMs = 3_000;
 
 /**
- * Time that a check or node with `depends_on` is given to recover after its dependency has recovered. Its problem stays suppressed
- * for this time, in notifications and in the `problem.*` events.
+ * Time that a check or node with `depends_on` is given to recover after its dependency has recovered. Its
+ * problem stays suppressed for this time, in notifications and in the `problem.*` events.
  */
 export const afterParentMs = 30_000;
 
 /** The top-level lists of a file for `rollcall apply`, which are also the kinds of its definitions. */
 export const fleetKinds = ['fleet_checks', 'targets', 'cron_jobs'] as const;
-/** The kinds of changes that `rollcall apply` reports. `notify` stands for a key of that block other than `receivers`. */
+/**
+ * The kinds of changes that `rollcall apply` reports. `notify` stands for a key of that block other than
+ * `receivers`.
+ */
 export const appliedKinds = [...fleetKinds, 'receivers', 'notify'] as const;
 /** The words for one definition of each kind in a sentence. */
 export const fleetKindNames = {
@@ -133,22 +140,28 @@ export const fleetKindNames = {
   notify: 'notify',
 } as const;
 /**
- * Maximum number of characters that are kept of the output that a cron job sends, or that an agent reports for its
- * check of a target (a node without an agent).
+ * Maximum number of characters that are kept of the output that a cron job sends, or that an agent reports
+ * for its check of a target (a node without an agent).
  */
 export const reportedLengthMax = 2_000;
-/** The largest `delay_ms` of a cron job's report. A timestamp that is sent by mistake must not make a new failure look old. */
+/**
+ * The largest `delay_ms` of a cron job's report. A timestamp that is sent by mistake must not make a new
+ * failure look old.
+ */
 export const reportDelayMsMax = 86_400_000;
 
 /**
- * Returns the ID under which an agent runs a check of a target (a node without an agent): `TARGET/CHECK`. The ID is
- * unambiguous, because node names contain no slash.
+ * Returns the ID under which an agent runs a check of a target (a node without an agent): `TARGET/CHECK`. The
+ * ID is unambiguous, because node names contain no slash.
  */
 export function targetCheckId(target: string, check: string): string {
   return `${target}/${check}`;
 }
 
-/** For how long after a boot the wall clock of a host may still be wrong, because NTP has not set the clock yet. */
+/**
+ * For how long after a boot the wall clock of a host may still be wrong, because NTP has not set the clock
+ * yet.
+ */
 export const clockSetMs = 120_000;
 
 /** How long a remote host may be silent before it has failed (`remote.failed_after`), in milliseconds. */

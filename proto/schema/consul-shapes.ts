@@ -1,10 +1,10 @@
 /**
- * Converts catalog rows to Consul's JSON format. Agents send this format to API clients, and servers apply filters to
- * it.
- * The differences between null, `{}` and `[]` are intentional, because API clients in typed languages depend on them.
- * Consul has only three check statuses. Its clients therefore see a `stale` check and maintenance as `critical`, and a
- * `pending` check with the status configured in `pending_status`. The additional key `RollcallStatus` holds the real
- * status.
+ * Converts catalog rows to Consul's JSON format. Agents send this format to API clients, and servers apply
+ * filters to it.
+ * The differences between null, `{}` and `[]` are intentional, because API clients in typed languages depend
+ * on them. Consul has only three check statuses. Its clients therefore see a `stale` check and maintenance as
+ * `critical`, and a `pending` check with the status configured in `pending_status`. The additional key
+ * `RollcallStatus` holds the real status.
  */
 
 import { withKeys } from '../runtime/with-keys.ts';
@@ -67,8 +67,8 @@ export function metaOf({ id, meta }: ServiceRow): Readonly<Record<string, string
 }
 
 /**
- * Converts a service row to the format of `/v1/catalog/node` and `/v1/health/service`, in which an empty `Meta` is
- * null.
+ * Converts a service row to the format of `/v1/catalog/node` and `/v1/health/service`, in which an empty
+ * `Meta` is null.
  */
 export function shapeInstance(service: ServiceRow) {
   const meta = metaOf(service);
@@ -89,7 +89,9 @@ export function shapeInstance(service: ServiceRow) {
   });
 }
 
-/** Builds an entry of `/v1/catalog/service`: one flat object with the fields of the node and of the service. */
+/**
+ * Builds an entry of `/v1/catalog/service`: one flat object with the fields of the node and of the service.
+ */
 export function shapeCatalogService(service: ServiceRow, node: NodeRow) {
   return {
     ID: node.id,
@@ -123,8 +125,8 @@ export interface InstanceRows {
 }
 
 /**
- * Yields each service instance together with its node and checks. An instance whose node is not among the rows is
- * skipped. All rows must be sorted by node.
+ * Yields each service instance together with its node and checks. An instance whose node is not among the
+ * rows is skipped. All rows must be sorted by node.
  */
 export function* joinInstances({ nodes, services, checks }: CatalogRows): Generator<InstanceRows> {
   let nodeAt = 0;
@@ -145,7 +147,8 @@ export function* joinInstances({ nodes, services, checks }: CatalogRows): Genera
 }
 
 /**
- * Groups the checks of `node` by service ID. These checks must be consecutive in `checks`, starting at index `from`.
+ * Groups the checks of `node` by service ID. These checks must be consecutive in `checks`, starting at index
+ * `from`.
  */
 function groupByService(checks: readonly CheckRow[], from: number, node: string): Map<string, CheckRow[]> {
   const groups = new Map<string, CheckRow[]>();
@@ -166,8 +169,8 @@ export function shapeServiceHealth<Check>(
   return {
     Node: shapeNode(node),
     Service: shapeInstance(service),
-    // Show checks that must not affect discovery as passing, because many API clients compute the health of an instance
-    // from this list. `RollcallStatus` keeps the real status.
+    // Show checks that must not affect discovery as passing, because many API clients compute the health of
+    // an instance from this list. `RollcallStatus` keeps the real status.
     Checks: checks.map((row) =>
       affectsDiscovery(row) ? serialize(row) : { ...serialize(row), Status: 'passing' },
     ),

@@ -1,5 +1,6 @@
 /**
- * Maps rollcall's check statuses to Consul's, because Consul's HTTP and DNS clients know neither `pending` nor `stale`.
+ * Maps rollcall's check statuses to Consul's, because Consul's HTTP and DNS clients know neither `pending`
+ * nor `stale`.
  */
 import { builtInChecks } from './built-in-checks.ts';
 import type { CheckRow } from './catalog.ts';
@@ -11,8 +12,8 @@ export type PendingStatus = 'passing' | 'warning' | 'critical';
 type Check = Pick<CheckRow, 'status'> & Partial<Pick<CheckRow, 'id' | 'definition'>>;
 
 export function consulStatus({ id, status, definition }: Check, pending: PendingStatus): string {
-  // Report the reachability check as passing. It only warns that some members cannot reach the gossip port of a healthy
-  // host, and many API clients would skip the host's service instances because of any warning.
+  // Report the reachability check as passing. It only warns that some members cannot reach the gossip port of
+  // a healthy host, and many API clients would skip the host's service instances because of any warning.
   if (id === builtInChecks.reachability.id) return 'passing';
   // A pending cron check counts as passing, because its first run can be days away.
   if (status === 'pending') return definition?.Scheduled === true ? 'passing' : pending;
@@ -20,8 +21,8 @@ export function consulStatus({ id, status, definition }: Check, pending: Pending
 }
 
 /**
- * Returns the status that a check contributes to the health of an instance. A check that does not affect discovery
- * always counts as passing.
+ * Returns the status that a check contributes to the health of an instance. A check that does not affect
+ * discovery always counts as passing.
  */
 export function discoveryStatus(check: Check, pending: PendingStatus): string {
   return affectsDiscovery(check) ? consulStatus(check, pending) : 'passing';

@@ -1,6 +1,6 @@
 /**
- * Validates the names of cursors. A cursor is a subscriber's position in the event log, which the servers store under a
- * name.
+ * Validates the names of cursors. A cursor is a subscriber's position in the event log, which the servers
+ * store under a name.
  */
 
 const nameLengthMax = 128;

@@ -1,9 +1,13 @@
 /** Builds events without loading the schema library. */
 import type { EventDraft } from './event.ts';
 
-/** Builds an event that has no offset and time yet; the event log adds those. Fields that are not given are empty. */
+/**
+ * Builds an event that has no offset and time yet; the event log adds those. Fields that are not given are
+ * empty.
+ */
 export function draftEvent(fields: Partial<EventDraft> & Pick<EventDraft, 'Kind'>): EventDraft {
-  // Naming each field is several times faster than spreading `fields`, whose keys differ from caller to caller.
+  // Naming each field is several times faster than spreading `fields`, whose keys differ from caller to
+  // caller.
   const draft: EventDraft = {
     ObservedAt: fields.ObservedAt ?? '',
     Kind: fields.Kind,

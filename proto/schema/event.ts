@@ -17,7 +17,10 @@ export type EventCause = z.infer<typeof eventCause>;
 const timestamp = z.string().regex(/^$|^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/);
 const count = z.number().int().nonnegative();
 
-/** The schema of `AbsenceEvidence`. It is not in absence.ts, because client agents load that file and must not load zod. */
+/**
+ * The schema of `AbsenceEvidence`. It is not in absence.ts, because client agents load that file and must not
+ * load zod.
+ */
 export const absenceEvidence = z.strictObject({
   Absence: z
     .enum(absenceReasons)
@@ -38,7 +41,10 @@ export const absenceEvidence = z.strictObject({
     ),
 }) satisfies z.ZodType<AbsenceEvidence>;
 
-/** The `Evidence` of the `problem.*` and `alert.*` events. Except for `Earlier`, it is the same in all events of one problem. */
+/**
+ * The `Evidence` of the `problem.*` and `alert.*` events. Except for `Earlier`, it is the same in all events
+ * of one problem.
+ */
 const problemEvidence = z.strictObject({
   ID: z.string().describe('The `ID` of the problem in `/v1/problems`.'),
   Kind: z
@@ -69,7 +75,10 @@ const problemEvidence = z.strictObject({
 });
 export type ProblemEvidence = z.infer<typeof problemEvidence>;
 
-/** `Evidence` may be any JSON. The union names the shapes that subscribers use most, so that the published schemas describe them. */
+/**
+ * `Evidence` may be any JSON. The union names the shapes that subscribers use most, so that the published
+ * schemas describe them.
+ */
 const evidence: z.ZodType<z.core.util.JSONType> = z.union([
   failureEvidence.meta({ id: 'FailureEvidence', description: 'With `node.failed` and `node.evidence`.' }),
   absenceEvidence.meta({ id: 'AbsenceEvidence', description: 'With `node.recovered` and `node.joined`.' }),
@@ -173,8 +182,8 @@ const errorNotice = z.strictObject({
 });
 
 /**
- * A message in an event stream that is not an event: a gap in the log, the offset that the stream has reached, or an
- * error.
+ * A message in an event stream that is not an event: a gap in the log, the offset that the stream has
+ * reached, or an error.
  */
 export type StreamNotice = z.infer<typeof gapNotice | typeof positionNotice | typeof errorNotice>;
 

@@ -1,6 +1,6 @@
 /**
- * Schema of the `Evidence` that an agent sends with an event. It may be any JSON, but its size and depth are limited,
- * because every server stores, compares and prints it.
+ * Schema of the `Evidence` that an agent sends with an event. It may be any JSON, but its size and depth are
+ * limited, because every server stores, compares and prints it.
  */
 
 import { z } from 'zod';
@@ -12,7 +12,10 @@ const depthMax = 16;
 
 type Json = z.core.util.JSONType;
 
-/** Returns a schema for any JSON value whose text has at most `lengthMax` characters and at most `depthMax` levels. */
+/**
+ * Returns a schema for any JSON value whose text has at most `lengthMax` characters and at most `depthMax`
+ * levels.
+ */
 export function boundedJson(lengthMax: number) {
   const json = z.custom<Json>(
     (value) => isJson(value, depthMax) && JSON.stringify(value).length <= lengthMax,

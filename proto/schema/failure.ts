@@ -1,6 +1,7 @@
 /**
- * The `Evidence` of `node.failed` and `node.evidence`. It has this one shape, with all keys, whoever noticed the failure: an agent,
- * the servers, or the failed agent itself. Client agents import only the types of this file, because they must not load zod.
+ * The `Evidence` of `node.failed` and `node.evidence`. It has this one shape, with all keys, whoever noticed
+ * the failure: an agent, the servers, or the failed agent itself. Client agents import only the types of this
+ * file, because they must not load zod.
  */
 import { z } from 'zod';
 

@@ -1,7 +1,7 @@
 /**
- * The rights that a host must grant in `applied_checks.allow` before it runs a check from `rollcall apply`. The agent
- * enforces these rights. The servers use them only to choose the agents for a check and to print warnings. This file
- * does not import the schema library, because every agent loads it.
+ * The rights that a host must grant in `applied_checks.allow` before it runs a check from `rollcall apply`.
+ * The agent enforces these rights. The servers use them only to choose the agents for a check and to print
+ * warnings. This file does not import the schema library, because every agent loads it.
  */
 import type { CheckSpec } from './definitions.ts';
 
@@ -24,8 +24,8 @@ export const fleetRights = Object.keys(uses) as [FleetRight, ...FleetRight[]];
 export interface FleetPolicy {
   readonly enabled: boolean;
   /**
-   * The rights that the host grants. They are plain strings, because a newer agent may report rights that this version
-   * does not know.
+   * The rights that the host grants. They are plain strings, because a newer agent may report rights that
+   * this version does not know.
    */
   readonly allow: readonly string[];
 }
@@ -36,8 +36,8 @@ export const tooOldText = 'the version of rollcall on the host is too old for th
 export const defaultFleetPolicy: FleetPolicy = { enabled: true, allow: [] };
 
 /**
- * Returns the rights that a check needs, except those that depend on the address it connects to. `source` is the
- * check's text before references to files and variables are resolved.
+ * Returns the rights that a check needs, except those that depend on the address it connects to. `source` is
+ * the check's text before references to files and variables are resolved.
  */
 export function rightsNeeded(spec: CheckSpec, source: string): FleetRight[] {
   return [
@@ -50,17 +50,17 @@ export function rightsNeeded(spec: CheckSpec, source: string): FleetRight[] {
 }
 
 /**
- * Returns which kinds of references (`${env:…}`, `${file:…}`) a text contains. It looks only for the opening `${env:`
- * or `${file:`. If it matched whole references, an unclosed reference in one JSON string would extend over the next
- * reference and hide it.
+ * Returns which kinds of references (`${env:…}`, `${file:…}`) a text contains. It looks only for the opening
+ * `${env:` or `${file:`. If it matched whole references, an unclosed reference in one JSON string would
+ * extend over the next reference and hide it.
  */
 export function referencesIn(text: string): FleetRight[] {
   return (['env', 'file'] as const).filter((kind) => text.includes(`\${${kind}:`));
 }
 
 /**
- * Whether a check's settings name a file to read. Any non-empty field whose name ends in `File` counts, so that the
- * files of future check types are covered too.
+ * Whether a check's settings name a file to read. Any non-empty field whose name ends in `File` counts, so
+ * that the files of future check types are covered too.
  */
 function namesFile(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return false;
@@ -70,8 +70,8 @@ function namesFile(value: unknown): boolean {
 }
 
 /**
- * Returns the reason why a host with this policy refuses a check that needs these rights, or null if the host runs the
- * check. The reason is worded as the end of a sentence.
+ * Returns the reason why a host with this policy refuses a check that needs these rights, or null if the host
+ * runs the check. The reason is worded as the end of a sentence.
  */
 export function refusalOf(
   { enabled, allow }: FleetPolicy,

@@ -1,6 +1,7 @@
 /**
- * What an agent cannot do on its host, whatever its configuration allows. The agent finds its limits when it starts.
- * The servers use them only for the warnings of `rollcall apply`, because a limit may have ended since.
+ * What an agent cannot do on its host, whatever its configuration allows. The agent finds its limits when it
+ * starts. The servers use them only for the warnings of `rollcall apply`, because a limit may have ended
+ * since.
  */
 import type { CheckSpec } from './definitions.ts';
 

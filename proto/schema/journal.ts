@@ -1,7 +1,7 @@
 /**
- * The records of an agent's journal. The journal is the ordered list of changes that the agent has made and the servers
- * have not acknowledged yet. The servers identify each record by its run and revision, so that they apply it exactly
- * once.
+ * The records of an agent's journal. The journal is the ordered list of changes that the agent has made and
+ * the servers have not acknowledged yet. The servers identify each record by its run and revision, so that
+ * they apply it exactly once.
  */
 
 import { z } from 'zod';
@@ -15,9 +15,9 @@ const observed = {
   /** Sequence number of the record in its journal: 1, 2, 3 … */
   revision: z.number().int().positive(),
   /**
-   * Random ID of the agent's run (from one start to the next) that wrote the record. Default: the ID of the journal,
-   * which stands for the run that began the journal. The revision alone does not identify a record: if the disk has kept
-   * only 2 of 5 records that were sent, the next run numbers its first record 3 again.
+   * Random ID of the agent's run (from one start to the next) that wrote the record. Default: the ID of the
+   * journal, which stands for the run that began the journal. The revision alone does not identify a record:
+   * if the disk has kept only 2 of 5 records that were sent, the next run numbers its first record 3 again.
    */
   run: z.string().min(1).max(128).optional(),
   /** When the change was observed, in Unix milliseconds on the agent's clock. */
@@ -31,31 +31,34 @@ export const journalRecord = z.discriminatedUnion('kind', [
     kind: z.literal('check.status'),
     ...observed,
     /**
-     * ID of the check. It is validated like the ID of a catalog row, because this record recreates the row if the
-     * catalog has lost it.
+     * ID of the check. It is validated like the ID of a catalog row, because this record recreates the row if
+     * the catalog has lost it.
      */
     check: ownCheck.shape.id,
     /**
-     * The service of the check, or missing for a node-level check. It is included because the ACL rules need it even if
-     * the catalog has lost the check.
+     * The service of the check, or missing for a node-level check. It is included because the ACL rules need
+     * it even if the catalog has lost the check.
      */
     service: z.object({ id: boundedName, name: boundedName }).optional(),
     /**
-     * The check's labels, dependencies and start period, or missing if it has none. They are included because this
-     * record recreates the check's row if the catalog has lost it, and notifications depend on them.
+     * The check's labels, dependencies and start period, or missing if it has none. They are included because
+     * this record recreates the check's row if the catalog has lost it, and notifications depend on them.
      */
     definition: ownCheck.shape.definition.optional(),
     status: checkStatus,
     output: shortenedText,
     cause: z.enum(['check', 'ttl', 'stale', 'operator']),
     /**
-     * Time since the agent restarted, in milliseconds. It is set only if the check kept its status from before the
-     * restart and has not passed since.
+     * Time since the agent restarted, in milliseconds. It is set only if the check kept its status from
+     * before the restart and has not passed since.
      */
     sinceRestartMs: z.number().nonnegative().optional(),
   }),
   z.object({ kind: z.literal('check.put'), ...observed, check: ownCheck }),
-  /** A new output for a check that keeps its status. The servers ignore the record if they know another status. */
+  /**
+   * A new output for a check that keeps its status. The servers ignore the record if they know another
+   * status.
+   */
   z.object({
     kind: z.literal('check.output'),
     ...observed,
@@ -68,8 +71,8 @@ export const journalRecord = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('service.remove'), ...observed, service: boundedName }),
   z.object({
     /**
-     * Stands in for `count` older records that were dropped because the journal was full. It has the revision of the
-     * last dropped record.
+     * Stands in for `count` older records that were dropped because the journal was full. It has the revision
+     * of the last dropped record.
      */
     kind: z.literal('lost'),
     ...observed,
@@ -77,7 +80,10 @@ export const journalRecord = z.discriminatedUnion('kind', [
     sinceWallMs: z.number(),
   }),
   z.object({
-    /** Asks the servers to add an event (`security.*`, `agent.*`) to the event log, without changing the catalog. */
+    /**
+     * Asks the servers to add an event (`security.*`, `agent.*`) to the event log, without changing the
+     * catalog.
+     */
     kind: z.literal('event'),
     ...observed,
     event: z.enum([
@@ -100,7 +106,10 @@ export type JournalDraft = JournalRecord extends infer R
     : never
   : never;
 
-/** All ids of an agent's services or checks that sort at or after `from`, and before `before`. A missing bound is open. */
+/**
+ * All ids of an agent's services or checks that sort at or after `from`, and before `before`. A missing bound
+ * is open.
+ */
 const idRange = z.object({
   ids: z.array(boundedCheckId).max(65_536),
   from: boundedCheckId.optional(),
@@ -112,19 +121,25 @@ export type IdRange = z.infer<typeof idRange>;
 export const refusedServicesMax = 100;
 
 /**
- * Marks one of several requests that together carry all services and checks of a large node. The first parts have no
- * rows, but the ids of all rows, so that obsolete rows are removed before new rows need their room.
+ * Marks one of several requests that together carry all services and checks of a large node. The first parts
+ * have no rows, but the ids of all rows, so that obsolete rows are removed before new rows need their room.
  */
 export const comparisonPart = z.object({
   serviceIds: idRange.optional(),
   checkIds: idRange.optional(),
-  /** The obsolete checks among the `WorstChecks` of this part's services, and in one part also that of the node. */
+  /**
+   * The obsolete checks among the `WorstChecks` of this part's services, and in one part also that of the
+   * node.
+   */
   replacedCheckIds: z
     .array(boundedCheckId)
     .max(comparedRowsMax + 1)
     .optional(),
   isLast: z.boolean(),
-  /** What the servers have refused in the earlier parts. The last part sets or ends the node's warnings accordingly. */
+  /**
+   * What the servers have refused in the earlier parts. The last part sets or ends the node's warnings
+   * accordingly.
+   */
   refusals: z
     .object({ isFull: z.boolean(), services: z.array(boundedName).max(refusedServicesMax) })
     .optional(),
@@ -132,8 +147,9 @@ export const comparisonPart = z.object({
 export type ComparisonPart = z.infer<typeof comparisonPart>;
 
 /**
- * The check with the worst status of each service that is not passing, and of the node itself under the service id ''. A part with
- * `checkIds` does not remove these checks, because their services would count as healthy until the new checks arrive.
+ * The check with the worst status of each service that is not passing, and of the node itself under the
+ * service id ''. A part with `checkIds` does not remove these checks, because their services would count as
+ * healthy until the new checks arrive.
  */
 export type WorstChecks = Array<[serviceId: string, checkId: string]>;
 

@@ -1,8 +1,11 @@
-/** Limits and rules of the key/value store that agents need too. The schemas are in `rpc/kv.ts` and `rpc/sessions.ts`. */
+/**
+ * Limits and rules of the key/value store that agents need too. The schemas are in `rpc/kv.ts` and
+ * `rpc/sessions.ts`.
+ */
 
 /**
- * Maximum size in bytes of a value, and of the JSON of a transaction. This is Consul's default, and also the size of
- * Terraform's state chunks.
+ * Maximum size in bytes of a value, and of the JSON of a transaction. This is Consul's default, and also the
+ * size of Terraform's state chunks.
  */
 export const kvBytesMax = 512 * 1024;
 /** Maximum number of operations in one transaction, as in Consul 1.8. */
@@ -21,8 +24,8 @@ export function isWrite({ verb }: { readonly verb: string }): boolean {
 export const urlRule = 'a key must not have "//", and must not be "." or ".."';
 
 /**
- * Whether a key can be addressed by a URL. If a key contains `//`, or is `.` or `..`, its URL would be normalized to
- * that of a different key or of all keys.
+ * Whether a key can be addressed by a URL. If a key contains `//`, or is `.` or `..`, its URL would be
+ * normalized to that of a different key or of all keys.
  */
 export function fitsUrl(key: string): boolean {
   return !`/${key}`.includes('//') && key !== '.' && key !== '..';

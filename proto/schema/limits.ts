@@ -1,27 +1,29 @@
 /**
- * Limits of single values in the catalog. Lengths are in characters (UTF-16 code units). Agents and servers use the
- * same limits, so the servers accept whatever an agent has accepted. A name that is too long is refused. Free text such
- * as check output is shortened instead, because a failure must be reported however long its output is.
+ * Limits of single values in the catalog. Lengths are in characters (UTF-16 code units). Agents and servers
+ * use the same limits, so the servers accept whatever an agent has accepted. A name that is too long is
+ * refused. Free text such as check output is shortened instead, because a failure must be reported however
+ * long its output is.
  */
 
 /**
- * Maximum length of the name of a node, service or check. It also applies to IDs, addresses and user-chosen map keys.
+ * Maximum length of the name of a node, service or check. It also applies to IDs, addresses and user-chosen
+ * map keys.
  */
 export const nameLengthMax = 512;
 /**
- * Maximum length of a check's ID or name. It exceeds `nameLengthMax` because both can be derived from those of the
- * service, as in `service:ID:2`.
+ * Maximum length of a check's ID or name. It exceeds `nameLengthMax` because both can be derived from those
+ * of the service, as in `service:ID:2`.
  */
 export const checkIdLengthMax = 1_024;
 /**
- * Maximum length of check output and of notes. It leaves room for the default 4 KiB of output plus the sentence that
- * the check type adds.
+ * Maximum length of check output and of notes. It leaves room for the default 4 KiB of output plus the
+ * sentence that the check type adds.
  */
 export const textLengthMax = 8_192;
 export const tagsMax = 256;
 /**
- * Maximum length of a tag or a metadata value. It is generous because programs such as Traefik keep their routing rules
- * in tags.
+ * Maximum length of a tag or a metadata value. It is generous because programs such as Traefik keep their
+ * routing rules in tags.
  */
 export const tagLengthMax = 4_096;
 /** Maximum number of keys in one map, such as the metadata or the tagged addresses. */
@@ -34,8 +36,8 @@ export const unixMsMax = 253_402_300_799_999;
 const cutMark = '\n... cut ...\n';
 
 /**
- * Shortens a text to at most `lengthMax` characters by replacing its middle with a mark. The start, which usually names
- * the problem, and the end are kept.
+ * Shortens a text to at most `lengthMax` characters by replacing its middle with a mark. The start, which
+ * usually names the problem, and the end are kept.
  */
 export function cutToLength(text: string, lengthMax = textLengthMax): string {
   if (text.length <= lengthMax) return text;
@@ -46,16 +48,21 @@ export function cutToLength(text: string, lengthMax = textLengthMax): string {
   return start + cutMark + end;
 }
 
-/** Maximum number of services and checks that one request of a comparison with the catalog carries or removes. */
+/**
+ * Maximum number of services and checks that one request of a comparison with the catalog carries or removes.
+ */
 export const comparedRowsMax = 125;
 /**
- * Maximum number of queued changes (journal records) that an agent sends to the servers in one request. Such a batch is
- * about a megabyte if all check outputs have their default maximum size.
+ * Maximum number of queued changes (journal records) that an agent sends to the servers in one request. Such
+ * a batch is about a megabyte if all check outputs have their default maximum size.
  */
 export const batchRecordsMax = 256;
 
 /** The longest time limit of maintenance mode. */
 export const maintenanceMsMax = 366 * 24 * 3_600_000;
 
-/** Maximum number of `name` parameters in a request for the list of nodes. That many long names still fit into a URL. */
+/**
+ * Maximum number of `name` parameters in a request for the list of nodes. That many long names still fit into
+ * a URL.
+ */
 export const listedNamesMax = 50;

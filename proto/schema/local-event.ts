@@ -1,6 +1,6 @@
 /**
- * A change that an agent learned by gossip, without a server. It has the fields of an event, but no offset. Gossip is
- * unreliable, so such an event may arrive late, be incomplete, or never arrive.
+ * A change that an agent learned by gossip, without a server. It has the fields of an event, but no offset.
+ * Gossip is unreliable, so such an event may arrive late, be incomplete, or never arrive.
  */
 import { z } from 'zod';
 import { healthEvent, type StreamNotice } from './event.ts';

@@ -5,9 +5,9 @@ import { z } from 'zod';
 export const issuesMax = 100;
 
 /**
- * Validates a value like `schema.safeParse`, but reports only the first `issuesMax` errors. With `abortEarly`, a list or
- * object is not read beyond its first value of a wrong type. If the validation itself throws, this returns a failed
- * result instead of throwing.
+ * Validates a value like `schema.safeParse`, but reports only the first `issuesMax` errors. With
+ * `abortEarly`, a list or object is not read beyond its first value of a wrong type. If the validation itself
+ * throws, this returns a failed result instead of throwing.
  */
 export function parseUntrusted<Schema extends z.ZodType>(
   schema: Schema,

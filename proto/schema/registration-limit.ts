@@ -1,4 +1,7 @@
-/** Limits the checks in one request to `/v1/catalog/register`, because the servers apply a registration in one step. */
+/**
+ * Limits the checks in one request to `/v1/catalog/register`, because the servers apply a registration in one
+ * step.
+ */
 import { ExpectedError } from '../errors.ts';
 
 export const registeredChecksMax = 250;

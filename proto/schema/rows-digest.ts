@@ -1,7 +1,7 @@
 /**
- * Computes a SHA-256 digest of an agent's services and checks, so that the agent and the servers can compare their
- * copies without sending them. Check output is not included, because the catalog stores only the output of the last
- * status change, which may be older than the agent's output.
+ * Computes a SHA-256 digest of an agent's services and checks, so that the agent and the servers can compare
+ * their copies without sending them. Check output is not included, because the catalog stores only the output
+ * of the last status change, which may be older than the agent's output.
  */
 
 import { createHash } from 'node:crypto';

@@ -1,4 +1,7 @@
-/** Responses of the HTTP API for the public status page. They contain no checks, addresses or outputs, and only the published names. */
+/**
+ * Responses of the HTTP API for the public status page. They contain no checks, addresses or outputs, and
+ * only the published names.
+ */
 import { z } from 'zod';
 import { figures } from './report.ts';
 

@@ -2,8 +2,8 @@
 import type { StreamRecord } from './event.ts';
 
 /**
- * Returns the offset after which a subscriber would resume once it has read this message of an event stream. `before`
- * is the offset that it had reached earlier, or null if unknown.
+ * Returns the offset after which a subscriber would resume once it has read this message of an event stream.
+ * `before` is the offset that it had reached earlier, or null if unknown.
  */
 export function positionOf<Before extends number | null>(
   record: StreamRecord,
@@ -15,7 +15,10 @@ export function positionOf<Before extends number | null>(
   return before;
 }
 
-/** Whether the record is a gap that sends the subscriber back, because the servers do not have the offset that it has reached. */
+/**
+ * Whether the record is a gap that sends the subscriber back, because the servers do not have the offset that
+ * it has reached.
+ */
 export function isRewind(record: StreamRecord): boolean {
   return 'Gap' in record && record.Gap.To < record.Gap.From;
 }

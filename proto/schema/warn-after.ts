@@ -1,4 +1,7 @@
-/** Parses how long an event may wait for a cursor before the leader warns that its subscriber is stuck or gone. */
+/**
+ * Parses how long an event may wait for a cursor before the leader warns that its subscriber is stuck or
+ * gone.
+ */
 import { ExpectedError } from '../errors.ts';
 import { parseDuration } from '../text/duration.ts';
 

@@ -1,11 +1,15 @@
 /**
- * Says in one sentence why a host was gone, and for how long. The state machine writes the sentence into the `Output` of the event
- * of the return. From there it reaches `rollcall why`, the lists of events, the web page and the notification of the recovery.
+ * Says in one sentence why a host was gone, and for how long. The state machine writes the sentence into the
+ * `Output` of the event of the return. From there it reaches `rollcall why`, the lists of events, the web
+ * page and the notification of the recovery.
  */
 import type { AbsenceEvidence, AbsenceReason } from '../schema/absence.ts';
 import { durationText } from './duration.ts';
 
-/** A notification about several hosts shows 100 characters for each host, so a whole sentence must not be longer. */
+/**
+ * A notification about several hosts shows 100 characters for each host, so a whole sentence must not be
+ * longer.
+ */
 const causes: Readonly<Record<AbsenceReason, string>> = {
   host_crashed: 'the host lost power or crashed, and has booted again',
   host_rebooted: 'the agent was stopped in order, and the host has rebooted',
@@ -16,7 +20,10 @@ const causes: Readonly<Record<AbsenceReason, string>> = {
   unreachable: 'the agent kept running; the network failed, or the virtual machine was paused',
 };
 
-/** For example: `Gone for 12 min: the host lost power or crashed, and has booted again.` Returns '' if the reason is not known. */
+/**
+ * For example: `Gone for 12 min: the host lost power or crashed, and has booted again.` Returns '' if the
+ * reason is not known.
+ */
 export function absenceSentence(evidence: AbsenceEvidence | null | undefined): string {
   if (evidence?.Absence === undefined) return '';
   const { Absence, AbsentMs } = evidence;

@@ -4,8 +4,8 @@ import { BlockList, isIPv6 } from 'node:net';
 export type AddressList = () => BlockList;
 
 /**
- * Returns the list of networks in CIDR notation. It also matches an IPv4 address that is written as IPv6. The list is built on
- * first use, because the first call of `isIPv6` compiles a large regular expression.
+ * Returns the list of networks in CIDR notation. It also matches an IPv4 address that is written as IPv6. The
+ * list is built on first use, because the first call of `isIPv6` compiles a large regular expression.
  */
 export function listOf(networks: readonly string[]): AddressList {
   let list: BlockList | undefined;
@@ -25,9 +25,9 @@ function familyOf(address: string): 'ipv4' | 'ipv6' {
 }
 
 /**
- * Addresses that a check distributed with `rollcall apply` may only connect to if this host's configuration allows
- * `link_local`. The last three entries are the metadata services of Alibaba Cloud, and of AWS and Google Cloud over
- * IPv6.
+ * Addresses that a check distributed with `rollcall apply` may only connect to if this host's configuration
+ * allows `link_local`. The last three entries are the metadata services of Alibaba Cloud, and of AWS and
+ * Google Cloud over IPv6.
  */
 export const linkLocal = listOf([
   '169.254.0.0/16',
@@ -37,8 +37,8 @@ export const linkLocal = listOf([
   'fd20:ce::254/128',
 ]);
 /**
- * Loopback addresses, including the unspecified addresses `0.0.0.0` and `::`, because a connection to them also reaches
- * this host.
+ * Loopback addresses, including the unspecified addresses `0.0.0.0` and `::`, because a connection to them
+ * also reaches this host.
  */
 export const loopback = listOf(['127.0.0.0/8', '0.0.0.0/8', '::1/128', '::/128']);
 

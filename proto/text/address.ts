@@ -10,7 +10,10 @@ import type { Endpoint } from '../runtime/host.ts';
 const label = /^[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?$/;
 const hostBytesMax = 253;
 
-/** Looks for two colons first, because compiling the regular expression of `isIPv6` takes a twentieth of a command's time. */
+/**
+ * Looks for two colons first, because compiling the regular expression of `isIPv6` takes a twentieth of a
+ * command's time.
+ */
 export function isIPv6Address(text: string): boolean {
   return text.indexOf(':') !== text.lastIndexOf(':') && isIPv6(text);
 }
@@ -80,8 +83,8 @@ function bracketed(host: string): string {
 }
 
 /**
- * Whether the host is an unspecified address, such as `0.0.0.0` or `::`. An agent can listen on such an address, but
- * other members cannot connect to it.
+ * Whether the host is an unspecified address, such as `0.0.0.0` or `::`. An agent can listen on such an
+ * address, but other members cannot connect to it.
  */
 export function isUnspecified(host: string): boolean {
   return host === '0.0.0.0' || (isIPv6Address(host) && /^[0:]+$/.test(host));

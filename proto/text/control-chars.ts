@@ -1,7 +1,7 @@
 /**
- * Matches the characters that a terminal interprets instead of showing them: C0, DEL and C1, which start terminal
- * commands; the line and paragraph separators; and the bidirectional controls, which can make one name look like
- * another.
+ * Matches the characters that a terminal interprets instead of showing them: C0, DEL and C1, which start
+ * terminal commands; the line and paragraph separators; and the bidirectional controls, which can make one
+ * name look like another.
  */
 const controlChars = /[\p{Cc}\p{Bidi_Control}\u2028\u2029\u206a-\u206f]/gu;
 
@@ -11,8 +11,8 @@ export function replaceControlChars(text: string, replacement: (character: strin
 }
 
 /**
- * Replaces control characters with escapes such as `\u001b`, except tabs and line breaks (LF and CR LF). This does not
- * change the meaning of JSON or of double-quoted YAML strings, which use the same escapes.
+ * Replaces control characters with escapes such as `\u001b`, except tabs and line breaks (LF and CR LF). This
+ * does not change the meaning of JSON or of double-quoted YAML strings, which use the same escapes.
  */
 export function escapeControlChars(text: string): string {
   return text.replace(controlChars, (character, at: number) => {

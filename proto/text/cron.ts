@@ -1,7 +1,7 @@
 /**
- * Cron expressions (`30 3 * * 1-5`, with optional seconds as the first of six fields), with the meaning that they have
- * in Debian's cron. The library croner finds the matching dates and times of day. This file adds the time zone, because
- * croner and Debian's cron disagree about the nights in which the clocks change.
+ * Cron expressions (`30 3 * * 1-5`, with optional seconds as the first of six fields), with the meaning that
+ * they have in Debian's cron. The library croner finds the matching dates and times of day. This file adds
+ * the time zone, because croner and Debian's cron disagree about the nights in which the clocks change.
  */
 import { Cron } from 'croner';
 import { messageOf } from '../errors.ts';
@@ -51,8 +51,9 @@ export function parseCron(expression: string, timezone: string): ParsedCron {
 }
 
 /**
- * Whether the expression uses `#`, `L`, `W`, `?` or `+`. rollcall understands them as the scheduler Quartz does, but
- * Debian's cron does not: it runs `0 3 * * 1#2` on every Monday, not on the second Monday of the month.
+ * Whether the expression uses `#`, `L`, `W`, `?` or `+`. rollcall understands them as the scheduler Quartz
+ * does, but Debian's cron does not: it runs `0 3 * * 1#2` on every Monday, not on the second Monday of the
+ * month.
  */
 export function hasExtensions(expression: string): boolean {
   return !expression.trim().startsWith('@') && /[#?+lw]/i.test(expression.replace(/jul|wed/gi, ''));
@@ -100,8 +101,8 @@ function withoutLongSteps(field: string, range = '*'): string {
 }
 
 /**
- * Finds the next run. Each round of the loop assumes that the zone keeps its offset from UTC. If the clocks change
- * before the run that it has found, the next round starts at that change.
+ * Finds the next run. Each round of the loop assumes that the zone keeps its offset from UTC. If the clocks
+ * change before the run that it has found, the next round starts at that change.
  */
 function nextRun(
   { firstFrom, isFixedTime }: LocalSchedule,

@@ -1,6 +1,6 @@
 /**
- * Durations in Go's syntax (`10s`, `1m30s`, `1.5h`), as in Consul's definitions. Unlike Go, rollcall also reads days
- * of 24 hours (`7d`). In the program a duration is a number of milliseconds.
+ * Durations in Go's syntax (`10s`, `1m30s`, `1.5h`), as in Consul's definitions. Unlike Go, rollcall also
+ * reads days of 24 hours (`7d`). In the program a duration is a number of milliseconds.
  */
 
 /** Milliseconds per unit. There are two Unicode characters for the micro sign. */
@@ -51,12 +51,17 @@ export function parseDuration(text: string): ParsedDuration {
   return ms > durationMsMax ? invalid : { ok: true, ms: sign * ms };
 }
 
-/** Converts nanoseconds to milliseconds. In Go's JSON, a duration that is given as a number is in nanoseconds. */
+/**
+ * Converts nanoseconds to milliseconds. In Go's JSON, a duration that is given as a number is in nanoseconds.
+ */
 export function durationFromNanoseconds(nanoseconds: number): number {
   return nanoseconds / nanosecondsPerMs;
 }
 
-/** Formats as Go does: `1h0m0s`, `1m30s`, `1.5s`, `250ms`, `0s`. It writes no days, which Consul's clients cannot read. */
+/**
+ * Formats as Go does: `1h0m0s`, `1m30s`, `1.5s`, `250ms`, `0s`. It writes no days, which Consul's clients
+ * cannot read.
+ */
 export function formatDuration(ms: number): string {
   if (ms === 0) return '0s';
   const sign = ms < 0 ? '-' : '';

@@ -1,10 +1,16 @@
-/** Says in one sentence why a node was declared failed. The sentence is the `Output` of the event and the text of the notification. */
+/**
+ * Says in one sentence why a node was declared failed. The sentence is the `Output` of the event and the text
+ * of the notification.
+ */
 
 import { isRecord } from '../encoding/type-guards.ts';
 import type { FailureEvidence } from '../schema/failure.ts';
 import { joinNames } from './join-names.ts';
 
-/** The evidence of a failure about which nothing is known. Sources that know only a little add their keys to a copy. */
+/**
+ * The evidence of a failure about which nothing is known. Sources that know only a little add their keys to a
+ * copy.
+ */
 export const noEvidence: FailureEvidence = {
   Reason: 'unknown',
   Detail: '',
@@ -14,7 +20,10 @@ export const noEvidence: FailureEvidence = {
   Gossip: null,
 };
 
-/** Tells the evidence of a failure from the `Evidence` of other events. It does not validate: the servers have done that. */
+/**
+ * Tells the evidence of a failure from the `Evidence` of other events. It does not validate: the servers have
+ * done that.
+ */
 export function isFailureEvidence(evidence: unknown): evidence is FailureEvidence {
   return isRecord(evidence) && Object.keys(noEvidence).every((key) => key in evidence);
 }
@@ -47,8 +56,9 @@ export const serversLinkSentence =
   'The servers had lost all remote agents at once, so the fault was probably at their end.';
 
 /**
- * For example: `No server hears the remote agent. s1 last heard it at 2027-03-01T10:00:00Z. 11 other hosts of site lisbon answered when
- * this host was declared failed.` A problem shows this text until the host returns, so the text does not say how other hosts are now.
+ * For example: `No server hears the remote agent. s1 last heard it at 2027-03-01T10:00:00Z. 11 other hosts of
+ * site lisbon answered when this host was declared failed.` A problem shows this text until the host returns,
+ * so the text does not say how other hosts are now.
  */
 function remoteSentence({
   LastContact,

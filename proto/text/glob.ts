@@ -1,7 +1,8 @@
 /** Patterns for names: `*` stands for any characters, `?` for one. Case is ignored. */
 
 /**
- * Whether `text` matches the pattern. For any pattern, the number of steps is at most the product of the two lengths.
+ * Whether `text` matches the pattern. For any pattern, the number of steps is at most the product of the two
+ * lengths.
  */
 export function matchesGlob(pattern: string, text: string): boolean {
   return matchesLowerCase(pattern.toLowerCase(), text.toLowerCase());
@@ -11,7 +12,10 @@ export function matchesGlob(pattern: string, text: string): boolean {
 export function matchesLowerCase(wanted: string, given: string): boolean {
   let at = 0;
   let to = 0;
-  /** Position of the last `*` in the pattern. `starEnd` is where the text that this `*` currently matches ends. */
+  /**
+   * Position of the last `*` in the pattern. `starEnd` is where the text that this `*` currently matches
+   * ends.
+   */
   let star = -1;
   let starEnd = 0;
   while (to < given.length) {
@@ -34,13 +38,17 @@ export function matchesLowerCase(wanted: string, given: string): boolean {
 }
 
 /**
- * Matches a value that is not a name against a pattern. Unlike in `matchesGlob`, only `*` is special, and case matters.
+ * Matches a value that is not a name against a pattern. Unlike in `matchesGlob`, only `*` is special, and
+ * case matters.
  */
 export function matchesStars(pattern: string, text: string): boolean {
   return starsMatcher(pattern)(text);
 }
 
-/** Returns a function that works like `matchesStars`. It parses the pattern only once, for use with many texts. */
+/**
+ * Returns a function that works like `matchesStars`. It parses the pattern only once, for use with many
+ * texts.
+ */
 export function starsMatcher(pattern: string): (text: string) => boolean {
   const [first = '', ...middle] = pattern.split('*');
   const last = middle.pop();
@@ -66,15 +74,18 @@ export function splitPatterns(patterns: readonly string[]): { included: string[]
 }
 
 /**
- * Whether `values` are selected by a list of patterns: some value must match an including pattern (if there are any),
- * and no value may match an excluding pattern, which starts with `!`. A missing value ('') matches no pattern, so `*`
- * does not select it and `!api` does not exclude it.
+ * Whether `values` are selected by a list of patterns: some value must match an including pattern (if there
+ * are any), and no value may match an excluding pattern, which starts with `!`. A missing value ('') matches
+ * no pattern, so `*` does not select it and `!api` does not exclude it.
  */
 export function matchesPatterns(patterns: readonly string[], values: readonly string[]): boolean {
   return patternsMatcher(patterns)(values);
 }
 
-/** Returns a function that works like `matchesPatterns`. It parses the patterns only once, for use with many values. */
+/**
+ * Returns a function that works like `matchesPatterns`. It parses the patterns only once, for use with many
+ * values.
+ */
 export function patternsMatcher(patterns: readonly string[]): (values: readonly string[]) => boolean {
   const { included, excluded } = splitPatterns(patterns.map((pattern) => pattern.toLowerCase()));
   return (values) => {

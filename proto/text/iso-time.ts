@@ -2,9 +2,9 @@
 const latestMs = Date.parse('9999-12-31T23:59:59.999Z');
 
 /**
- * Formats Unix milliseconds as the API and events do: `2026-12-21T03:12:00.000Z`. Null, which means "never", becomes
- * ''. A time after the year 9999 becomes the end of that year, so that one host with a huge `missing_after` cannot
- * make a whole list fail.
+ * Formats Unix milliseconds as the API and events do: `2026-12-21T03:12:00.000Z`. Null, which means "never",
+ * becomes ''. A time after the year 9999 becomes the end of that year, so that one host with a huge
+ * `missing_after` cannot make a whole list fail.
  */
 export function isoTime(unixMs: number | null): string {
   return unixMs === null ? '' : new Date(Math.min(unixMs, latestMs)).toISOString();

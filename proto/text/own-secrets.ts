@@ -1,19 +1,20 @@
 /**
- * Generates and recognizes rollcall's own secrets, such as a person's ACL token or the secret in a cron job's URL. They
- * have a recognizable form, so that every agent can hide them in output without knowing their values.
+ * Generates and recognizes rollcall's own secrets, such as a person's ACL token or the secret in a cron job's
+ * URL. They have a recognizable form, so that every agent can hide them in output without knowing their
+ * values.
  */
 import type { Random } from '../runtime/host.ts';
 import { makeUuid } from './uuid.ts';
 
 /**
- * Prefix of every generated secret: the word "secret" spelled in hexadecimal digits. One in 16 million ordinary UUIDs
- * starts the same way, and is then mistaken for a secret and hidden in output.
+ * Prefix of every generated secret: the word "secret" spelled in hexadecimal digits. One in 16 million
+ * ordinary UUIDs starts the same way, and is then mistaken for a secret and hidden in output.
  */
 const prefix = '5ec2e7';
 
 /**
- * Generates the secret of an ACL token or a cron job. It is a UUID, as in Consul and Healthchecks.io, with a fixed
- * prefix and 98 random bits.
+ * Generates the secret of an ACL token or a cron job. It is a UUID, as in Consul and Healthchecks.io, with a
+ * fixed prefix and 98 random bits.
  */
 export function makeSecret(random: Random): string {
   return prefix + makeUuid(random).slice(prefix.length);
@@ -24,7 +25,9 @@ export function hasSecretForm(text: string): boolean {
   return text.startsWith(prefix) && /^[\da-f-]{36}$/.test(text);
 }
 
-/** Global regular expression that matches every secret that rollcall generates, even if its end is cut off. */
+/**
+ * Global regular expression that matches every secret that rollcall generates, even if its end is cut off.
+ */
 export const ownSecrets = new RegExp(
   [
     // A secret from `makeSecret`, as plain text and in base64.

@@ -1,6 +1,6 @@
 /**
- * Calculates days and months in a time zone, and parses the dates and times that users write. Points in time are in
- * Unix milliseconds.
+ * Calculates days and months in a time zone, and parses the dates and times that users write. Points in time
+ * are in Unix milliseconds.
  */
 import { parseDuration } from './duration.ts';
 
@@ -51,7 +51,8 @@ export class Calendar {
     const starts: number[] = [];
     for (let atWallMs = sinceWallMs; atWallMs < untilWallMs; ) {
       starts.push(atWallMs);
-      // Most days have 24 hours. Confirming that is five times faster than computing the start of the next day.
+      // Most days have 24 hours. Confirming that is five times faster than computing the start of the next
+      // day.
       const isUsual = atWallMs !== sinceWallMs && this.#local(atWallMs + dayMs) % dayMs === 0;
       atWallMs = isUsual ? atWallMs + dayMs : this.dayStart(atWallMs, 1);
     }
@@ -59,8 +60,8 @@ export class Calendar {
   }
 
   /**
-   * Returns the start and end of a month, given as `2026-11` or as `last` (the month before that of `nowWallMs`). Returns
-   * null for any other text.
+   * Returns the start and end of a month, given as `2026-11` or as `last` (the month before that of
+   * `nowWallMs`). Returns null for any other text.
    */
   month(text: string, nowWallMs: number): readonly [sinceWallMs: number, untilWallMs: number] | null {
     const isLast = text === 'last';
@@ -72,9 +73,9 @@ export class Calendar {
   }
 
   /**
-   * Parses a point in time, or returns null if the text is invalid. The text can be a duration before `nowWallMs` (`12h`,
-   * or `30d` with days of 24 hours), a date (`2026-11-22`, meaning its start), or a time with or without a UTC offset
-   * (`2026-11-22T03:00`).
+   * Parses a point in time, or returns null if the text is invalid. The text can be a duration before
+   * `nowWallMs` (`12h`, or `30d` with days of 24 hours), a date (`2026-11-22`, meaning its start), or a time
+   * with or without a UTC offset (`2026-11-22T03:00`).
    */
   parse(text: string, nowWallMs: number): number | null {
     const [, date, time = '00:00', offset] =
@@ -99,8 +100,8 @@ export class Calendar {
   }
 
   /**
-   * Converts a local time back to Unix milliseconds. If daylight saving time repeats that local time, this returns the
-   * first occurrence. If it skips that time, the offset from before the change is used.
+   * Converts a local time back to Unix milliseconds. If daylight saving time repeats that local time, this
+   * returns the first occurrence. If it skips that time, the offset from before the change is used.
    */
   #instant(localMs: number): number {
     const candidates = [localMs - dayMs, localMs + dayMs].map(

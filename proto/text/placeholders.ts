@@ -4,7 +4,8 @@ import { suggest } from './suggest.ts';
 const marks = /\$?\$\{([^}\n]*)(\}?)/g;
 
 /**
- * The allowed placeholder names. A name that ends with a dot, such as `labels.`, allows every name with that prefix.
+ * The allowed placeholder names. A name that ends with a dot, such as `labels.`, allows every name with that
+ * prefix.
  */
 export type Names = readonly string[];
 

@@ -1,6 +1,7 @@
 /**
- * The words that people see in place of Consul's. Consul's endpoints keep Consul's names and error messages, because
- * clients compare them. Commands, logs, notifications and the web page pass those texts through these functions.
+ * The words that people see in place of Consul's. Consul's endpoints keep Consul's names and error messages,
+ * because clients compare them. Commands, logs, notifications and the web page pass those texts through these
+ * functions.
  */
 import { serfHealth } from '../schema/constants.ts';
 
@@ -21,13 +22,19 @@ export function storedCheckId(typed: string): string {
   return typed === aliveCheck.id || typed === aliveCheck.name ? serfHealth : typed;
 }
 
-/** Returns the name to show for a check. Consul's name for an unnamed check, `Service 'shop' check`, becomes `shop`. */
+/**
+ * Returns the name to show for a check. Consul's name for an unnamed check, `Service 'shop' check`, becomes
+ * `shop`.
+ */
 export function shownCheckName(name: string): string {
   if (name === serfHealthName) return aliveCheck.name;
   return /^Service '(.+)' check$/.exec(name)?.[1] ?? name;
 }
 
-/** Replaces Consul's error messages anywhere in a text. The replacements need no escaping, so JSON stays valid. */
+/**
+ * Replaces Consul's error messages anywhere in a text. The replacements need no escaping, so JSON stays
+ * valid.
+ */
 export function plainMessage(text: string): string {
   return text
     .replaceAll('No known Consul servers', 'No server is reachable')
@@ -40,8 +47,9 @@ export function plainMessage(text: string): string {
 }
 
 /**
- * Prepares a route's or silence's pattern for checks, so that Consul's names and the shown names select the same. Only
- * whole names are replaced: a route with `!_agent_*` must still match failed hosts, and `Service '*' check` must not become `*`.
+ * Prepares a route's or silence's pattern for checks, so that Consul's names and the shown names select the
+ * same. Only whole names are replaced: a route with `!_agent_*` must still match failed hosts, and
+ * `Service '*' check` must not become `*`.
  */
 export function checkPattern(pattern: string): string {
   if (/[*?]/.test(pattern)) return pattern;
@@ -49,7 +57,10 @@ export function checkPattern(pattern: string): string {
   return sign + storedCheckId(shownCheckName(pattern.slice(sign.length)));
 }
 
-/** Returns the names that a pattern can match: the check's id, its shown name, and Consul's name for an unnamed check. */
+/**
+ * Returns the names that a pattern can match: the check's id, its shown name, and Consul's name for an
+ * unnamed check.
+ */
 export function namesForPatterns({
   check,
   checkName,

@@ -1,6 +1,7 @@
 /**
- * Says in one sentence what has failed and how, such as `blog: home is critical`. The sentence begins with the host, target, cron job
- * or service, because a reader looks for that name first. Notifications use the sentence as their title.
+ * Says in one sentence what has failed and how, such as `blog: home is critical`. The sentence begins with
+ * the host, target, cron job or service, because a reader looks for that name first. Notifications use the
+ * sentence as their title.
  */
 import type { ProblemSubject } from '../schema/rpc/problems.ts';
 
@@ -8,9 +9,9 @@ import type { ProblemSubject } from '../schema/rpc/problems.ts';
 export type ProblemNames = Pick<ProblemSubject, 'node' | 'serviceName' | 'checkName'>;
 
 /**
- * Returns the sentence about one problem, without a full stop. `status` is the status of an open problem, or the status with which a
- * problem has ended. Examples: `blog: home is critical`, `web-1: HTTP (shop) has a warning`, `web-1 has failed`,
- * `shop: service has recovered`.
+ * Returns the sentence about one problem, without a full stop. `status` is the status of an open problem, or
+ * the status with which a problem has ended. Examples: `blog: home is critical`,
+ * `web-1: HTTP (shop) has a warning`, `web-1 has failed`, `shop: service has recovered`.
  */
 export function problemSentence(names: ProblemNames, status: string): string {
   return `${problemSubject(names)} ${statusPhrase(status)}`;
@@ -26,7 +27,10 @@ export function ownerOf({ node, serviceName }: ProblemNames): string {
   return node || serviceName;
 }
 
-/** Returns what fails there: the name of a check, `service` for a whole service, or '' if the node itself has failed. */
+/**
+ * Returns what fails there: the name of a check, `service` for a whole service, or '' if the node itself has
+ * failed.
+ */
 export function partOf({ node, serviceName, checkName }: ProblemNames): string {
   if (checkName === '') return node === '' ? 'service' : '';
   return checkName.includes(serviceName) ? checkName : `${checkName} (${serviceName})`;
@@ -42,7 +46,10 @@ const phrases = new Map([
   ['', 'was removed'],
 ]);
 
-/** Returns the end of the sentence, such as `is critical` or `has recovered`. The phrase begins with `is`, `has` or `was`. */
+/**
+ * Returns the end of the sentence, such as `is critical` or `has recovered`. The phrase begins with `is`,
+ * `has` or `was`.
+ */
 export function statusPhrase(status: string): string {
   return phrases.get(status) ?? `is ${status}`;
 }

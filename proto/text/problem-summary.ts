@@ -29,21 +29,29 @@ export function countProblems({ Problems, Nodes, Services }: CountedList): Probl
   };
 }
 
-/** One failure as people see and count it. It can consist of several of the problems that the servers track. */
+/**
+ * One failure as people see and count it. It can consist of several of the problems that the servers track.
+ */
 export interface CombinedProblem<Problem> {
   readonly problem: Problem;
-  /** For a service: its critical checks. For a node or a check: the services that fail because of it. For a link also what is behind it. */
+  /**
+   * For a service: its critical checks. For a node or a check: the services that fail because of it. For a
+   * link also what is behind it.
+   */
   readonly related: readonly Problem[];
 }
 
 /**
- * Groups the problems that belong to one failure into one entry, so that the web page and `rollcall problems` show and
- * count each failure once. The entries keep the order of `problems`.
+ * Groups the problems that belong to one failure into one entry, so that the web page and `rollcall problems`
+ * show and count each failure once. The entries keep the order of `problems`.
  *
- * - A service whose check is critical on three hosts is one entry: the service, with the three checks in `related`.
- * - A failed host that takes three services down is one entry: the host, with the three services in `related`. The same
- *   applies to a failing check of the host. A service that also has a critical check of its own keeps its own entry.
- * - A failed site is one entry, with its hosts, its targets and their services in `related`. So is `_server_remote`.
+ * - A service whose check is critical on three hosts is one entry: the service, with the three checks in
+ *   `related`.
+ * - A failed host that takes three services down is one entry: the host, with the three services in
+ *   `related`. The same applies to a failing check of the host. A service that also has a critical check of
+ *   its own keeps its own entry.
+ * - A failed site is one entry, with its hosts, its targets and their services in `related`. So is
+ *   `_server_remote`.
  */
 export function combineProblems<Problem extends CountedProblem>(
   problems: readonly Problem[],

@@ -1,6 +1,6 @@
 /**
- * Reads every flag, number and duration in the query of an HTTP request, on agents and on servers. The methods throw
- * BAD_REQUEST for a value that they do not understand.
+ * Reads every flag, number and duration in the query of an HTTP request, on agents and on servers. The
+ * methods throw BAD_REQUEST for a value that they do not understand.
  */
 import { ExpectedError } from '../errors.ts';
 import { parseDuration } from './duration.ts';
@@ -27,8 +27,8 @@ export class QueryParameters {
   }
 
   /**
-   * True if the parameter is present, whatever its value: `?recurse`, `?recurse=`, `?recurse=0`. Consul reads its flags in
-   * this way. For a flag that Consul does not have, use `flag`.
+   * True if the parameter is present, whatever its value: `?recurse`, `?recurse=`, `?recurse=0`. Consul reads
+   * its flags in this way. For a flag that Consul does not have, use `flag`.
    */
   has(name: string): boolean {
     return this.query.has(name);
@@ -43,15 +43,18 @@ export class QueryParameters {
     return this.query.getAll(name);
   }
 
-  /** Like `get`, but refuses a query such as `?hosts=1&hosts=0`, because nobody knows which value the client has meant. */
+  /**
+   * Like `get`, but refuses a query such as `?hosts=1&hosts=0`, because nobody knows which value the client
+   * has meant.
+   */
   single(name: string): string {
     if (new Set(this.all(name)).size <= 1) return this.get(name);
     throw new ExpectedError('BAD_REQUEST', `Invalid ${name}: it is given with different values`);
   }
 
   /**
-   * Parses a flag that Consul does not have. `?hosts`, `?hosts=1` and `?hosts=true` are true. `?hosts=0`, `?hosts=false` and a missing
-   * parameter are false.
+   * Parses a flag that Consul does not have. `?hosts`, `?hosts=1` and `?hosts=true` are true. `?hosts=0`,
+   * `?hosts=false` and a missing parameter are false.
    */
   flag(name: string): boolean {
     return (
@@ -74,12 +77,18 @@ export class QueryParameters {
     throw new ExpectedError('BAD_REQUEST', message(value));
   }
 
-  /** Parses a flag such as `stale`, which routes of both Consul and rollcall have: with `has` in Consul's paths, and otherwise with `flag`. */
+  /**
+   * Parses a flag such as `stale`, which routes of both Consul and rollcall have: with `has` in Consul's
+   * paths, and otherwise with `flag`.
+   */
   sharedFlag(name: string): boolean {
     return this.has(name) && (consulPaths.test(this.path) || this.flag(name));
   }
 
-  /** Like `durationMs`, for a parameter such as `wait`. In Consul's paths, the first value counts, and it may be negative. */
+  /**
+   * Like `durationMs`, for a parameter such as `wait`. In Consul's paths, the first value counts, and it may
+   * be negative.
+   */
   sharedDurationMs(name: string, message: Message): number | null {
     if (!this.has(name)) return null;
     return consulPaths.test(this.path) ? parseMs(this.get(name), message) : this.durationMs(name, message);
@@ -91,8 +100,8 @@ export class QueryParameters {
   }
 
   /**
-   * Parses an unsigned 64-bit number as Consul does. Returns null if the parameter is missing. For an empty or invalid
-   * value, it throws with the HTTP status `status`, and `message` receives the error text of Go.
+   * Parses an unsigned 64-bit number as Consul does. Returns null if the parameter is missing. For an empty
+   * or invalid value, it throws with the HTTP status `status`, and `message` receives the error text of Go.
    */
   uint64(name: string, message: (reason: string) => string, status = 400): bigint | null {
     if (!this.has(name)) return null;

@@ -1,6 +1,6 @@
 /**
- * Hides secrets in text that comes from outside. The output of a check or the answer of a receiver may echo the
- * credentials that were sent with the request.
+ * Hides secrets in text that comes from outside. The output of a check or the answer of a receiver may echo
+ * the credentials that were sent with the request.
  */
 import { ownSecrets } from './own-secrets.ts';
 
@@ -8,28 +8,30 @@ const replacement = '(hidden)';
 /** Minimum length of a secret that is hidden. Shorter values would occur by chance in most texts. */
 const secretCharsMin = 4;
 /**
- * A secret shorter than this is not hidden if it is only the start of a longer word, such as `prod` in `production`.
+ * A secret shorter than this is not hidden if it is only the start of a longer word, such as `prod` in
+ * `production`.
  */
 const unambiguousCharsMin = 8;
 /**
- * How many layers of escaping are undone when searching for a secret. For example, a secret may be in a URL inside
- * JSON, which a proxy quotes in JSON again.
+ * How many layers of escaping are undone when searching for a secret. For example, a secret may be in a URL
+ * inside JSON, which a proxy quotes in JSON again.
  */
 const encodingsMax = 3;
 const fragmentCharsMax = 1_024;
 
 /**
- * A function that hides the secrets in a text. Call it before truncating the text, because a partial secret is not
- * recognized. If the text was already truncated while it was read, pass a global regular expression `cuts` that matches
- * the places where text was removed. The words next to those places are then hidden too.
+ * A function that hides the secrets in a text. Call it before truncating the text, because a partial secret
+ * is not recognized. If the text was already truncated while it was read, pass a global regular expression
+ * `cuts` that matches the places where text was removed. The words next to those places are then hidden too.
  */
 export type Redact = (text: string, cuts?: RegExp) => string;
 
 type Range = readonly [start: number, end: number];
 
 /**
- * Returns a function that hides these secrets in upper or lower case, in base64, and with URL, JSON or HTML escapes.
- * The function also hides the password in any URL, and the secrets that rollcall generates (`hideOwnSecrets`).
+ * Returns a function that hides these secrets in upper or lower case, in base64, and with URL, JSON or HTML
+ * escapes. The function also hides the password in any URL, and the secrets that rollcall generates
+ * (`hideOwnSecrets`).
  */
 export function redactor(allSecrets: readonly string[]): Redact {
   const secrets = allSecrets.map((secret) => secret.trim()).filter(({ length }) => length >= secretCharsMin);
@@ -60,8 +62,9 @@ function base64(text: string): string {
 }
 
 /**
- * Normalizes a text for comparison without shifting any position. `İ` is replaced first, because it is the only letter
- * that gets longer in lower case. `+` becomes a space, because form encoding writes spaces as `+`.
+ * Normalizes a text for comparison without shifting any position. `İ` is replaced first, because it is the
+ * only letter that gets longer in lower case. `+` becomes a space, because form encoding writes spaces as
+ * `+`.
  */
 function foldCase(text: string): string {
   return text.replaceAll('İ', 'i').toLowerCase().replaceAll('+', ' ');
@@ -86,8 +89,8 @@ function find(text: string, wanted: readonly string[], encodings: number): Range
 }
 
 /**
- * Matches an escape sequence of a URL, JSON or HTML that stands for one character. In a URL, this is a leading UTF-8
- * byte with its continuation bytes.
+ * Matches an escape sequence of a URL, JSON or HTML that stands for one character. In a URL, this is a
+ * leading UTF-8 byte with its continuation bytes.
  */
 const escapes =
   /%[\da-f]{2}(?:%[89ab][\da-f]){0,3}|\\u[\da-f]{4}|\\["'\\/nrt]|&(?:#\d{1,5}|#x[\da-f]{1,4}|amp|lt|gt|quot|apos);/gi;
@@ -103,7 +106,8 @@ const namedEscapes: Readonly<Record<string, string>> = {
 };
 
 /**
- * Undoes one layer of escapes. `origins` maps each position in `text`, including its end, to the position in `encoded`.
+ * Undoes one layer of escapes. `origins` maps each position in `text`, including its end, to the position in
+ * `encoded`.
  */
 function decode(encoded: string): { text: string; origins: number[] } {
   const origins: number[] = [];
@@ -127,9 +131,9 @@ function characterOf(sequence: string): string {
 }
 
 /**
- * Returns the parts of the text next to each place where it was truncated, because a fragment of a secret may remain
- * there. These parts are hidden whether or not they match a secret. If only matching fragments were hidden, a service
- * that can read the output of its own check could guess a secret one character at a time.
+ * Returns the parts of the text next to each place where it was truncated, because a fragment of a secret may
+ * remain there. These parts are hidden whether or not they match a secret. If only matching fragments were
+ * hidden, a service that can read the output of its own check could guess a secret one character at a time.
  */
 function nextToCuts(text: string, cuts: RegExp, secrets: readonly string[]): Range[] {
   const found = matchesOf(text, cuts);
@@ -148,7 +152,9 @@ function nextToCuts(text: string, cuts: RegExp, secrets: readonly string[]): Ran
   });
 }
 
-/** Most texts have no match. Searching first avoids the copy of the regular expression that `matchAll` makes. */
+/**
+ * Most texts have no match. Searching first avoids the copy of the regular expression that `matchAll` makes.
+ */
 function matchesOf(text: string, pattern: RegExp): RegExpExecArray[] {
   return text.search(pattern) === -1 ? [] : [...text.matchAll(pattern)];
 }

@@ -2,28 +2,28 @@
 import { unescape as percentDecode } from 'node:querystring';
 
 /**
- * Matches the names of headers, variables and settings that hold a secret. Only the end of the name counts, so
- * `PASSWORD_FILE` and `KEYSPACE` do not match.
+ * Matches the names of headers, variables and settings that hold a secret. Only the end of the name counts,
+ * so `PASSWORD_FILE` and `KEYSPACE` do not match.
  */
 const secretName =
   /(?:auth|authorization|community|cookie|credentials?|key|pass|passphrase|passwd|password|_pwd|secret|sig|signature|token)$/i;
 const publicHeader = /^(?:accept.*|connection|content-.*|host|user-agent)$/i;
 /**
- * Matches words that are not treated as secret in a receiver's URL. They are common in such URLs, and also appear in
- * the receivers' error messages.
+ * Matches words that are not treated as secret in a receiver's URL. They are common in such URLs, and also
+ * appear in the receivers' error messages.
  */
 const publicWord =
   /^(?:.{0,3}|alertmanager|alerts?|enqueue|events?|incoming|notify|ping|rollcall|services|slack|(?:web)?hooks?)$/i;
 const flag = /^(?:true|false|none)$/i;
 /**
- * Minimum length at which a URL part or header value is hidden everywhere. A value this long does not occur by chance
- * in the output of a check.
+ * Minimum length at which a URL part or header value is hidden everywhere. A value this long does not occur
+ * by chance in the output of a check.
  */
 const tokenCharsMin = 20;
 
 /**
- * Returns the secrets among headers, variables or settings: values whose name marks them as secret, and credentials
- * inside URLs.
+ * Returns the secrets among headers, variables or settings: values whose name marks them as secret, and
+ * credentials inside URLs.
  */
 export function credentialsIn(pairs: Iterable<readonly [name: string, value: unknown]>): string[] {
   return [...pairs].flatMap(([name, value]) => {
@@ -36,8 +36,8 @@ export function credentialsIn(pairs: Iterable<readonly [name: string, value: unk
 }
 
 /**
- * Returns the secrets in an Authorization header, without the scheme, such as `Bearer`. For Basic authentication, the
- * decoded password is included too.
+ * Returns the secrets in an Authorization header, without the scheme, such as `Bearer`. For Basic
+ * authentication, the decoded password is included too.
  */
 function ofAuthorization(value: string): string[] {
   const credentials = value.replace(/^\S+\s+(?=\S)/, '');
@@ -47,8 +47,8 @@ function ofAuthorization(value: string): string[] {
 }
 
 /**
- * Returns the secrets in a URL: its password and secret query parameters. In an HTTP URL, a user name without a
- * password counts as a token.
+ * Returns the secrets in a URL: its password and secret query parameters. In an HTTP URL, a user name without
+ * a password counts as a token.
  */
 function ofUrl({ protocol, username, password, searchParams }: URL): string[] {
   const inQuery = credentialsIn([...searchParams].filter(([name]) => secretName.test(name)));
@@ -70,8 +70,8 @@ export interface Destination {
 }
 
 /**
- * Returns the secrets of a notification receiver or of the heartbeat that must be hidden in all texts, including the
- * output of checks.
+ * Returns the secrets of a notification receiver or of the heartbeat that must be hidden in all texts,
+ * including the output of checks.
  */
 export function secretsOf(destination: Destination): string[] {
   const { urls = [], args = [], headers = {}, env = {}, username, password } = destination;
@@ -85,8 +85,8 @@ export function secretsOf(destination: Destination): string[] {
 }
 
 /**
- * Returns the secrets in command-line arguments of the forms `--token=VALUE`, `--token VALUE` and `Authorization:
- * VALUE`, and in URLs.
+ * Returns the secrets in command-line arguments of the forms `--token=VALUE`, `--token VALUE` and
+ * `Authorization: VALUE`, and in URLs.
  */
 export function credentialsInArgs(args: readonly string[]): string[] {
   return credentialsIn(
@@ -100,8 +100,9 @@ export function credentialsInArgs(args: readonly string[]): string[] {
 }
 
 /**
- * Returns the header values and the parts of the URL and body of a notification receiver or of the heartbeat that might be tokens. They
- * might also be ordinary words, so the short ones are hidden only in the responses of that receiver, not in all texts.
+ * Returns the header values and the parts of the URL and body of a notification receiver or of the heartbeat
+ * that might be tokens. They might also be ordinary words, so the short ones are hidden only in the responses
+ * of that receiver, not in all texts.
  */
 export function possibleSecretsOf({
   url = '',
@@ -120,7 +121,10 @@ export function possibleSecretsOf({
   );
 }
 
-/** Finds `"token": "VALUE"` and `token=VALUE` in the body of a webhook. A value with a placeholder is not a secret. */
+/**
+ * Finds `"token": "VALUE"` and `token=VALUE` in the body of a webhook. A value with a placeholder is not a
+ * secret.
+ */
 export function credentialsInBody(body: unknown): string[] {
   const text = typeof body === 'string' ? body : JSON.stringify(body);
   const pairs = [...text.matchAll(/"([\w-]+)"\s*:\s*"([^"]*)"|(?:^|&)([\w-]+)=([^&]*)/g)];

@@ -1,4 +1,7 @@
-/** The form of one entry in the list of services that a host may register. The commands check it too, without loading the schemas. */
+/**
+ * The form of one entry in the list of services that a host may register. The commands check it too, without
+ * loading the schemas.
+ */
 export const servicePattern = /^!?[\w.:/@+*?-]+$/;
 export const servicePatternLengthMax = 128;
 export const servicePatternRule = 'must be one service name or pattern, such as shop, web-* or !db';

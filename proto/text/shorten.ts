@@ -1,10 +1,14 @@
-/** Shortens the output of a check or a job. The first lines usually name the problem, and the last ones its cause. */
+/**
+ * Shortens the output of a check or a job. The first lines usually name the problem, and the last ones its
+ * cause.
+ */
 
 const cutMark = ' … (truncated) … ';
 
 /**
- * Returns the beginning and the end of a text that is too long, with a mark between them. The result has a size of at
- * most `sizeMax`, which must leave room for the mark. `sizeOf` measures a text; by default, in UTF-16 code units.
+ * Returns the beginning and the end of a text that is too long, with a mark between them. The result has a
+ * size of at most `sizeMax`, which must leave room for the mark. `sizeOf` measures a text; by default, in
+ * UTF-16 code units.
  */
 export function withoutMiddle(
   text: string,
@@ -30,7 +34,10 @@ export function withoutMiddle(
   return [longest(headOf, Math.floor(room / 2)), cutMark, longest(tailOf, Math.ceil(room / 2))].join('');
 }
 
-/** Returns up to `lengthMax` code units from the beginning of a text. Stops before the mark of `withoutMiddle`, so as not to split it. */
+/**
+ * Returns up to `lengthMax` code units from the beginning of a text. Stops before the mark of
+ * `withoutMiddle`, so as not to split it.
+ */
 export function beginningOf(text: string, lengthMax: number): string {
   const head = text.split(cutMark, 1)[0]!;
   return head.slice(0, lengthMax - Number(isInsidePair(head, lengthMax)));

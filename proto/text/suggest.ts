@@ -20,7 +20,10 @@ export function suggest(word: string, known: Iterable<string>): string | undefin
   return best;
 }
 
-/** Returns the end of a message about an unknown name: `did you mean "web-1"?`, or general advice if no name is similar. */
+/**
+ * Returns the end of a message about an unknown name: `did you mean "web-1"?`, or general advice if no name
+ * is similar.
+ */
 export function spellingAdvice(name: string, known: Iterable<string>): string {
   const near = suggest(name, known);
   return near === undefined ? 'correct the name, unless it will be added later' : `did you mean "${near}"?`;

@@ -31,7 +31,10 @@ export class TimeZone {
     }
   }
 
-  /** Returns by how many milliseconds the local time is ahead of UTC at `wallMs`, such as 3,600,000 in Berlin's winter. */
+  /**
+   * Returns by how many milliseconds the local time is ahead of UTC at `wallMs`, such as 3,600,000 in
+   * Berlin's winter.
+   */
   offsetMs(wallMs: number): number {
     const calendar = this.#calendar;
     if (calendar === null) return 0;
@@ -41,8 +44,8 @@ export class TimeZone {
   }
 
   /**
-   * Returns the first second with the new offset, in Unix milliseconds. Both times must be whole seconds, and the clocks
-   * must change exactly once between them.
+   * Returns the first second with the new offset, in Unix milliseconds. Both times must be whole seconds, and
+   * the clocks must change exactly once between them.
    */
   changeBetween(beforeWallMs: number, afterWallMs: number): number {
     const oldOffsetMs = this.offsetMs(beforeWallMs);

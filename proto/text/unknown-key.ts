@@ -1,6 +1,6 @@
 /**
- * Tells the author of a configuration what to write instead of an unknown key. The key may be misspelled, or it may come
- * from another program, such as `check_command` of Nagios or `schedule` of Healthchecks.
+ * Tells the author of a configuration what to write instead of an unknown key. The key may be misspelled, or
+ * it may come from another program, such as `check_command` of Nagios or `schedule` of Healthchecks.
  */
 import { suggest } from './suggest.ts';
 
@@ -13,10 +13,11 @@ const listedMax = 12;
 const inRoutes = 'notifications are set in notify.routes on the servers';
 
 /**
- * Keys of Nagios, Uptime Kuma, Healthchecks, Gatus and Prometheus, and words that people guess. Each row has the foreign
- * keys, a key of rollcall, and optional advice. A row applies only in a block that has the key of rollcall, and the
- * first such row wins. So `timeout` becomes `every` only in a cron job. Without advice, the key of rollcall replaces the
- * foreign key. With advice, it only identifies the block: `icmp`, for example, stands for a check.
+ * Keys of Nagios, Uptime Kuma, Healthchecks, Gatus and Prometheus, and words that people guess. Each row has
+ * the foreign keys, a key of rollcall, and optional advice. A row applies only in a block that has the key of
+ * rollcall, and the first such row wins. So `timeout` becomes `every` only in a cron job. Without advice, the
+ * key of rollcall replaces the foreign key. With advice, it only identifies the block: `icmp`, for example,
+ * stands for a check.
  */
 const replacements: ReadonlyArray<readonly [foreign: string, own: string, advice?: string]> = [
   // Cron jobs
@@ -131,7 +132,9 @@ export interface KeyAdvice {
   readonly message: string;
   /** The key to write instead, if renaming is enough. */
   readonly suggestion?: string;
-  /** The key that was meant, also if its value has another form. Callers need not report that key as missing. */
+  /**
+   * The key that was meant, also if its value has another form. Callers need not report that key as missing.
+   */
   readonly meant?: string;
 }
 

@@ -3,7 +3,10 @@ import type { Random } from '../runtime/host.ts';
 
 const form = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
-/** Whether the value is a UUID. Any version and letter case is accepted, because operators may choose their own IDs. */
+/**
+ * Whether the value is a UUID. Any version and letter case is accepted, because operators may choose their
+ * own IDs.
+ */
 export function isUuid(value: unknown): value is string {
   return typeof value === 'string' && form.test(value);
 }

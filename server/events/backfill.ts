@@ -1,7 +1,7 @@
 /**
- * Fetches the events that this server is missing from another server: events from before a snapshot that it received,
- * and events that its disk has lost. Until they are fetched, this server relays them to its subscribers from a server
- * that has them.
+ * Fetches the events that this server is missing from another server: events from before a snapshot that it
+ * received, and events that its disk has lost. Until they are fetched, this server relays them to its
+ * subscribers from a server that has them.
  */
 
 import { isExpected, messageOf } from '../../proto/errors.ts';
@@ -22,8 +22,9 @@ export interface OtherServers {
 }
 
 /**
- * Streams the consecutive events after the offset `after` from the first server that has them. The stream ends when
- * that server disconnects or reaches offsets that the log has skipped. It is empty if no server has the events.
+ * Streams the consecutive events after the offset `after` from the first server that has them. The stream
+ * ends when that server disconnects or reaches offsets that the log has skipped. It is empty if no server has
+ * the events.
  */
 export async function* fetchFromPeers(
   { otherServers, rpc }: OtherServers,
@@ -97,8 +98,8 @@ async function fetchRange(
 }
 
 /**
- * Stores a batch of fetched events. Returns false if the batch no longer fits the missing range, because events were
- * trimmed or the log was reset.
+ * Stores a batch of fetched events. Returns false if the batch no longer fits the missing range, because
+ * events were trimmed or the log was reset.
  */
 async function keep(events: EventLog, batch: readonly StoredEvent[]): Promise<boolean> {
   const missing = events.missing;

@@ -1,6 +1,6 @@
 /**
- * Limits the memory of the pages that subscribers read from disk. Without a limit, each of thousands of subscribers that
- * ask for old events and then stop reading would retain its own page.
+ * Limits the memory of the pages that subscribers read from disk. Without a limit, each of thousands of
+ * subscribers that ask for old events and then stop reading would retain its own page.
  */
 
 import { Semaphore } from '../../proto/runtime/disk/semaphore.ts';
@@ -17,12 +17,13 @@ export class DiskPages {
   readonly #reads = new Semaphore(diskReadsMax);
 
   /**
-   * Calls `read` when another read may start, and returns the page. If too many pages are in use, the oldest is
-   * emptied, and its subscriber must read the remaining events again.
+   * Calls `read` when another read may start, and returns the page. If too many pages are in use, the oldest
+   * is emptied, and its subscriber must read the remaining events again.
    */
   read(read: () => Promise<readonly StoredEvent[]>): Promise<readonly StoredEvent[]> {
     return this.#reads.run(async () => {
-      // Copy the bytes, because a view would keep the whole page in memory for the one event that is being sent.
+      // Copy the bytes, because a view would keep the whole page in memory for the one event that is being
+      // sent.
       const page = (await read()).map(({ offset, json }) => new StoredEvent(offset, Buffer.from(json)));
       this.#held.add(page);
       if (this.#held.size > pagesHeldMax) {

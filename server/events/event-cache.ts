@@ -55,8 +55,8 @@ export class EventCache {
   }
 
   /**
-   * Removes the oldest events when the cache is full, but keeps those that are not on disk yet. `flushed` is the last
-   * offset on disk.
+   * Removes the oldest events when the cache is full, but keeps those that are not on disk yet. `flushed` is
+   * the last offset on disk.
    */
   shrink(flushed: number): void {
     if (this.#bytes <= this.#bytesMax) return;

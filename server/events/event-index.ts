@@ -1,6 +1,6 @@
 /**
- * Index of the event log in memory, so that histories and searches do not read the whole log. Each server extends it in the background,
- * and a query adds only the newest events.
+ * Index of the event log in memory, so that histories and searches do not read the whole log. Each server
+ * extends it in the background, and a query adds only the newest events.
  */
 
 import { isRecord } from '../../proto/encoding/type-guards.ts';
@@ -20,19 +20,19 @@ export type IndexSource = Pick<EventSource, 'logId' | 'first' | 'last' | 'read'>
 
 const page: PageLimits = { limit: 1_000, bytesMax: 1024 * 1024 };
 /**
- * Default for the maximum number of indexed events, which take 120 MB. If the log is longer, its oldest events are not
- * indexed.
+ * Default for the maximum number of indexed events, which take 120 MB. If the log is longer, its oldest
+ * events are not indexed.
  */
 const eventsMaxDefault = 5_000_000;
 /**
- * New events are indexed at this interval, and whenever `addedMax` have been added. They are then still in memory, and need not be
- * read and parsed again.
+ * New events are indexed at this interval, and whenever `addedMax` have been added. They are then still in
+ * memory, and need not be read and parsed again.
  */
 const intervalMs = 10_000;
 const addedMax = 1_000;
 /**
- * Minimum length of a period without a leader for it to be listed. Shorter periods cannot hide a failure, because
- * gossip needs longer to detect one.
+ * Minimum length of a period without a leader for it to be listed. Shorter periods cannot hide a failure,
+ * because gossip needs longer to detect one.
  */
 const leaderlessMsMin = 10_000;
 /** Maximum number of stored periods without a leader; the oldest are removed first. */
@@ -71,7 +71,9 @@ export class EventIndex {
     return this.#leaderless;
   }
 
-  /** Indexes the events up to the end of the log, unless `signal` aborts. Simultaneous calls share the work. */
+  /**
+   * Indexes the events up to the end of the log, unless `signal` aborts. Simultaneous calls share the work.
+   */
   async catchUp(signal?: AbortSignal): Promise<void> {
     this.#working ??= this.#readOn(signal).finally(() => {
       this.#working = null;
@@ -79,7 +81,9 @@ export class EventIndex {
     return this.#working;
   }
 
-  /** Keeps the index up to date in the background until `signal` aborts. `log` is the source of this index. */
+  /**
+   * Keeps the index up to date in the background until `signal` aborts. `log` is the source of this index.
+   */
   follow(clock: Clock, log: Pick<EventLog, 'onAppend'>, signal: AbortSignal): Promise<void> {
     const wakeEarly = (wake: () => void) => {
       const dueOffset = this.#source.last + addedMax;

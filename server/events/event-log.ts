@@ -1,12 +1,14 @@
 /**
- * The event log: all health events in order, with the consecutive offsets 1, 2, 3 … that the state machine assigns.
+ * The event log: all health events in order, with the consecutive offsets 1, 2, 3 … that the state machine
+ * assigns.
  *
- * An event can be read as soon as it is appended, even before it is on disk, because it is committed in the durable
- * Raft log. A snapshot waits for `flushed`. After a restart the state machine applies the end of the Raft log again.
- * Events that are already stored are then compared with the stored copy instead of being written twice.
+ * An event can be read as soon as it is appended, even before it is on disk, because it is committed in the
+ * durable Raft log. A snapshot waits for `flushed`. After a restart the state machine applies the end of the
+ * Raft log again. Events that are already stored are then compared with the stored copy instead of being
+ * written twice.
  *
- * Each append starts its write at once. After a crash, only the stored events show which entries this server had
- * applied, and `operator recover` and `operator skip-entry` rely on that.
+ * Each append starts its write at once. After a crash, only the stored events show which entries this server
+ * had applied, and `operator recover` and `operator skip-entry` rely on that.
  */
 import { assert } from '../../proto/assert.ts';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
@@ -34,19 +36,25 @@ export interface EventLogOptions extends LogRangesOptions {
   readonly memoryBytesMax?: number;
 }
 
-/** How many stored events are read at once, to compare them with events that are appended again after a restart. */
+/**
+ * How many stored events are read at once, to compare them with events that are appended again after a
+ * restart.
+ */
 const comparedPage: PageLimits = { limit: 500, bytesMax: 1024 * 1024 };
 
 /**
- * The keys that say which event this is. The others, such as `Output`, may differ between two copies of one event: after
- * an upgrade, a server replays entries whose events were written by a version with other wording or other keys.
+ * The keys that say which event this is. The others, such as `Output`, may differ between two copies of one
+ * event: after an upgrade, a server replays entries whose events were written by a version with other wording
+ * or other keys.
  */
 const identifyingKeys = ['Time', 'Kind', 'Node', 'Service', 'Check', 'From', 'To'] as const;
 
 export class EventLog {
   /** The pages that subscribers have read from disk. */
   readonly diskPages = new DiskPages();
-  /** Called once if the log cannot be written, or if it contains an event that differs from the committed one. */
+  /**
+   * Called once if the log cannot be written, or if it contains an event that differs from the committed one.
+   */
   onFault: ((error: ExpectedError) => void) | null = null;
 
   /** The subscribers that wait for the next append. */
@@ -62,8 +70,8 @@ export class EventLog {
   /** Resolves when the write of the newest events has become durable or has failed. */
   #written: Promise<void> = Promise.resolve();
   /**
-   * Events that were appended again although they are already on disk, and still have to be compared with the stored
-   * copy.
+   * Events that were appended again although they are already on disk, and still have to be compared with the
+   * stored copy.
    */
   #repeated: StoredEvent[] = [];
   #comparing: Promise<void> | null = null;
@@ -75,8 +83,9 @@ export class EventLog {
   }
 
   /**
-   * Opens the events of a server whose state machine is at `position`. Events that should be on this disk and are not become
-   * `missing`. Rejects with CANNOT_WRITE, DISK_FOREIGN, or DISK_DAMAGED when the disk reports an error.
+   * Opens the events of a server whose state machine is at `position`. Events that should be on this disk and
+   * are not become `missing`. Rejects with CANNOT_WRITE, DISK_FOREIGN, or DISK_DAMAGED when the disk reports
+   * an error.
    */
   static async open(
     disk: Disk,
@@ -94,16 +103,16 @@ export class EventLog {
   }
 
   /**
-   * The lowest offset from which this server has every event. It rises when retention trims the log, and falls when
-   * missing events are fetched.
+   * The lowest offset from which this server has every event. It rises when retention trims the log, and
+   * falls when missing events are fetched.
    */
   get first(): number {
     return Math.max(this.#position.first, this.#ranges.firstContiguous(this.#position.gaps));
   }
 
   /**
-   * Offset of the newest event; 0 before the first event. It is ahead of the state machine while that replays the Raft
-   * log after a restart.
+   * Offset of the newest event; 0 before the first event. It is ahead of the state machine while that replays
+   * the Raft log after a restart.
    */
   get last(): number {
     return this.#ranges.last;
@@ -114,7 +123,10 @@ export class EventLog {
     return this.#ranges.flushed;
   }
 
-  /** The corruption found so far. The affected files were renamed to `….damaged`, and their events count as missing. */
+  /**
+   * The corruption found so far. The affected files were renamed to `….damaged`, and their events count as
+   * missing.
+   */
   get damage(): readonly LogCorruption[] {
     return this.#ranges.damage;
   }
@@ -157,8 +169,8 @@ export class EventLog {
   }
 
   /**
-   * Resolves when all appended events are durable, and all events that were appended again have been compared with
-   * their stored copy. Rejects after a fault.
+   * Resolves when all appended events are durable, and all events that were appended again have been compared
+   * with their stored copy. Rejects after a fault.
    */
   async flushed(): Promise<void> {
     await this.#written;
@@ -167,9 +179,10 @@ export class EventLog {
   }
 
   /**
-   * Reads the events after the offset `after`, possibly fewer than `limits` allow; `[]` at the end of the log. Gaps are
-   * skipped silently, and `gapAt` tells where they are. Rejects with OFFSET_TRIMMED if this server does not have the
-   * next event. The error's `data.first` is the first offset from which this server has all events.
+   * Reads the events after the offset `after`, possibly fewer than `limits` allow; `[]` at the end of the
+   * log. Gaps are skipped silently, and `gapAt` tells where they are. Rejects with OFFSET_TRIMMED if this
+   * server does not have the next event. The error's `data.first` is the first offset from which this server
+   * has all events.
    */
   async read(after: number, limits: PageLimits): Promise<readonly StoredEvent[]> {
     const recent = this.readRecent(after, limits);
@@ -181,8 +194,8 @@ export class EventLog {
   }
 
   /**
-   * Reads events like `read`, but synchronously from memory. Returns undefined if the next event must be read from
-   * disk.
+   * Reads events like `read`, but synchronously from memory. Returns undefined if the next event must be read
+   * from disk.
    */
   readRecent(after: number, limits: PageLimits): readonly StoredEvent[] | undefined {
     const next = nextOffsetAfterGap(this.#position.gaps, after + 1);
@@ -205,8 +218,8 @@ export class EventLog {
   }
 
   /**
-   * Removes the events before `firstKept`. They become unreadable immediately, and the promise resolves when their
-   * files are deleted.
+   * Removes the events before `firstKept`. They become unreadable immediately, and the promise resolves when
+   * their files are deleted.
    */
   async trim(firstKept: number): Promise<void> {
     if (firstKept <= this.#position.first) return;
@@ -216,8 +229,8 @@ export class EventLog {
   }
 
   /**
-   * Stores events fetched from another server, which must start at the beginning of `missing`. Resolves when they are
-   * durable.
+   * Stores events fetched from another server, which must start at the beginning of `missing`. Resolves when
+   * they are durable.
    */
   async backfill(events: readonly StoredEvent[]): Promise<void> {
     if (events.length === 0) return;
@@ -227,8 +240,8 @@ export class EventLog {
   }
 
   /**
-   * Makes the event log continue from the offsets of a snapshot that has replaced the state. If the snapshot belongs to
-   * another event log, all stored events are deleted.
+   * Makes the event log continue from the offsets of a snapshot that has replaced the state. If the snapshot
+   * belongs to another event log, all stored events are deleted.
    */
   async reset(position: LogPosition): Promise<void> {
     await this.flushed();
@@ -273,8 +286,8 @@ export class EventLog {
   }
 
   /**
-   * Compares an event that is appended again with the stored copy. The same event is normal after a restart, but a
-   * different event at that offset is a fault.
+   * Compares an event that is appended again with the stored copy. The same event is normal after a restart,
+   * but a different event at that offset is a fault.
    */
   #compareLater(event: StoredEvent): void {
     const known = this.#recent.get(event.offset);
@@ -315,8 +328,8 @@ export class EventLog {
   }
 
   /**
-   * Awaits a read, and reports CANNOT_WRITE as a fault of the log. A read fails that way when it finds a damaged file
-   * and cannot rename it.
+   * Awaits a read, and reports CANNOT_WRITE as a fault of the log. A read fails that way when it finds a
+   * damaged file and cannot rename it.
    */
   async #orFault<T>(reading: Promise<T>): Promise<T> {
     try {

@@ -31,7 +31,10 @@ export interface HistoryPorts {
   };
 }
 
-/** The current status in the catalog. It is known even if the last change is older than the first stored event. */
+/**
+ * The current status in the catalog. It is known even if the last change is older than the first stored
+ * event.
+ */
 interface Present {
   readonly status: string;
   /** Since when the status has applied, in Unix milliseconds; null if the catalog does not store that. */
@@ -62,8 +65,8 @@ export class History {
   }
 
   /**
-   * Returns the history of a check or node. `access` is checked for each output separately, because the check's id may
-   * have belonged to another service earlier.
+   * Returns the history of a check or node. `access` is checked for each output separately, because the
+   * check's id may have belonged to another service earlier.
    */
   async read(query: HistoryQuery, access: Access = fullAccess): Promise<HistoryAnswer> {
     const { source, clock } = this.#ports;
@@ -95,9 +98,9 @@ export class History {
   }
 
   /**
-   * Builds the status history of a node. The uptime comes from the stored uptime history (`server/state/fsm/availability/`).
-   * For a node without an agent, the periods of each status come from there too, because the node's events show it as
-   * always alive.
+   * Builds the status history of a node. The uptime comes from the stored uptime history
+   * (`server/state/fsm/availability/`). For a node without an agent, the periods of each status come from
+   * there too, because the node's events show it as always alive.
    */
   #ofNode({ node: name, sinceWallMs }: HistoryQuery, own: Statuses) {
     const state = this.#ports.state();
@@ -124,8 +127,8 @@ export class History {
   }
 
   /**
-   * Builds the history of a check. The check counts as unknown while its node is failed, even though the catalog keeps
-   * its last status.
+   * Builds the history of a check. The check counts as unknown while its node is failed, even though the
+   * catalog keeps its last status.
    */
   #ofCheck({ node, sinceWallMs }: HistoryQuery, own: Statuses, ofNode: Statuses, untilWallMs: number) {
     const spans = unknownWhileFailed(own.spans, ofNode.spans);
@@ -134,8 +137,8 @@ export class History {
       last?.fromWallMs === ofNode.spans.at(-1)?.fromWallMs && spans.length > 1 ? last!.fromWallMs : null;
     const statusSinceWallMs =
       last?.status === 'unknown' ? ofNode.statusSinceWallMs : (changedWallMs ?? own.statusSinceWallMs);
-    // On a node without an agent, `stale` only means that no agent is checking it, so that time counts as unknown
-    // rather than down.
+    // On a node without an agent, `stale` only means that no agent is checking it, so that time counts as
+    // unknown rather than down.
     const isStaleUnknown = this.#ports.state().catalog.node(node)?.external === true;
     return {
       spans,
@@ -161,10 +164,10 @@ export class History {
   }
 
   /**
-   * Corrects event times that came from a clock that was ahead, because a time in the future would hide all later
-   * changes. The cluster time, which is stored for one event per hour, tells how old each event must at least be. An
-   * event whose time is too recent for that age is moved back to the latest possible time, but not past the next
-   * change.
+   * Corrects event times that came from a clock that was ahead, because a time in the future would hide all
+   * later changes. The cluster time, which is stored for one event per hour, tells how old each event must at
+   * least be. An event whose time is too recent for that age is moved back to the latest possible time, but
+   * not past the next change.
    */
   #possibleTimes(
     { offsets, timesWallMs }: Pick<Timeline, 'offsets' | 'timesWallMs'>,
@@ -183,7 +186,10 @@ export class History {
     return times;
   }
 
-  /** Returns the time of the oldest indexed event, where the known history starts; 0 if no event has been removed. */
+  /**
+   * Returns the time of the oldest indexed event, where the known history starts; 0 if no event has been
+   * removed.
+   */
   async #knownFromMs(): Promise<number> {
     const { first } = this.index.columns;
     if (first === 1) return 0;
@@ -194,8 +200,8 @@ export class History {
   }
 
   /**
-   * A snapshot restore can change a status without writing an event. If that has happened, returns a span with the
-   * current status that begins at the time of the restore. Otherwise returns null.
+   * A snapshot restore can change a status without writing an event. If that has happened, returns a span
+   * with the current status that begins at the time of the restore. Otherwise returns null.
    */
   #restored(timeline: Timeline | undefined, present: Present | null): Span | null {
     const status = present?.status ?? '';
@@ -252,8 +258,8 @@ function unknownWhileFailed(ofCheck: readonly Span[], ofNode: readonly Span[]): 
   let own: Span | undefined;
   for (const { span, isOwn } of changes) {
     if (isOwn) own = span;
-    // The check's own changes count even while the node is failed, because an agent that was only cut off reports its
-    // results later.
+    // The check's own changes count even while the node is failed, because an agent that was only cut off
+    // reports its results later.
     const isFailed = !isOwn && span.status === 'failed';
     if (own === undefined) continue;
     const shown = isFailed && own.status !== '' ? { status: 'unknown', offset: 0 } : own;
@@ -265,16 +271,16 @@ function unknownWhileFailed(ofCheck: readonly Span[], ofNode: readonly Span[]): 
 }
 
 /**
- * Returns the spans for a status that has not changed as far as the event log shows: one span, or none if the status is
- * ''.
+ * Returns the spans for a status that has not changed as far as the event log shows: one span, or none if the
+ * status is ''.
  */
 function unchanged(status: string, statusSinceWallMs: number, sinceWallMs: number): Span[] {
   return status === '' ? [] : [{ status, fromWallMs: Math.max(sinceWallMs, statusSinceWallMs), offset: 0 }];
 }
 
 /**
- * Converts the status changes of a check or node to spans of time with one status each. Wrong clocks can produce times
- * that go backwards, in which case the order of the event log wins.
+ * Converts the status changes of a check or node to spans of time with one status each. Wrong clocks can
+ * produce times that go backwards, in which case the order of the event log wins.
  */
 function spansOf(
   timeline: Pick<Timeline, 'before' | 'offsets' | 'timesWallMs' | 'statuses' | 'removedWallMs'>,

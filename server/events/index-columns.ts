@@ -1,6 +1,6 @@
 /**
- * Stores the indexed fields of each event compactly in typed arrays. An event takes 24 bytes, and each distinct name is
- * stored only once.
+ * Stores the indexed fields of each event compactly in typed arrays. An event takes 24 bytes, and each
+ * distinct name is stored only once.
  */
 import type { HealthEvent } from '../../proto/schema/event.ts';
 
@@ -9,15 +9,17 @@ type Change = Pick<HealthEvent, 'Kind' | 'From' | 'To'>;
 
 export interface IndexedEvent extends Subject, Change, Pick<HealthEvent, 'Offset' | 'Node'> {
   /**
-   * When the event happened, in Unix milliseconds. It is the time at which an agent observed it, if known, because
-   * events can be delivered late.
+   * When the event happened, in Unix milliseconds. It is the time at which an agent observed it, if known,
+   * because events can be delivered late.
    */
   readonly atWallMs: number;
 }
 
 const blockEvents = 4_096;
 
-/** Holds the events of `blockEvents` consecutive offsets. A 0 in `nodes` means that the offset has no event. */
+/**
+ * Holds the events of `blockEvents` consecutive offsets. A 0 in `nodes` means that the offset has no event.
+ */
 class Block {
   readonly nodes = new Uint32Array(blockEvents);
   readonly subjects = new Uint32Array(blockEvents);
@@ -72,8 +74,8 @@ class Dictionary<Value> {
 
 export class IndexColumns {
   /**
-   * The blocks of indexed events by block number, `offset / blockEvents`, in ascending order. No blocks are created for
-   * offsets that the log has skipped.
+   * The blocks of indexed events by block number, `offset / blockEvents`, in ascending order. No blocks are
+   * created for offsets that the log has skipped.
    */
   readonly #blocks = new Map<number, Block>();
   readonly #nodes = new Dictionary<string>();
@@ -111,13 +113,19 @@ export class IndexColumns {
     block.writtenWallMsMax = Math.max(block.writtenWallMsMax, Date.parse(Time));
   }
 
-  /** Returns false if the event at `offset` was certainly written before `wallMs`, in Unix milliseconds, or is trimmed. */
+  /**
+   * Returns false if the event at `offset` was certainly written before `wallMs`, in Unix milliseconds, or is
+   * trimmed.
+   */
   mayBeWrittenSince(offset: number, wallMs: number): boolean {
     const block = this.#blocks.get(Math.floor(offset / blockEvents));
     return block !== undefined && block.writtenWallMsMax >= wallMs;
   }
 
-  /** Frees the blocks that end before `first`, and further old blocks until at most `eventsMax` events are left. */
+  /**
+   * Frees the blocks that end before `first`, and further old blocks until at most `eventsMax` events are
+   * left.
+   */
   trim(first: number, eventsMax: number): void {
     this.#first = Math.max(this.#first, first);
     const countBefore = this.#blocks.size;
@@ -143,8 +151,8 @@ export class IndexColumns {
   }
 
   /**
-   * Yields the events of all nodes up to the offset `last`, newest first. Events may be added and trimmed during the
-   * iteration.
+   * Yields the events of all nodes up to the offset `last`, newest first. Events may be added and trimmed
+   * during the iteration.
    */
   *upTo(last: number): Generator<IndexedEvent> {
     for (const [number, block] of [...this.#blocks].reverse()) {

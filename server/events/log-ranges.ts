@@ -1,13 +1,13 @@
 /**
- * Stores the events on disk. Each contiguous range of offsets is stored as one `SegmentLog`, in which the position of a
- * record is the event's offset. Usually there is only one range. A new range begins after a snapshot that was ahead of
- * this server, after skipped offsets (a gap), and after a damaged segment. Events that are missing between two ranges
- * are fetched from another server (`backfill.ts`):
+ * Stores the events on disk. Each contiguous range of offsets is stored as one `SegmentLog`, in which the
+ * position of a record is the event's offset. Usually there is only one range. A new range begins after a
+ * snapshot that was ahead of this server, after skipped offsets (a gap), and after a damaged segment. Events
+ * that are missing between two ranges are fetched from another server (`backfill.ts`):
  *
  *   ├── 1 … 500 ──┤   missing: 501 … 800   ├── 801 …… live ──▶
  *
- * New events are appended to the last range, called the live range. Other changes to the files (trimming, storing
- * fetched events, handling damage) run one at a time in a queue, and appending never waits for them.
+ * New events are appended to the last range, called the live range. Other changes to the files (trimming,
+ * storing fetched events, handling damage) run one at a time in a queue, and appending never waits for them.
  */
 import { crc32 } from 'node:zlib';
 import { assert } from '../../proto/assert.ts';
@@ -26,8 +26,8 @@ export interface LogRangesOptions {
   /** Size of a segment file. Default 8 MiB. */
   readonly segmentBytes?: number;
   /**
-   * Clock for the delayed write of the commit hint, the file that tells how far the log is durable. Without a clock,
-   * the hint is written only when the log is closed.
+   * Clock for the delayed write of the commit hint, the file that tells how far the log is durable. Without a
+   * clock, the hint is written only when the log is closed.
    */
   readonly clock?: Clock;
 }
@@ -44,12 +44,13 @@ export class LogRanges {
   readonly #options: LogRangesOptions;
   readonly #logId: string;
   /**
-   * The stored events as one `SegmentLog` per contiguous range of offsets, in ascending order. There is always at least
-   * one, and new events are appended to the last.
+   * The stored events as one `SegmentLog` per contiguous range of offsets, in ascending order. There is
+   * always at least one, and new events are appended to the last.
    */
   #ranges: SegmentLog[] = [];
   /**
-   * The `SegmentLog` that new events are appended to. The promise is pending while a new `SegmentLog` is being created.
+   * The `SegmentLog` that new events are appended to. The promise is pending while a new `SegmentLog` is
+   * being created.
    */
   #live!: Promise<SegmentLog>;
   /** Last offset that was appended or skipped; the files may not have it yet. */
@@ -67,8 +68,8 @@ export class LogRanges {
   }
 
   /**
-   * Opens the files of a log. The next event gets the offset `next`, or a higher one when the files have more events.
-   * `onEvent` is called with the events of the newest segment.
+   * Opens the files of a log. The next event gets the offset `next`, or a higher one when the files have more
+   * events. `onEvent` is called with the events of the newest segment.
    */
   static async open(
     disk: Disk,
@@ -88,7 +89,10 @@ export class LogRanges {
     return log;
   }
 
-  /** The corruption found so far. The affected files were renamed to `….damaged`, and their events count as missing. */
+  /**
+   * The corruption found so far. The affected files were renamed to `….damaged`, and their events count as
+   * missing.
+   */
   get damage(): readonly LogCorruption[] {
     return this.#damage;
   }
@@ -113,8 +117,9 @@ export class LogRanges {
   }
 
   /**
-   * Returns the newest contiguous range of offsets, at or after `firstKept`, whose events this disk lacks. Returns null
-   * if no event is missing. Offsets that the log has skipped (`gaps`) have no events, and are never part of the result.
+   * Returns the newest contiguous range of offsets, at or after `firstKept`, whose events this disk lacks.
+   * Returns null if no event is missing. Offsets that the log has skipped (`gaps`) have no events, and are
+   * never part of the result.
    */
   missing(firstKept: number, gaps: readonly Gap[]): OffsetRange | null {
     const lowest = this.#lowestContiguous(gaps);
@@ -129,8 +134,8 @@ export class LogRanges {
   }
 
   /**
-   * Makes the log continue at the offset `next`, in a new `SegmentLog`. Does nothing if the log has already reached
-   * that offset.
+   * Makes the log continue at the offset `next`, in a new `SegmentLog`. Does nothing if the log has already
+   * reached that offset.
    */
   async begin(next: number): Promise<void> {
     if (this.last + 1 < next) await this.#replaceLive(next);
@@ -144,8 +149,8 @@ export class LogRanges {
   }
 
   /**
-   * Skips the offsets before `next`, and continues in a new `SegmentLog`. Unlike with `begin`, the caller may append
-   * events without waiting for this call. Resolves when all earlier events are durable.
+   * Skips the offsets before `next`, and continues in a new `SegmentLog`. Unlike with `begin`, the caller may
+   * append events without waiting for this call. Resolves when all earlier events are durable.
    */
   async skip(next: number): Promise<void> {
     assert(this.last + 1 < next, 'a gap has at least one offset');
@@ -154,8 +159,8 @@ export class LogRanges {
   }
 
   /**
-   * Stores events fetched from another server, which must start at the beginning of `missing`. Resolves when they are
-   * durable.
+   * Stores events fetched from another server, which must start at the beginning of `missing`. Resolves when
+   * they are durable.
    */
   async backfill(missing: OffsetRange, events: readonly StoredEvent[]): Promise<void> {
     for (const [index, { offset }] of events.entries()) {
@@ -169,8 +174,9 @@ export class LogRanges {
   }
 
   /**
-   * Reads events starting at `offset`, stopping at the end of the `SegmentLog` that holds them. Returns `[]` if they
-   * are not on this disk or turn out to be damaged. Rejects with CANNOT_WRITE if a damaged file cannot be renamed.
+   * Reads events starting at `offset`, stopping at the end of the `SegmentLog` that holds them. Returns `[]`
+   * if they are not on this disk or turn out to be damaged. Rejects with CANNOT_WRITE if a damaged file
+   * cannot be renamed.
    */
   async read(offset: number, { limit, bytesMax }: PageLimits): Promise<StoredEvent[]> {
     const range = this.#rangeOf(offset);
@@ -185,8 +191,8 @@ export class LogRanges {
   }
 
   /**
-   * Reads all files again to find damage. Damaged events then count as missing. Rejects with CANNOT_WRITE if a damaged
-   * file cannot be renamed.
+   * Reads all files again to find damage. Damaged events then count as missing. Rejects with CANNOT_WRITE if
+   * a damaged file cannot be renamed.
    */
   async verify(): Promise<void> {
     const verified = new Set<SegmentLog>();
@@ -218,7 +224,8 @@ export class LogRanges {
   }
 
   async #end(how: 'close' | 'destroy'): Promise<void> {
-    // Ignore a failure to create the newest `SegmentLog`, because `#replaceLive` has already reported it to its caller.
+    // Ignore a failure to create the newest `SegmentLog`, because `#replaceLive` has already reported it to
+    // its caller.
     await this.#live.catch(() => {});
     for (const range of this.#ranges) await range[how]();
   }
@@ -239,8 +246,8 @@ export class LogRanges {
   }
 
   /**
-   * Handles an error that occurred while reading a `SegmentLog`. If a file is damaged, its events count as missing from
-   * then on. OFFSET_TRIMMED is ignored, and other errors are thrown again.
+   * Handles an error that occurred while reading a `SegmentLog`. If a file is damaged, its events count as
+   * missing from then on. OFFSET_TRIMMED is ignored, and other errors are thrown again.
    */
   async #cutDamage(range: SegmentLog, error: unknown): Promise<void> {
     if (isExpected(error, 'OFFSET_TRIMMED')) return;
@@ -259,9 +266,9 @@ export class LogRanges {
   }
 
   /**
-   * Splits a `SegmentLog` at a damaged segment file, by moving the later segments into a new `SegmentLog`. The earlier
-   * part is then reopened, which sets the damaged records aside. The events of both parts cannot be read until the
-   * split is done.
+   * Splits a `SegmentLog` at a damaged segment file, by moving the later segments into a new `SegmentLog`.
+   * The earlier part is then reopened, which sets the damaged records aside. The events of both parts cannot
+   * be read until the split is done.
    */
   async #splitRange(range: SegmentLog, damage: LogCorruption): Promise<void> {
     this.#damage.push(damage);
@@ -271,12 +278,12 @@ export class LogRanges {
     const { number, first } = parseName(damage.file);
     const from = this.#place(number);
     const to = this.#place(this.#nextNumber++);
-    // Delete the hint file, which tells how far this `SegmentLog` is durable. Otherwise the events that are moved to
-    // the new `SegmentLog` below would look lost.
+    // Delete the hint file, which tells how far this `SegmentLog` is durable. Otherwise the events that are
+    // moved to the new `SegmentLog` below would look lost.
     await this.#disk.remove(`${this.#folder}/${from.prefix}hint`);
     let moved: number | null = null;
-    // Move the last segment first. If the process crashes in between, neither the old nor the new `SegmentLog` then
-    // lacks a segment in the middle.
+    // Move the last segment first. If the process crashes in between, neither the old nor the new
+    // `SegmentLog` then lacks a segment in the middle.
     for (const segment of (await listSegments(from)).reverse()) {
       if (segment <= first) break;
       await this.#disk.rename(segmentPath(from, segment), segmentPath(to, segment));
@@ -288,8 +295,8 @@ export class LogRanges {
   }
 
   /**
-   * Lists the `SegmentLog`s on disk, each with its number and first offset, sorted by that offset. Deletes the files of
-   * other event logs, which a restored snapshot can leave behind.
+   * Lists the `SegmentLog`s on disk, each with its number and first offset, sorted by that offset. Deletes
+   * the files of other event logs, which a restored snapshot can leave behind.
    */
   async #findRanges(): Promise<{ number: number; first: number }[]> {
     const ranges = new Map<number, { number: number; first: number }>();
@@ -316,8 +323,8 @@ export class LogRanges {
     number = this.#nextNumber,
     onEvent?: (event: StoredEvent) => void,
   ): Promise<SegmentLog> {
-    // Reserve the number for the file names before the first await, because two `SegmentLog`s can be opened at the same
-    // time and must not share a number.
+    // Reserve the number for the file names before the first await, because two `SegmentLog`s can be opened
+    // at the same time and must not share a number.
     this.#nextNumber = Math.max(this.#nextNumber, number + 1);
     const { segmentBytes = 8 * 1024 * 1024, clock } = this.#options;
     const options = {
@@ -374,8 +381,8 @@ function appendTo(range: SegmentLog, events: readonly StoredEvent[]): Promise<vo
 }
 
 /**
- * Matches the name of an event file. The name consists of a checksum of the log id, the number of the `SegmentLog`, and
- * either the segment's first offset or `hint`.
+ * Matches the name of an event file. The name consists of a checksum of the log id, the number of the
+ * `SegmentLog`, and either the segment's first offset or `hint`.
  */
 const namePattern = /([0-9a-f]{8})-(\d{6})-(\d*)[^/]*$/;
 

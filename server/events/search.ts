@@ -1,6 +1,6 @@
 /**
- * Searches the whole event log for the newest events that match a filter. The in-memory index selects the candidates,
- * so only those are read from disk.
+ * Searches the whole event log for the newest events that match a filter. The in-memory index selects the
+ * candidates, so only those are read from disk.
  */
 import type { Access } from '../../proto/acl/access.ts';
 import { canReadEvent, canReadService, withReadableServices } from '../../proto/acl/event-access.ts';
@@ -17,18 +17,20 @@ import type { EventIndex } from './event-index.ts';
 import type { IndexColumns } from './index-columns.ts';
 
 /**
- * `examinedMax` is the maximum number of events that one search examines, and `readsMax` is the maximum number of reads
- * that it makes. A search with a filter expression or search text must read the full events, because the index contains
- * no outputs.
+ * `examinedMax` is the maximum number of events that one search examines, and `readsMax` is the maximum
+ * number of reads that it makes. A search with a filter expression or search text must read the full events,
+ * because the index contains no outputs.
  */
 const examinedMax = 10_000;
 const readsMax = 1_000;
 /**
- * Maximum computing time of one search, which a slow regular expression can reach. The response then tells where the
- * next search should continue.
+ * Maximum computing time of one search, which a slow regular expression can reach. The response then tells
+ * where the next search should continue.
  */
 const computingMsMax = 1_000;
-/** Number of nearby offsets that are fetched in one read, since a disk read scans that many records anyway. */
+/**
+ * Number of nearby offsets that are fetched in one read, since a disk read scans that many records anyway.
+ */
 const readEvents = 64;
 const eventsPerStep = 1_024;
 
@@ -39,7 +41,8 @@ export interface SearchPorts {
 }
 
 /**
- * Returns the newest events that match the search and that `access` may read. Throws BAD_REQUEST for an invalid filter.
+ * Returns the newest events that match the search and that `access` may read. Throws BAD_REQUEST for an
+ * invalid filter.
  */
 export async function searchEvents(
   { index, clock, catalog }: SearchPorts,
@@ -84,7 +87,9 @@ export async function searchEvents(
   return { events, offset, before, since: isWholeLog ? '' : (oldest?.Time ?? '') };
 }
 
-/** Returns the offsets of the readable events that match the filter apart from its expression, newest first. */
+/**
+ * Returns the offsets of the readable events that match the filter apart from its expression, newest first.
+ */
 function* candidates(
   columns: IndexColumns,
   { filter, after, before, sinceWallMs }: EventSearch & { readonly before: number },
@@ -109,7 +114,10 @@ function* candidates(
   return offsets;
 }
 
-/** Yields the event of each of these descending offsets, or undefined if it has been trimmed. Ends early after `readsMax` reads. */
+/**
+ * Yields the event of each of these descending offsets, or undefined if it has been trimmed. Ends early after
+ * `readsMax` reads.
+ */
 async function* readAll(
   index: EventIndex,
   offsets: readonly number[],
@@ -117,7 +125,8 @@ async function* readAll(
   for (let at = 0, reads = 0; at < offsets.length && reads < readsMax; reads++) {
     const near = offsets.slice(at, at + readEvents).filter((offset) => offset > offsets[at]! - readEvents);
     const stored = new Map<number, { readonly event: HealthEvent }>();
-    // Several reads may be needed, because a read stops at a gap and at the first event that is cached in memory.
+    // Several reads may be needed, because a read stops at a gap and at the first event that is cached in
+    // memory.
     for (let after = near.at(-1)! - 1; after < near[0]!; ) {
       const page = await index.read(after, { limit: near[0]! - after, bytesMax: 1024 * 1024 });
       for (const each of page) stored.set(each.offset, each);
@@ -129,8 +138,8 @@ async function* readAll(
 }
 
 /**
- * Returns the current name of the event's check, or '' if the token may not read it. Access is checked again because
- * the check id may now belong to another service.
+ * Returns the current name of the event's check, or '' if the token may not read it. Access is checked again
+ * because the check id may now belong to another service.
  */
 function checkNameOf(catalog: Catalog, { Node, Check }: HealthEvent, access: Access): string {
   const row = catalog.check(Node, Check);

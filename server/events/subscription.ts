@@ -1,7 +1,7 @@
 /**
- * Streams the event log to one subscriber. A subscriber has no queue, only a position in the log, and reads the next
- * page when it is ready. Comparing its position with the last offset tells whether there are more events, so no event
- * can be missed between reading and waiting.
+ * Streams the event log to one subscriber. A subscriber has no queue, only a position in the log, and reads
+ * the next page when it is ready. Comparing its position with the last offset tells whether there are more
+ * events, so no event can be missed between reading and waiting.
  *
  *   position < last ──▶ read a page          position = last ──▶ wait for an append; send the position regularly
  */
@@ -25,11 +25,14 @@ export interface SubscriptionPorts {
   readonly source: EventSource;
   readonly clock: Clock;
   /**
-   * Returns the oldest offset that retention keeps. Events between that offset and `source.first` exist only on other
-   * servers.
+   * Returns the oldest offset that retention keeps. Events between that offset and `source.first` exist only
+   * on other servers.
    */
   firstRetained(): number;
-  /** Calls `events.last` on the leader, which may first write a gap that includes `after`; null when there is no leader. */
+  /**
+   * Calls `events.last` on the leader, which may first write a gap that includes `after`; null when there is
+   * no leader.
+   */
   leaderLast(after: number): Promise<RpcCalls['events.last']['answer'] | null>;
   /** Events after `after` from another server, for events that this one does not have. */
   fetchFromPeers(after: number, signal: AbortSignal): AsyncIterable<HealthEvent>;
@@ -42,37 +45,37 @@ export interface SubscriptionRequest {
   readonly logId: string;
   readonly matches: (event: HealthEvent) => boolean;
   /**
-   * Whether to tell the subscriber which offset the stream has reached whenever the newest event did not match the
-   * filter. Default: false.
+   * Whether to tell the subscriber which offset the stream has reached whenever the newest event did not
+   * match the filter. Default: false.
    */
   readonly positions?: boolean;
 }
 
 /**
- * One item of the stream: either an event, or a message (`notice`) that reports the offset that the stream has reached
- * or a range of offsets that is not available.
+ * One item of the stream: either an event, or a message (`notice`) that reports the offset that the stream
+ * has reached or a range of offsets that is not available.
  */
 export type SubscriptionItem = { readonly event: StoredEvent } | { readonly notice: StreamNotice };
 
 /** Size of one page of events. Even a slow subscriber needs no more memory than this. */
 const page: PageLimits = { limit: 256, bytesMax: 256 * 1024 };
 /**
- * After this many consecutive events that do not match the filter, the subscriber is told which offset the stream has
- * reached.
+ * After this many consecutive events that do not match the filter, the subscriber is told which offset the
+ * stream has reached.
  */
 const skippedMax = 1_000;
 /**
- * If nothing was sent for this long, the stream sends its current offset, so that the subscriber knows that it is still
- * connected.
+ * If nothing was sent for this long, the stream sends its current offset, so that the subscriber knows that
+ * it is still connected.
  */
 const quietMs = 15_000;
 /** Delay before the other servers are asked again. */
 const retryMs = 1_000;
 
 /**
- * Yields the matching events for one subscriber, along with messages about unavailable offsets (gaps) and about the
- * offset that the stream has reached. Throws OFFSET_FUTURE if `after` is beyond the leader's last offset, and
- * OFFSET_TRIMMED if it belongs to another event log.
+ * Yields the matching events for one subscriber, along with messages about unavailable offsets (gaps) and
+ * about the offset that the stream has reached. Throws OFFSET_FUTURE if `after` is beyond the leader's last
+ * offset, and OFFSET_TRIMMED if it belongs to another event log.
  */
 export async function* subscribe(
   ports: SubscriptionPorts,
@@ -114,8 +117,9 @@ class Cursor {
   }
 
   /**
-   * Waits until this server has the event at `after`, because the subscriber can be ahead of this server. Throws
-   * OFFSET_FUTURE if the subscriber is also ahead of the leader, unless the leader sends the subscriber back with a gap.
+   * Waits until this server has the event at `after`, because the subscriber can be ahead of this server.
+   * Throws OFFSET_FUTURE if the subscriber is also ahead of the leader, unless the leader sends the
+   * subscriber back with a gap.
    */
   async *reach(after: number): AsyncGenerator<SubscriptionItem, void, undefined> {
     const { source } = this.#ports;
@@ -145,8 +149,8 @@ class Cursor {
   }
 
   /**
-   * Whether nothing has been sent for `quietMs`, so that the subscriber should be sent the current offset as a
-   * keepalive.
+   * Whether nothing has been sent for `quietMs`, so that the subscriber should be sent the current offset as
+   * a keepalive.
    */
   get isQuiet(): boolean {
     return this.#ports.clock.nowMs() - this.#toldMs >= quietMs;
@@ -186,8 +190,8 @@ class Cursor {
   async wait(): Promise<void> {
     if (this.#at < this.#ports.source.last) return;
     const quietForMs = this.#ports.clock.nowMs() - this.#toldMs;
-    // Wait at least 1 ms. With a shorter wait the clock's rounding could keep the time from advancing, and `quietMs`
-    // would never be reached.
+    // Wait at least 1 ms. With a shorter wait the clock's rounding could keep the time from advancing, and
+    // `quietMs` would never be reached.
     await this.#waitForAppend(Math.max(1, quietMs - quietForMs));
   }
 
@@ -197,16 +201,16 @@ class Cursor {
       const read = async () => (this.#signal.aborted ? [] : source.read(this.#at, page));
       return source.readRecent(this.#at, page) ?? (await source.diskPages.read(read));
     } catch (error) {
-      // The events were trimmed in the meantime. The next iteration of `readOn` tells the subscriber that they are
-      // gone.
+      // The events were trimmed in the meantime. The next iteration of `readOn` tells the subscriber that
+      // they are gone.
       if (isExpected(error, 'OFFSET_TRIMMED')) return [];
       throw error;
     }
   }
 
   /**
-   * Relays events that this server does not have from other servers, until the subscriber reaches the events that this
-   * server stores.
+   * Relays events that this server does not have from other servers, until the subscriber reaches the events
+   * that this server stores.
    */
   async *#readElsewhere(): AsyncGenerator<SubscriptionItem, void, undefined> {
     const { source } = this.#ports;
@@ -222,7 +226,9 @@ class Cursor {
     }
   }
 
-  /** Runs `#filter` under the time budget, because filters can be slow and one event wakes all subscribers. */
+  /**
+   * Runs `#filter` under the time budget, because filters can be slow and one event wakes all subscribers.
+   */
   #take(stored: StoredEvent): SubscriptionItem | undefined | Promise<SubscriptionItem | undefined> {
     return runPromptly(this.#ports.clock, () => this.#filter(stored));
   }

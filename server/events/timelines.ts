@@ -12,8 +12,8 @@ export class Timeline {
   /** The status after each change; '' if the node or check was removed. */
   readonly statuses: string[] = [];
   /**
-   * When the check was removed together with its node or service, which emits no check event. Null if that has not
-   * happened since the check's last change.
+   * When the check was removed together with its node or service, which emits no check event. Null if that
+   * has not happened since the check's last change.
    */
   removedWallMs: number | null = null;
   /** Service of a check; '' for nodes and node checks. */
@@ -36,8 +36,8 @@ export class Timeline {
 }
 
 /**
- * Returns the status changes of the given checks of a node, by check id. The id '' stands for the node itself. Checks
- * without a known change are left out.
+ * Returns the status changes of the given checks of a node, by check id. The id '' stands for the node
+ * itself. Checks without a known change are left out.
  */
 export function* timelinesOf(
   columns: IndexColumns,

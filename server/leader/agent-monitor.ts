@@ -1,13 +1,14 @@
 /**
  * Finds agents that run but no longer report their checks, which would then keep their last status
  * forever. Adds one of these checks to such an agent's node:
- * - `_agent_sync`: the agent does not sync, because port 8300 is blocked or its certificate or token is rejected. This
- *   check is added sooner if gossip shows a status change that the catalog lacks and the agent does not answer a call.
- * - `_agent_stalled`: the agent's main thread is blocked. The leader learns that from a gossip event. Any gossip member
- *   can send that event about any node, so the leader verifies it by calling the agent.
+ * - `_agent_sync`: the agent does not sync, because port 8300 is blocked or its certificate or token is
+ *   rejected. This check is added sooner if gossip shows a status change that the catalog lacks and the agent
+ *   does not answer a call.
+ * - `_agent_stalled`: the agent's main thread is blocked. The leader learns that from a gossip event. Any
+ *   gossip member can send that event about any node, so the leader verifies it by calling the agent.
  *
- * The agent's next anti-entropy run replaces or removes the added check, as it does with every check that the agent
- * does not have itself.
+ * The agent's next anti-entropy run replaces or removes the added check, as it does with every check that the
+ * agent does not have itself.
  */
 
 import { isExpected, messageOf } from '../../proto/errors.ts';
@@ -24,15 +25,16 @@ import type { PresenceOf } from './presence.ts';
 
 const tickMs = 10_000;
 /**
- * Number of ticks at which an agent must be overdue and running before it is reported as not syncing. That gives the agent 30 s for its
- * retries or a switch to another server. One tick proves nothing, because the host may have been down until a moment ago.
+ * Number of ticks at which an agent must be overdue and running before it is reported as not syncing. That
+ * gives the agent 30 s for its retries or a switch to another server. One tick proves nothing, because the
+ * host may have been down until a moment ago.
  */
 const overdueTicksMin = 4;
 /** How long a status change seen in gossip may take to reach the catalog before its agent is overdue. */
 const hintMs = 20_000;
 /**
- * Number of calls to an agent that must time out before the leader concludes that the agent's main thread is blocked. A
- * single call may time out just because this server was paused.
+ * Number of calls to an agent that must time out before the leader concludes that the agent's main thread is
+ * blocked. A single call may time out just because this server was paused.
  */
 const stallCalls = 2;
 const serverTimeoutMs = 1_500;
@@ -47,16 +49,19 @@ export class AgentMonitor {
   /** By node name: the number of ticks since the last sync at which the agent was overdue and running. */
   readonly #overdueTicks = new Map<string, number>();
   /**
-   * The check status changes that agents have announced by gossip but that have not reached the catalog, by node.
-   * `waitedMs` is how long the change has been missing. It becomes null once the agent has synced, which shows that the
-   * announcement was outdated or false.
+   * The check status changes that agents have announced by gossip but that have not reached the catalog, by
+   * node. `waitedMs` is how long the change has been missing. It becomes null once the agent has synced,
+   * which shows that the announcement was outdated or false.
    */
   readonly #hints = new Map<string, { readonly hint: CheckHint; waitedMs: number | null }>();
   /** The nodes whose agent the leader is calling right now to verify that its main thread is blocked. */
   readonly #verifying = new Set<string>();
   /** The nodes whose agents have compared all their checks with the catalog in this term. */
   readonly #compared = new Set<string>();
-  /** The overdue nodes that wait for a ping. They are pinged one at a time, because all agents can stop syncing together. */
+  /**
+   * The overdue nodes that wait for a ping. They are pinged one at a time, because all agents can stop
+   * syncing together.
+   */
   readonly #queued = new Set<string>();
   #lastPing = Promise.resolve(false);
 
@@ -80,8 +85,8 @@ export class AgentMonitor {
   }
 
   /**
-   * Records that an agent has synced: the catalog has accepted its changes, or already had the same services and
-   * checks.
+   * Records that an agent has synced: the catalog has accepted its changes, or already had the same services
+   * and checks.
    */
   synced(node: string): void {
     this.#remainingMs.delete(node);
@@ -91,7 +96,10 @@ export class AgentMonitor {
     if (missing !== undefined) missing.waitedMs = null;
   }
 
-  /** Records that the catalog has all services and checks of the agent. After a restore, a single accepted change does not show that. */
+  /**
+   * Records that the catalog has all services and checks of the agent. After a restore, a single accepted
+   * change does not show that.
+   */
   compared(node: string): void {
     this.synced(node);
     this.#compared.add(node);
@@ -102,7 +110,10 @@ export class AgentMonitor {
     return this.#compared.has(node);
   }
 
-  /** Puts the warning `_agent_index` on a node whose agent has sent an index without a valid signature; see `lost-history.ts`. */
+  /**
+   * Puts the warning `_agent_index` on a node whose agent has sent an index without a valid signature; see
+   * `lost-history.ts`.
+   */
   async reportUnsignedIndex(node: string): Promise<void> {
     const row = this.#leader.state().catalog.node(node);
     if (row?.state !== 'alive' || row.external) return;
@@ -116,8 +127,8 @@ export class AgentMonitor {
     const members = new Map<string, GossipMember>();
     yield* forEachSliced(gossip.members(), (member) => members.set(member.name, member));
     const names = state().catalog.names();
-    // Agents sync less often in larger clusters. Compute the timeout for twice the cluster size, because an agent may
-    // know more gossip members than this server does.
+    // Agents sync less often in larger clusters. Compute the timeout for twice the cluster size, because an
+    // agent may know more gossip members than this server does.
     const timeoutMs = 2 * compareIntervalMs * scaleFactor(2 * (enrollment ? names.length : members.size));
     const passedMs = this.#running.lapMs();
     const monitored = new Set<string>();
@@ -139,8 +150,8 @@ export class AgentMonitor {
   }
 
   /**
-   * Returns the milliseconds for which a check status change that this agent announced by gossip has been missing from
-   * the catalog. Must be called exactly once per tick, because each call adds `tickMs`.
+   * Returns the milliseconds for which a check status change that this agent announced by gossip has been
+   * missing from the catalog. Must be called exactly once per tick, because each call adds `tickMs`.
    */
   #countMissingChange({ name, checkHint: hint }: GossipMember, passedMs: number): number {
     if (hint === undefined) return 0;
@@ -166,7 +177,10 @@ export class AgentMonitor {
     }
   }
 
-  /** Counts this tick against an overdue agent if the agent is running, and adds `_agent_sync` after enough ticks. */
+  /**
+   * Counts this tick against an overdue agent if the agent is running, and adds `_agent_sync` after enough
+   * ticks.
+   */
   async #countOverdue(row: NodeRow): Promise<void> {
     if (this.#leader.state().catalog.check(row.name, builtInChecks.sync.id)?.status === 'warning') return;
     if (this.#queued.has(row.name)) return;
@@ -181,8 +195,8 @@ export class AgentMonitor {
     this.#overdueTicks.set(row.name, ticks);
     if (ticks < overdueTicksMin) return;
     const output = `The agent of ${row.name} is alive but does not sync with the servers, so its checks may be out of date. Run \`rollcall doctor\` on that host.`;
-    // Use `warning`, because with `critical` a single expired token that all agents share would make all their
-    // nodes critical.
+    // Use `warning`, because with `critical` a single expired token that all agents share would make all
+    // their nodes critical.
     return this.#write(
       row,
       builtInRow(builtInChecks.sync, 'warning', output),
@@ -204,9 +218,9 @@ export class AgentMonitor {
   }
 
   /**
-   * Calls the agent to verify that its main thread is blocked. Returns false if the agent has no connection, or if a
-   * server that might hold its connection does not answer either. Neither case proves that the agent is blocked, and
-   * the check `_agent_sync` reports the agent if the condition lasts.
+   * Calls the agent to verify that its main thread is blocked. Returns false if the agent has no connection,
+   * or if a server that might hold its connection does not answer either. Neither case proves that the agent
+   * is blocked, and the check `_agent_sync` reports the agent if the condition lasts.
    */
   async #isStalled(node: NodeRow): Promise<boolean> {
     const { id: ownId, state, rpc, pingAgent } = this.#leader;

@@ -1,5 +1,7 @@
 /**
- * Manages the Raft configuration, as Consul's autopilot does: adds new servers as learners, promotes them to voters, replaces dead voters and updates addresses. It makes one change at a time, and none that would lose the quorum.
+ * Manages the Raft configuration, as Consul's autopilot does: adds new servers as learners, promotes them to
+ * voters, replaces dead voters and updates addresses. It makes one change at a time, and none that would lose
+ * the quorum.
  *
  *     seen in gossip ──cluster identity──▶ learner ──healthy for 10 s──▶ voter (replaces a dead voter, if there is one)
  */
@@ -48,8 +50,8 @@ export interface AutopilotLimits extends HealthLimits {
   /** A learner becomes a voter after it has been healthy for this time. Default 10,000, as in Consul. */
   readonly stableMs: number;
   /**
-   * How long gossip must report a server as failed before it counts as dead. The default of 60,000 is longer than a
-   * restart takes.
+   * How long gossip must report a server as failed before it counts as dead. The default of 60,000 is longer
+   * than a restart takes.
    */
   readonly deadMs: number;
 }
@@ -134,8 +136,8 @@ export class Autopilot {
   }
 
   /**
-   * Removes a server from the Raft configuration. Rejects with QUORUM when too few healthy voters would remain, or with
-   * NOT_FOUND.
+   * Removes a server from the Raft configuration. Rejects with QUORUM when too few healthy voters would
+   * remain, or with NOT_FOUND.
    */
   async remove(id: ServerId): Promise<void> {
     const status = this.#ports.raftNode.status();
@@ -150,8 +152,8 @@ export class Autopilot {
   }
 
   /**
-   * Promotes a learner to voter without the usual wait. Rejects with NOT_FOUND, with BUSY when the learner has not caught up,
-   * or with QUORUM when too few of the new voters would be healthy.
+   * Promotes a learner to voter without the usual wait. Rejects with NOT_FOUND, with BUSY when the learner
+   * has not caught up, or with QUORUM when too few of the new voters would be healthy.
    */
   async addVoter(id: ServerId): Promise<void> {
     const isLearner = this.#ports.raftNode.status().membership.learners.includes(id);
@@ -199,9 +201,9 @@ export class Autopilot {
   }
 
   /**
-   * Makes at most one change to the Raft configuration; the next run sees its result. The configuration can change
-   * while other servers are being asked, so each change is computed from the configuration at the moment it is
-   * proposed.
+   * Makes at most one change to the Raft configuration; the next run sees its result. The configuration can
+   * change while other servers are being asked, so each change is computed from the configuration at the
+   * moment it is proposed.
    */
   async #run(): Promise<void> {
     const { raftNode } = this.#ports;
@@ -236,16 +238,16 @@ export class Autopilot {
         ? 'alive'
         : (this.#memberOf(id)?.state ?? 'left');
     // Collect the servers that count as dead. A voter counts only if it has failed, because a voter that left
-    // gracefully is expected back and keeps its vote. A learner has no vote to keep, so it also counts when it has
-    // left.
+    // gracefully is expected back and keeps its vote. A learner has no vote to keep, so it also counts when
+    // it has left.
     const dead = voters.filter((id) => stateOf(id) === 'failed');
     const gone = learners.filter((id) => stateOf(id) === 'failed' || stateOf(id) === 'left');
     keepSince(this.#deadSince, [...dead, ...gone], nowMs);
   }
 
   /**
-   * Returns the configuration with the new addresses of servers that have moved, or null if none has. Servers are
-   * identified by their id. In an enrolled cluster, only the addresses in `confirmed` count.
+   * Returns the configuration with the new addresses of servers that have moved, or null if none has. Servers
+   * are identified by their id. In an enrolled cluster, only the addresses in `confirmed` count.
    */
   #movedTarget(
     membership: Membership,
@@ -279,8 +281,8 @@ export class Autopilot {
   }
 
   /**
-   * Returns a learner that is ready to become a voter, or null. The learner is called first, because one that was just
-   * cut off still looks healthy for a few ticks, and promoting it could cost the quorum.
+   * Returns a learner that is ready to become a voter, or null. The learner is called first, because one that
+   * was just cut off still looks healthy for a few ticks, and promoting it could cost the quorum.
    */
   async #findPromotable(): Promise<ServerId | null> {
     const [learner] = this.#stableLearners(this.#ports.raftNode.status().membership);
@@ -313,9 +315,9 @@ export class Autopilot {
   }
 
   /**
-   * Whether the server's data directory was copied from a voter that is not dead. Such a server is not promoted
-   * automatically. It replaces the original voter once that voter is dead, or when an operator promotes it
-   * (`server.promote`).
+   * Whether the server's data directory was copied from a voter that is not dead. Such a server is not
+   * promoted automatically. It replaces the original voter once that voter is dead, or when an operator
+   * promotes it (`server.promote`).
    */
   #isCopyOfVoter(id: ServerId, voters: readonly ServerId[]): boolean {
     const original = this.#memberOf(id)?.copyOf;
@@ -324,8 +326,8 @@ export class Autopilot {
   }
 
   /**
-   * Returns the configuration without the learners that have been gone for `deadMs`, or null if there are none. The
-   * leader then need not keep log entries for them.
+   * Returns the configuration without the learners that have been gone for `deadMs`, or null if there are
+   * none. The leader then need not keep log entries for them.
    */
   #prunedTarget({ voters, learners }: Membership): MembershipTarget | null {
     if (!this.config().cleanupDeadServers) return null;
@@ -334,7 +336,10 @@ export class Autopilot {
     return left.length === learners.length ? null : { voters, learners: left, addresses: {} };
   }
 
-  /** Finds a server with a corrupt Raft log, by asking the servers that are alive in gossip but silent in Raft. */
+  /**
+   * Finds a server with a corrupt Raft log, by asking the servers that are alive in gossip but silent in
+   * Raft.
+   */
   async #findDamaged({ peers }: RaftStatus): Promise<GossipMember | null> {
     for (const { id, lastContactTicks } of peers) {
       const member = this.#memberOf(id);
@@ -350,8 +355,8 @@ export class Autopilot {
   }
 
   /**
-   * Removes a server with a corrupt log from the Raft configuration, so that it returns as a new learner. It must not
-   * stay a voter, because it may have lost its record of how it voted.
+   * Removes a server with a corrupt log from the Raft configuration, so that it returns as a new learner. It
+   * must not stay a voter, because it may have lost its record of how it voted.
    */
   async #removeDamaged({ id, name }: GossipMember): Promise<void> {
     const status = this.#ports.raftNode.status();
@@ -390,8 +395,8 @@ export class Autopilot {
       const leads = raftNode.isLeader && term === begunTerm;
       const committed = [...servers()].filter(([, server]) => server.voter).map(([id]) => id);
       const isThrough = membership.outgoing === null && sameIds(committed, target.voters);
-      // The change is also finished if the voters already differ from the requested ones again. That happens when this
-      // change is committed and another one begins between two polls.
+      // The change is also finished if the voters already differ from the requested ones again. That happens
+      // when this change is committed and another one begins between two polls.
       const isPast = leads && !sameIds(membership.voters, target.voters);
       if (applied >= begun.index && (isThrough || isPast)) return;
       if (!leads) throw new ExpectedError('OUTCOME_UNKNOWN');

@@ -1,10 +1,16 @@
-/** Writes to Raft what has happened to the time itself: steps of the servers' clocks, and pauses of all servers. */
+/**
+ * Writes to Raft what has happened to the time itself: steps of the servers' clocks, and pauses of all
+ * servers.
+ */
 import { every } from '../../proto/runtime/tasks/tasks.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
 import type { Consensus } from '../raft/consensus/consensus.ts';
 import type { LeaderContext } from './context.ts';
 
-/** A server that becomes the leader within this time after its pause assumes that the other servers were paused too. */
+/**
+ * A server that becomes the leader within this time after its pause assumes that the other servers were
+ * paused too.
+ */
 const electionMs = 10_000;
 
 export function monitorClock(
@@ -17,7 +23,8 @@ export function monitorClock(
   const otherLeaderMs = clock.nowMs() - (raftNode.clusterMs - state().clusterMs);
   return every({ clock, signal, intervalMs: 1_000 }, async () => {
     const { pause } = lastLeader;
-    // If this server still leads after its pause, no other server was elected, so nobody has recorded the uptime.
+    // If this server still leads after its pause, no other server was elected, so nobody has recorded the
+    // uptime.
     if (pause !== null && pause.untilMs > Math.max(recordedUntilMs, otherLeaderMs)) {
       const ageMs = clock.nowMs() - Math.max(pause.fromMs, otherLeaderMs);
       await propose({ kind: 'availability.gap', v: 1, ageMs: Math.round(ageMs) });

@@ -50,13 +50,15 @@ export interface LeaderContext {
   clusterMs(): number;
   membership(): Membership;
   raftStatus(): RaftStatus;
-  /** Transfers the leadership. Rejects with an `ExpectedError` if the server `to` does not become the leader. */
+  /**
+   * Transfers the leadership. Rejects with an `ExpectedError` if the server `to` does not become the leader.
+   */
   transferLeadership(to: ServerId): Promise<void>;
   probeSelf(params: ParamsOf<'server.probe'>): Promise<ResultOf<'server.probe'>>;
   rpc(server: ServerId): Rpc;
   /**
-   * Calls a node's agent. Rejects with TIMEOUT if the agent does not answer, and with NOT_FOUND if no server has a
-   * connection to it.
+   * Calls a node's agent. Rejects with TIMEOUT if the agent does not answer, and with NOT_FOUND if no server
+   * has a connection to it.
    */
   pingAgent(node: string): Promise<unknown>;
   /** Writes a command to Raft. Rejects with an `ExpectedError` if this server is no longer the leader. */
@@ -66,7 +68,7 @@ export interface LeaderContext {
 }
 
 /**
- * A background task that is started each time this server becomes the leader. `signal` aborts at the end of the term.
- * The task rejects only because of a bug.
+ * A background task that is started each time this server becomes the leader. `signal` aborts at the end of
+ * the term. The task rejects only because of a bug.
  */
 export type LeaderTask = (leader: LeaderContext, signal: AbortSignal) => Promise<void>;

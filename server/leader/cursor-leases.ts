@@ -1,9 +1,9 @@
 /**
  * Gives each cursor to one subscriber at a time, and stores acknowledged offsets.
  *
- * Only the leader knows which subscriber holds a cursor. After an election the subscribers connect to the new leader.
- * Acknowledged offsets are written to the Raft log at most once a second per cursor, because a subscriber may acknowledge every
- * event.
+ * Only the leader knows which subscriber holds a cursor. After an election the subscribers connect to the new
+ * leader. Acknowledged offsets are written to the Raft log at most once a second per cursor, because a
+ * subscriber may acknowledge every event.
  */
 
 import { ExpectedError } from '../../proto/errors.ts';
@@ -18,16 +18,16 @@ import { CursorProgress } from './cursor-progress.ts';
 type CursorLeasesPorts = Pick<LeaderContext, 'clock' | 'state' | 'propose'>;
 
 /**
- * How long a subscriber may go without accepting or acknowledging pending events. After that, a waiting subscriber can
- * take over its cursor.
+ * How long a subscriber may go without accepting or acknowledging pending events. After that, a waiting
+ * subscriber can take over its cursor.
  */
 const idleMsMax = 10_000;
 /** Interval at which a waiting subscriber tries again to claim the cursor. */
 const retryMs = 500;
 /**
- * `returnAfterElectionMs` is how long a cursor stays reserved for its previous subscriber after an election. `returnMs`
- * is the same after that subscriber's connection broke. In both cases the subscriber is about to reconnect, and may
- * still be processing an event.
+ * `returnAfterElectionMs` is how long a cursor stays reserved for its previous subscriber after an election.
+ * `returnMs` is the same after that subscriber's connection broke. In both cases the subscriber is about to
+ * reconnect, and may still be processing an event.
  */
 const returnAfterElectionMs = 800;
 const returnMs = 400;
@@ -35,20 +35,22 @@ const returnMs = 400;
 const writeEveryMs = 1_000;
 
 /**
- * One subscriber's right to read with a cursor. The event stream tells the lease what it delivers and when the
- * subscriber has accepted it, so that the lease can detect a subscriber that no longer responds (a silent subscriber).
+ * One subscriber's right to read with a cursor. The event stream tells the lease what it delivers and when
+ * the subscriber has accepted it, so that the lease can detect a subscriber that no longer responds (a silent
+ * subscriber).
  *
  * A frozen process can appear to accept events for a long time, because they fit into its socket buffer. So a
- * subscriber also counts as silent when it used to acknowledge events and has stopped. This rule does not apply to
- * subscribers that have never acknowledged anything, since they might not use acknowledgements at all.
+ * subscriber also counts as silent when it used to acknowledge events and has stopped. This rule does not
+ * apply to subscribers that have never acknowledged anything, since they might not use acknowledgements at
+ * all.
  */
 export class CursorLease {
   readonly progress = new CursorProgress();
   readonly #clock: Clock;
   #deliveredMs: number | null = null;
   /**
-   * Offset of the last delivered event. `#unacknowledgedSinceMs` below is the time since which the subscriber has had
-   * unacknowledged events.
+   * Offset of the last delivered event. `#unacknowledgedSinceMs` below is the time since which the subscriber
+   * has had unacknowledged events.
    */
   #deliveredOffset = 0;
   #unacknowledgedSinceMs: number | null = null;
@@ -61,8 +63,8 @@ export class CursorLease {
   }
 
   /**
-   * Notes that the stream is sending a message to the subscriber. `offset` is given if the message is an event. Throws
-   * if another subscriber has taken the cursor.
+   * Notes that the stream is sending a message to the subscriber. `offset` is given if the message is an
+   * event. Throws if another subscriber has taken the cursor.
    */
   deliver(offset?: number): void {
     if (this.#revoked !== null) throw this.#revoked;
@@ -73,8 +75,8 @@ export class CursorLease {
   }
 
   /**
-   * Notes that the subscriber has accepted the last message of the stream. Throws if another subscriber has taken the
-   * cursor.
+   * Notes that the subscriber has accepted the last message of the stream. Throws if another subscriber has
+   * taken the cursor.
    */
   accepted(): void {
     this.#deliveredMs = null;
@@ -92,8 +94,8 @@ export class CursorLease {
     const lastAcknowledgedMs = this.#acknowledged?.atMs ?? Number.NEGATIVE_INFINITY;
     const isOver = (sinceMs: number) =>
       this.#clock.nowMs() - Math.max(sinceMs, lastAcknowledgedMs) >= idleMsMax;
-    // Any acknowledgement counts as a sign of life. A subscriber that works on one event for a long time accepts
-    // nothing new, but repeats its last acknowledgement.
+    // Any acknowledgement counts as a sign of life. A subscriber that works on one event for a long time
+    // accepts nothing new, but repeats its last acknowledgement.
     if (this.#deliveredMs !== null && isOver(this.#deliveredMs)) return true;
     return (
       this.#acknowledged !== null &&
@@ -120,13 +122,16 @@ interface PendingWrite {
 export class CursorLeases {
   readonly #ports: CursorLeasesPorts;
   readonly #leases = new Map<string, CursorLease>();
-  /** The progress of each cursor's previous lease. It is kept because a subscriber may connect only now and then. */
+  /**
+   * The progress of each cursor's previous lease. It is kept because a subscriber may connect only now and
+   * then.
+   */
   readonly #progress = new Map<string, CursorProgress>();
   readonly #pendingWrites = new Map<string, PendingWrite>();
   readonly #writtenMs = new Map<string, number>();
   /**
-   * Time until which all cursors are reserved for their previous subscribers after an election. `#reservedUntilMs`
-   * below holds such a time for individual cursors.
+   * Time until which all cursors are reserved for their previous subscribers after an election.
+   * `#reservedUntilMs` below holds such a time for individual cursors.
    */
   #allReservedUntilMs = Number.NEGATIVE_INFINITY;
   readonly #reservedUntilMs = new Map<string, number>();
@@ -151,9 +156,9 @@ export class CursorLeases {
   }
 
   /**
-   * Waits until no other subscriber holds the cursor, and resolves with the lease, or with null if the subscriber
-   * disconnects first. `after` is the last offset that a reconnecting subscriber has seen, and null for a new
-   * subscriber.
+   * Waits until no other subscriber holds the cursor, and resolves with the lease, or with null if the
+   * subscriber disconnects first. `after` is the last offset that a reconnecting subscriber has seen, and
+   * null for a new subscriber.
    */
   async claim(cursor: string, signal: AbortSignal, after: number | null = null): Promise<CursorLease | null> {
     for (;;) {
@@ -185,8 +190,8 @@ export class CursorLeases {
   }
 
   /**
-   * Returns the stored offset of a cursor. A new cursor is first stored with the offset `start`, before its subscriber
-   * reads anything. A cursor counts as new while its subscriber handles the open problems.
+   * Returns the stored offset of a cursor. A new cursor is first stored with the offset `start`, before its
+   * subscriber reads anything. A cursor counts as new while its subscriber handles the open problems.
    */
   async begin(name: string, start: number): Promise<number> {
     const known = this.#ports.state().cursors.get(name);
@@ -196,8 +201,9 @@ export class CursorLeases {
   }
 
   /**
-   * Stores an acknowledged offset, and resolves when it is in the Raft log. Acknowledgements that arrive within one
-   * second are written together. `pendingProblems` is the number of open problems that a new subscriber has yet to handle.
+   * Stores an acknowledged offset, and resolves when it is in the Raft log. Acknowledgements that arrive
+   * within one second are written together. `pendingProblems` is the number of open problems that a new
+   * subscriber has yet to handle.
    */
   async acknowledge(cursor: string, offset: number, pendingProblems = 0): Promise<void> {
     const { state, clock } = this.#ports;
@@ -227,7 +233,10 @@ export class CursorLeases {
     return settled;
   }
 
-  /** Sets how long an event may wait for the cursor before the leader warns; null for never. Rejects with NOT_FOUND. */
+  /**
+   * Sets how long an event may wait for the cursor before the leader warns; null for never. Rejects with
+   * NOT_FOUND.
+   */
   async configure(name: string, warnAfterMs: number | null): Promise<void> {
     if (this.#ports.state().cursors.get(name)?.warnAfterMs === warnAfterMs) return;
     await this.#ports.propose({ kind: 'cursor.configure', v: 1, name, warnAfterMs });
@@ -243,7 +252,10 @@ export class CursorLeases {
     return this.#leases.has(name);
   }
 
-  /** See `CursorProgress.doneOffset`. Returns `acknowledged` if no subscriber has read with the cursor in this term. */
+  /**
+   * See `CursorProgress.doneOffset`. Returns `acknowledged` if no subscriber has read with the cursor in this
+   * term.
+   */
   doneOffset(name: string, acknowledged: number): number {
     const progress = this.#leases.get(name)?.progress ?? this.#progress.get(name);
     return progress?.doneOffset(acknowledged) ?? acknowledged;

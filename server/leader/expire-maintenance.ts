@@ -3,7 +3,10 @@ import { every } from '../../proto/runtime/tasks/tasks.ts';
 import { dueLimits } from '../state/fsm/catalog/maintenance-limits.ts';
 import type { LeaderContext } from './context.ts';
 
-/** Delay before the first run, so that a new leader first learns of maintenance that was extended while there was no leader. */
+/**
+ * Delay before the first run, so that a new leader first learns of maintenance that was extended while there
+ * was no leader.
+ */
 const firstMs = 5_000;
 
 export function expireMaintenance(

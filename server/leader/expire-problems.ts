@@ -4,10 +4,14 @@ import { dueCommand } from '../state/fsm/problems/deadlines.ts';
 import type { LeaderContext } from './context.ts';
 
 /**
- * Delay before the first run, so that a new leader can first record the nodes that returned while there was no leader.
+ * Delay before the first run, so that a new leader can first record the nodes that returned while there was
+ * no leader.
  */
 const firstMs = 5_000;
-/** Maximum number of commands in one run. One command handles only some deadlines; see `deadlinesPerCommandMax`. */
+/**
+ * Maximum number of commands in one run. One command handles only some deadlines; see
+ * `deadlinesPerCommandMax`.
+ */
 const commandsMax = 50;
 
 export function expireProblems(

@@ -1,11 +1,11 @@
 /**
- * Finalizes an upgrade by raising the cluster's command level (see `proto/version.ts`). Until then the servers write
- * nothing that the previous release cannot read, so they can go back to it. Afterwards they cannot, because the level
- * never falls.
+ * Finalizes an upgrade by raising the cluster's command level (see `proto/version.ts`). Until then the
+ * servers write nothing that the previous release cannot read, so they can go back to it. Afterwards they
+ * cannot, because the level never falls.
  *
- * An upgrade is finalized when an operator asks for it, or when all servers have run the new version for a day. "All
- * servers" are all voters and learners of the Raft configuration, even failed ones, which may return with the old
- * version.
+ * An upgrade is finalized when an operator asks for it, or when all servers have run the new version for a
+ * day. "All servers" are all voters and learners of the Raft configuration, even failed ones, which may
+ * return with the old version.
  */
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Membership, ServerId } from '../../proto/raft/raft.ts';
@@ -20,7 +20,10 @@ const intervalMs = 2_000;
 /** It is long, because a single answer that comes too late starts the wait of a day again. */
 const callTimeoutMs = 5_000;
 
-/** What a server runs. `level` is the highest command level that it supports, or 0 if the server does not respond. */
+/**
+ * What a server runs. `level` is the highest command level that it supports, or 0 if the server does not
+ * respond.
+ */
 interface ServerVersion {
   readonly id: ServerId;
   readonly level: number;
@@ -33,8 +36,8 @@ export function msUntilFinalized({ upgraded }: Readonly<State>, clusterMs: numbe
 }
 
 /**
- * The leader's task that finalizes an upgrade after a day. The start of that day is replicated, so a new leader
- * continues the wait. A leader that has gone back to the old version ends it.
+ * The leader's task that finalizes an upgrade after a day. The start of that day is replicated, so a new
+ * leader continues the wait. A leader that has gone back to the old version ends it.
  */
 export function finalizeAfterWait(leader: LeaderContext, signal: AbortSignal): Promise<void> {
   const { clock, logger, state, propose } = leader;
@@ -56,8 +59,8 @@ export function finalizeAfterWait(leader: LeaderContext, signal: AbortSignal): P
 }
 
 /**
- * Finalizes the upgrade at once. Resolves with false if there is nothing to finalize. Rejects with BAD_REQUEST, which
- * names the servers, if one is old or does not respond.
+ * Finalizes the upgrade at once. Resolves with false if there is nothing to finalize. Rejects with
+ * BAD_REQUEST, which names the servers, if one is old or does not respond.
  */
 export async function finalizeNow(leader: LeaderContext): Promise<boolean> {
   const servers = await askServers(leader);
@@ -82,7 +85,9 @@ function lowestLevel(servers: readonly ServerVersion[]): number {
   return Math.min(...servers.map(({ level }) => level));
 }
 
-/** Names the servers that keep the cluster at its level, as in `s2 runs rollcall 1.0.0, s3 does not respond`. */
+/**
+ * Names the servers that keep the cluster at its level, as in `s2 runs rollcall 1.0.0, s3 does not respond`.
+ */
 function obstacles({ state }: LeaderContext, servers: readonly ServerVersion[]): string {
   return servers
     .filter(({ level }) => level <= state().level)
@@ -94,7 +99,10 @@ function obstacles({ state }: LeaderContext, servers: readonly ServerVersion[]):
     .join(', ');
 }
 
-/** Asks all servers what they run. Rejects with BUSY if a server was added meanwhile, because it has not been asked. */
+/**
+ * Asks all servers what they run. Rejects with BUSY if a server was added meanwhile, because it has not been
+ * asked.
+ */
 async function askServers(leader: LeaderContext): Promise<ServerVersion[]> {
   const asked = serversOf(leader.membership());
   const servers = await Promise.all(asked.map((id) => askServer(leader, id)));

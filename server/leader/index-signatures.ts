@@ -1,11 +1,17 @@
-/** Signs the indexes that the leader sends to agents, so that restored servers can tell an index that they have issued from an invented one. */
+/**
+ * Signs the indexes that the leader sends to agents, so that restored servers can tell an index that they
+ * have issued from an invented one.
+ */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { SignedIndex } from '../../proto/schema/rpc/journal.ts';
 
 /** 22 characters of base64 are 132 bits. */
 const signatureLength = 22;
 
-/** `key` is the cluster's `linkKey`. The signed text differs from that of a link, so neither signature can stand for the other. */
+/**
+ * `key` is the cluster's `linkKey`. The signed text differs from that of a link, so neither signature can
+ * stand for the other.
+ */
 export function signIndex(key: string, index: number): SignedIndex {
   const signature = createHmac('sha256', key).update(`rollcall index\n${index}`).digest('base64url');
   return [index, signature.slice(0, signatureLength)];

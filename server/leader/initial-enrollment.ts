@@ -1,6 +1,6 @@
 /**
- * Writes to Raft the tokens that `rollcall init` prepared and printed before the cluster existed. Only the server where
- * that command ran does this.
+ * Writes to Raft the tokens that `rollcall init` prepared and printed before the cluster existed. Only the
+ * server where that command ran does this.
  */
 import { retryUntilDone } from '../../proto/runtime/tasks/tasks.ts';
 import { makeAccessorIds } from '../authority.ts';

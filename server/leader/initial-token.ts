@@ -1,4 +1,7 @@
-/** Creates the management token that the configuration names (`acl.tokens.initial_management`), unless it exists. */
+/**
+ * Creates the management token that the configuration names (`acl.tokens.initial_management`), unless it
+ * exists.
+ */
 import { hashSecret } from '../../proto/acl/secret.ts';
 import { retryUntilDone } from '../../proto/runtime/tasks/tasks.ts';
 import type { TokenInput } from '../../proto/schema/acl.ts';

@@ -1,4 +1,7 @@
-/** Finds servers that gossip reports and the Raft configuration does not contain, and asks them whether they can join. */
+/**
+ * Finds servers that gossip reports and the Raft configuration does not contain, and asks them whether they
+ * can join.
+ */
 
 import { type ErrorCode, ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Membership, ServerId } from '../../proto/raft/raft.ts';
@@ -14,15 +17,16 @@ export interface JoinCandidatesPorts extends Pick<LeaderContext, 'enrollment' | 
   /** Servers that an operator removed; they are not added again. */
   bannedServers(): ReadonlySet<ServerId>;
   /**
-   * Returns the cluster's command level (the version of its set of Raft commands), which a joining server must support.
+   * Returns the cluster's command level (the version of its set of Raft commands), which a joining server
+   * must support.
    */
   commandLevel(): number;
 }
 
 const callTimeoutMs = 2_000;
 /**
- * The errors that are logged when a server cannot join, because an operator has to act on them. Each server is logged
- * only once.
+ * The errors that are logged when a server cannot join, because an operator has to act on them. Each server
+ * is logged only once.
  */
 const loggedCodes: readonly ErrorCode[] = ['FOREIGN_CLUSTER', 'PROTOCOL', 'VERSION_TOO_OLD'];
 /** Timeout of `server.refill`. It is longer because a server deletes its corrupt log before it answers. */
@@ -38,8 +42,8 @@ export class JoinCandidates {
   }
 
   /**
-   * Returns a server that is ready to join, or null. It must have this cluster's identity, and its Raft log must be
-   * empty or intact.
+   * Returns a server that is ready to join, or null. It must have this cluster's identity, and its Raft log
+   * must be empty or intact.
    */
   async find(membership: Membership): Promise<GossipMember | null> {
     const known = new Set([...membership.voters, ...membership.learners, ...this.#ports.bannedServers()]);
@@ -85,8 +89,8 @@ export class JoinCandidates {
   }
 
   /**
-   * Prepares a server for joining and returns true, or returns false if it does not want to join. Rejects with
-   * FOREIGN_CLUSTER or VERSION_TOO_OLD, or if the server does not answer.
+   * Prepares a server for joining and returns true, or returns false if it does not want to join. Rejects
+   * with FOREIGN_CLUSTER or VERSION_TOO_OLD, or if the server does not answer.
    */
   async #canJoin(id: ServerId): Promise<boolean> {
     const { identity, rpc, commandLevel } = this.#ports;
@@ -94,7 +98,8 @@ export class JoinCandidates {
     if (!status.joins) return false;
     let { clusterId } = status;
     if (status.level < commandLevel() && ['', identity.clusterId].includes(clusterId)) {
-      // Tell the server too, because the operator who has started it reads its log and not that of the leader.
+      // Tell the server too, because the operator who has started it reads its log and not that of the
+      // leader.
       await rpc(id).call('bootstrap.refuse', { version: programVersion }, { timeoutMs: callTimeoutMs });
       const text = `it runs rollcall ${status.version}, which is too old for this cluster: install ${programVersion} on it`;
       throw new ExpectedError('VERSION_TOO_OLD', text);

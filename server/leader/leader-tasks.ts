@@ -1,6 +1,6 @@
 /**
- * Background tasks that run only on the leader. They start after an election (Consul's `establishLeadership`) and stop when
- * leadership is lost (`revokeLeadership`).
+ * Background tasks that run only on the leader. They start after an election (Consul's `establishLeadership`)
+ * and stop when leadership is lost (`revokeLeadership`).
  */
 
 import { setMaxListeners } from 'node:events';
@@ -59,7 +59,10 @@ export interface LeaderTasksLimits {
 
 export interface ServerAclConfig {
   readonly defaultPolicy: DefaultPolicy;
-  /** Secret of the initial management token, or null if that token is to be created with `rollcall acl bootstrap`. */
+  /**
+   * Secret of the initial management token, or null if that token is to be created with
+   * `rollcall acl bootstrap`.
+   */
   readonly initialManagement: string | null;
 }
 
@@ -103,8 +106,8 @@ const tasks: readonly LeaderTask[] = [
 ];
 
 /**
- * Starts the leader's tasks in each term in which this server is the leader. The tasks that RPC handlers need to call
- * are exposed as public fields.
+ * Starts the leader's tasks in each term in which this server is the leader. The tasks that RPC handlers need
+ * to call are exposed as public fields.
  */
 export class LeaderTasks {
   readonly agentMonitor: AgentMonitor;
@@ -119,12 +122,15 @@ export class LeaderTasks {
   readonly storeBytesMax: number;
   /** When this server began to take part in its cluster, on the monotonic clock. */
   readonly startedMs: number;
-  /** Whether this process has answered `liveness.contacts`. A leader calls that method while it counts the silence of remote hosts. */
+  /**
+   * Whether this process has answered `liveness.contacts`. A leader calls that method while it counts the
+   * silence of remote hosts.
+   */
   wasAskedForContacts = false;
   /**
-   * `targets` decides the status of nodes without an agent from the results of the agents that check them. `sessions`
-   * ends sessions whose TTL has expired. Both are null until this server is the leader and has applied all entries of
-   * earlier leaders.
+   * `targets` decides the status of nodes without an agent from the results of the agents that check them.
+   * `sessions` ends sessions whose TTL has expired. Both are null until this server is the leader and has
+   * applied all entries of earlier leaders.
    */
   targets: TargetMonitor | null = null;
   sessions: SessionExpiry | null = null;
@@ -137,8 +143,8 @@ export class LeaderTasks {
   /** Null while `#liveness` is, and in a cluster without enrollment, which has no remote hosts. */
   #remote: RemoteLiveness | null = null;
   /**
-   * The term in which this server leads, and the controller that stops that term's tasks. Null while this server is not
-   * the leader.
+   * The term in which this server leads, and the controller that stops that term's tasks. Null while this
+   * server is not the leader.
    */
   #leading: { readonly term: number; readonly controller: AbortController } | null = null;
   /** Term of the current leader, or null while this server knows no leader. */
@@ -149,8 +155,8 @@ export class LeaderTasks {
    */
   #leaderLostWallMs: number | null = null;
   /**
-   * The last time at which this server had a leader before the current process started, in Unix milliseconds, as saved
-   * on disk.
+   * The last time at which this server had a leader before the current process started, in Unix milliseconds,
+   * as saved on disk.
    */
   readonly #savedLeaderWallMs: number;
   /** The monotonic time at which this process first knew a leader. */
@@ -236,8 +242,8 @@ export class LeaderTasks {
   }
 
   /**
-   * Returns the leader's task that tracks which nodes are alive. Throws NO_LEADER until this server is the leader and
-   * has applied all entries of earlier leaders.
+   * Returns the leader's task that tracks which nodes are alive. Throws NO_LEADER until this server is the
+   * leader and has applied all entries of earlier leaders.
    */
   liveness(): Liveness {
     if (this.#liveness === null) throw new ExpectedError('NO_LEADER');
@@ -245,8 +251,8 @@ export class LeaderTasks {
   }
 
   /**
-   * Marks a node as alive because its agent has called with the right to this name and id. `accessorId` names the token of the call.
-   * Rejects with BUSY if the agent has just left.
+   * Marks a node as alive because its agent has called with the right to this name and id. `accessorId` names
+   * the token of the call. Rejects with BUSY if the agent has just left.
    */
   async ensureNode(identity: AgentIdentity, accessorId: string): Promise<void> {
     const { catalog, enrolledNodes } = this.#leader.state();
@@ -262,8 +268,8 @@ export class LeaderTasks {
   }
 
   /**
-   * Compares the catalog with gossip after a snapshot was restored, because the snapshot may list nodes that have
-   * stopped since.
+   * Compares the catalog with gossip after a snapshot was restored, because the snapshot may list nodes that
+   * have stopped since.
    */
   onRestored(): void {
     void this.#liveness?.compare();
@@ -271,8 +277,8 @@ export class LeaderTasks {
   }
 
   onSoftState({ leader, role, term }: SoftState): void {
-    // Record the time of losing a leader only if that leader had committed its `leader.elected` command. Otherwise it
-    // never really led, and the period without a leader that began earlier is still going on.
+    // Record the time of losing a leader only if that leader had committed its `leader.elected` command.
+    // Otherwise it never really led, and the period without a leader that began earlier is still going on.
     const hasLed = this.#leaderTerm !== null && this.#leaderTerm === this.#leader.state().electedTerm;
     if (hasLed && leader === null) this.#leaderLostWallMs = this.#options.clock.wallMs();
     this.#leaderTerm = leader === null ? null : term;
@@ -299,14 +305,16 @@ export class LeaderTasks {
 
   #isAfterRestart(): boolean {
     if (this.#leaderLostWallMs === null) return true;
-    // The first leader after a restart of the cluster may have been replaced before it had heard of all shutdowns.
+    // The first leader after a restart of the cluster may have been replaced before it had heard of all
+    // shutdowns.
     const hasRestarted = this.#savedLeaderWallMs > 0;
     return hasRestarted && this.#options.clock.nowMs() - this.#firstLeaderMs < catchUpMs;
   }
 
   /**
-   * Makes the indexes jump if a server that has just restarted took part in this election. That server's disk may have
-   * been restored, and then this leader may lack committed entries; see `fsm/tables/skipped-indexes.ts`.
+   * Makes the indexes jump if a server that has just restarted took part in this election. That server's disk
+   * may have been restored, and then this leader may lack committed entries; see
+   * `fsm/tables/skipped-indexes.ts`.
    */
   #skipIndexesAfterRestart(): void {
     const { logger, propose, raftStatus } = this.#leader;
@@ -330,9 +338,9 @@ export class LeaderTasks {
     try {
       await confirmLeader();
       if (signal.aborted) return;
-      // Find when the period without a leader began, or 0 if that is unknown. If this server has restarted since then,
-      // use the latest time at which a leader is known to have existed: the time saved on disk, or the time of the
-      // newest Raft command of an earlier leader.
+      // Find when the period without a leader began, or 0 if that is unknown. If this server has restarted
+      // since then, use the latest time at which a leader is known to have existed: the time saved on disk,
+      // or the time of the newest Raft command of an earlier leader.
       const { lastLedWallMs, wallClock } = this.#options.consensus.raftNode;
       const lostWallMs = Math.round(
         this.#leaderLostWallMs ?? Math.max(this.#savedLeaderWallMs, lastLedWallMs),
@@ -343,7 +351,8 @@ export class LeaderTasks {
       this.sessions = new SessionExpiry(this.#leader, signal);
       const { agentMonitor, autopilot, cursors, notify } = this;
       for (const task of [agentMonitor, autopilot, cursors, this.rateLimits]) task.start(signal);
-      // The first command after a boot records the unconfirmed stop. Without that record, a wrong clock would end silences.
+      // The first command after a boot records the unconfirmed stop. Without that record, a wrong clock would
+      // end silences.
       const { isAfterBoot } = wallClock;
       if (isAfterBoot) await this.#logElection(term, lostWallMs, signal);
       if (signal.aborted) return;
@@ -360,8 +369,9 @@ export class LeaderTasks {
   }
 
   /**
-   * Writes `leader.elected`, for which subscribers and the reports of absences wait. Raft refuses commands while this
-   * server tries to transfer its leadership, and the server goes on leading if that fails, so the command is repeated.
+   * Writes `leader.elected`, for which subscribers and the reports of absences wait. Raft refuses commands
+   * while this server tries to transfer its leadership, and the server goes on leading if that fails, so the
+   * command is repeated.
    */
   async #logElection(term: number, lostWallMs: number, signal: AbortSignal): Promise<void> {
     const { id, clock, propose } = this.#leader;

@@ -1,8 +1,10 @@
 /**
- * Writes a gap into the event log when an agent, a subscriber or a server has seen more than the leader has. That happens after
- * the disks of the only server, or of a majority of the servers, were restored from a backup.
+ * Writes a gap into the event log when an agent, a subscriber or a server has seen more than the leader has.
+ * That happens after the disks of the only server, or of a majority of the servers, were restored from a
+ * backup.
  *
- * Such a gap affects all subscribers and notifications, so it needs proof: a signed index, or the word of a server or of an operator.
+ * Such a gap affects all subscribers and notifications, so it needs proof: a signed index, or the word of a
+ * server or of an operator.
  */
 import { LRUCache } from 'lru-cache';
 import type { SignedIndex } from '../../proto/schema/rpc/journal.ts';
@@ -20,8 +22,8 @@ type Ports = Pick<LeaderContext, 'clock' | 'logger' | 'state' | 'propose' | 'con
 /** Minimum time between two reports about the same agent. */
 const reportPauseMs = 10 * 60_000;
 /**
- * For how long after a restart of the servers the offset of a subscriber can show a loss. Without a limit, every mistyped offset
- * would cause a gap in a cluster that has ever been restarted.
+ * For how long after a restart of the servers the offset of a subscriber can show a loss. Without a limit,
+ * every mistyped offset would cause a gap in a cluster that has ever been restarted.
  */
 const subscriberWindowMs = 3_600_000;
 
@@ -35,7 +37,10 @@ export class LostHistory {
     this.#ports = ports;
   }
 
-  /** Returns the newest index for an agent, or null in the first moment of a cluster. The entries of one Raft batch share a signature. */
+  /**
+   * Returns the newest index for an agent, or null in the first moment of a cluster. The entries of one Raft
+   * batch share a signature.
+   */
   signedIndex(): SignedIndex | null {
     const state = this.#ports.state();
     const index = clientIndex(state);
@@ -44,9 +49,9 @@ export class LostHistory {
   }
 
   /**
-   * Compares the newest index that the servers have told an agent with this cluster's history, and resolves when a
-   * necessary gap is written. The gap ends after that index, so the same index causes no second gap. Rejects with an
-   * `ExpectedError` if this server is no longer the leader.
+   * Compares the newest index that the servers have told an agent with this cluster's history, and resolves
+   * when a necessary gap is written. The gap ends after that index, so the same index causes no second gap.
+   * Rejects with an `ExpectedError` if this server is no longer the leader.
    */
   async checkAgent(node: string, seen: SignedIndex | null | undefined): Promise<void> {
     const { state, confirmLeader } = this.#ports;
@@ -59,11 +64,13 @@ export class LostHistory {
   }
 
   /**
-   * Checks the offset from which a subscriber wants to continue. Call it after a read barrier. An offset after the last event may also be
-   * a typing error. So it counts only if the servers have restarted recently and since the last gap, as they do in a restore.
+   * Checks the offset from which a subscriber wants to continue. Call it after a read barrier. An offset
+   * after the last event may also be a typing error. So it counts only if the servers have restarted recently
+   * and since the last gap, as they do in a restore.
    *
-   * Offsets have no signature, so only a subscriber that `isOperator` causes a gap for all. For any other subscriber, the result is the
-   * offset to which that subscriber must go back. In all other cases, the result is null.
+   * Offsets have no signature, so only a subscriber that `isOperator` causes a gap for all. For any other
+   * subscriber, the result is the offset to which that subscriber must go back. In all other cases, the
+   * result is null.
    */
   async checkSubscriber(after: number, isOperator: boolean): Promise<number | null> {
     const { events, skippedIndexes, gapIndex, restartOffset } = this.#ports.state();

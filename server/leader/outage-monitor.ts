@@ -1,8 +1,8 @@
 /**
  * Detects the start and end of outages, in which a large share of the nodes fails at once (see
- * `server/notify/suppression/outage-guard.ts`), and writes them to the Raft log. Examining the catalog is expensive, so
- * the task normally just counts new failures in the event log. It examines the catalog only when there are enough
- * failures or an outage is ongoing.
+ * `server/notify/suppression/outage-guard.ts`), and writes them to the Raft log. Examining the catalog is
+ * expensive, so the task normally just counts new failures in the event log. It examines the catalog only
+ * when there are enough failures or an outage is ongoing.
  */
 import { isExpected } from '../../proto/errors.ts';
 import { TimeSlices } from '../../proto/filter/time-slices.ts';
@@ -21,8 +21,9 @@ import type { LeaderContext } from './context.ts';
 
 const intervalMs = 1_000;
 /**
- * Interval at which all failing nodes are examined, while an outage lasts or new failures keep coming. In between, only
- * the nodes that have failed recently are examined, so that thousands of old failures do not make each new one expensive.
+ * Interval at which all failing nodes are examined, while an outage lasts or new failures keep coming. In
+ * between, only the nodes that have failed recently are examined, so that thousands of old failures do not
+ * make each new one expensive.
  */
 const allNodesMs = 10_000;
 const page = { limit: 1_000, bytesMax: 16 * 1024 * 1024 };
@@ -65,7 +66,8 @@ export function monitorOutages(leader: LeaderContext, signal: AbortSignal): Prom
 
 /**
  * Runs the steps of `surveyOutages`, pausing regularly so that other work can run. It does not use the shared
- * queue of `runSliced`, because an outage wakes all blocking queries, and their reads would delay this function.
+ * queue of `runSliced`, because an outage wakes all blocking queries, and their reads would delay this
+ * function.
  */
 async function finish({ clock }: LeaderContext, steps: Work<OutageReport>): Promise<OutageReport> {
   const slices = new TimeSlices(clock);
@@ -97,7 +99,10 @@ async function write(
   }
 }
 
-/** Returns the failure events after this offset. `isComplete` is false if some events could not be read from memory. */
+/**
+ * Returns the failure events after this offset. `isComplete` is false if some events could not be read from
+ * memory.
+ */
 function failuresAfter(events: EventLog, offset: number): { failures: HealthEvent[]; isComplete: boolean } {
   const failures: HealthEvent[] = [];
   let position = offset;
@@ -111,8 +116,8 @@ function failuresAfter(events: EventLog, offset: number): { failures: HealthEven
 }
 
 /**
- * Reads the next events from memory. Returns an empty list if they are no longer in memory, because they are old or
- * because thousands of events have followed them.
+ * Reads the next events from memory. Returns an empty list if they are no longer in memory, because they are
+ * old or because thousands of events have followed them.
  */
 function readPage(events: EventLog, after: number): readonly StoredEvent[] {
   try {

@@ -1,10 +1,19 @@
-/** How the leader knows whether the agent of a node runs. A task that asks through this interface needs no gossip member for the node. */
+/**
+ * How the leader knows whether the agent of a node runs. A task that asks through this interface needs no
+ * gossip member for the node.
+ */
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 
 export interface Presence {
-  /** Whether the node has a rollcall agent that seems to run. The answer costs no message, and may be outdated or forged. */
+  /**
+   * Whether the node has a rollcall agent that seems to run. The answer costs no message, and may be outdated
+   * or forged.
+   */
   isSeen(row: NodeRow): boolean;
-  /** Resolves with whether the leader may tell a person that the agent runs. The servers may ping the agent for that. */
+  /**
+   * Resolves with whether the leader may tell a person that the agent runs. The servers may ping the agent
+   * for that.
+   */
   isRunning(row: NodeRow): Promise<boolean>;
 }
 

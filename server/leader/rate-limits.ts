@@ -1,12 +1,12 @@
 /**
- * Limits how many events and bytes each writer may add, so that one host, token or cron URL cannot push everybody
- * else's events out of the event log. Each writer has one token bucket for events and one for bytes. A write is
- * accepted as long as the buckets are not empty, and may take them below zero, so even a very large write eventually
- * succeeds.
+ * Limits how many events and bytes each writer may add, so that one host, token or cron URL cannot push
+ * everybody else's events out of the event log. Each writer has one token bucket for events and one for
+ * bytes. A write is accepted as long as the buckets are not empty, and may take them below zero, so even a
+ * very large write eventually succeeds.
  *
- * The buckets are kept in the leader's memory and belong to the name of a node, token or cron job. A host therefore
- * gains nothing by reconnecting, calling another server or starting a new journal of changes. A new leader starts with
- * full buckets.
+ * The buckets are kept in the leader's memory and belong to the name of a node, token or cron job. A host
+ * therefore gains nothing by reconnecting, calling another server or starting a new journal of changes. A new
+ * leader starts with full buckets.
  */
 import { ExpectedError } from '../../proto/errors.ts';
 import { sleep } from '../../proto/runtime/tasks/notifier.ts';
@@ -18,8 +18,8 @@ import type { LeaderContext } from './context.ts';
 import { retentionDefaults } from './retention.ts';
 
 /**
- * The writer whose rate limit a write counts against. Each writer has its own token buckets, so that no writer can
- * delay the changes of another.
+ * The writer whose rate limit a write counts against. Each writer has its own token buckets, so that no
+ * writer can delay the changes of another.
  *
  *   node      the agent of the node, and every token that may write the node
  *   targets   the agent of the node, for its results of targets (hosts or URLs without an agent)
@@ -32,8 +32,8 @@ export type Writer =
   | { readonly kind: 'token'; readonly node: string; readonly accessorId: string };
 
 /**
- * The number of events and bytes that a write takes from the writer's two token buckets. An empty bucket blocks the
- * write only if the write's cost for that bucket is above zero.
+ * The number of events and bytes that a write takes from the writer's two token buckets. An empty bucket
+ * blocks the write only if the write's cost for that bucket is above zero.
  */
 export interface Cost {
   readonly events: number;
@@ -42,24 +42,25 @@ export interface Cost {
 
 const units = ['events', 'bytes'] as const;
 /**
- * Minimum number of bytes charged for a write, because every Raft entry costs time and disk space, however small it is.
+ * Minimum number of bytes charged for a write, because every Raft entry costs time and disk space, however
+ * small it is.
  */
 const writeBytesMin = 1024;
 /**
- * The rate limits of a cron job, as a fraction of the rate limits of a node. A cron job may use five minutes' worth
- * (`cronBurstSeconds`) at once, which is 60 events by default.
+ * The rate limits of a cron job, as a fraction of the rate limits of a node. A cron job may use five minutes'
+ * worth (`cronBurstSeconds`) at once, which is 60 events by default.
  */
 const cronShare = 0.01;
 const cronBurstSeconds = 300;
 /**
- * Maximum events and bytes per second for one writer, even while its token buckets are full. Without this cap, one host
- * could keep the leader so busy that other hosts' events are delayed. At this rate, 2,000 failed checks with short
- * outputs are written within half a second.
+ * Maximum events and bytes per second for one writer, even while its token buckets are full. Without this
+ * cap, one host could keep the leader so busy that other hosts' events are delayed. At this rate, 2,000
+ * failed checks with short outputs are written within half a second.
  */
 const topSpeed: Cost = { events: 4_000, bytes: 2 * 1024 * 1024 };
 /**
- * A writer may exceed the maximum rate `topSpeed` by this many milliseconds' worth of writes before it has to wait.
- * This keeps small writes from ever being delayed.
+ * A writer may exceed the maximum rate `topSpeed` by this many milliseconds' worth of writes before it has to
+ * wait. This keeps small writes from ever being delayed.
  */
 const headStartMs = 100;
 /** Time without a refused write after which the rate limit warning ends. */
@@ -80,8 +81,8 @@ interface Account {
   /** The time at which the writer's past writes would have finished if they had run at `topSpeed`. */
   busyUntilMs: number;
   /**
-   * The writer's current rate limit warning, if any. A token may write to many nodes, and the warning is shown only on
-   * the node of its first refused write.
+   * The writer's current rate limit warning, if any. A token may write to many nodes, and the warning is
+   * shown only on the node of its first refused write.
    */
   warning: { readonly output: string; readonly node: string; untilMs: number } | null;
 }
@@ -104,24 +105,29 @@ export class RateLimits {
   }
 
   /**
-   * Starts adding and removing the `_agent_rate_limit` warning checks, until `signal` aborts at the end of the term.
+   * Starts adding and removing the `_agent_rate_limit` warning checks, until `signal` aborts at the end of
+   * the term.
    */
   start(signal: AbortSignal): void {
     const { clock } = this.#leader;
-    // Keep the previous leader's warnings until this leader has had time to see whether those writers still exceed
-    // their limits.
+    // Keep the previous leader's warnings until this leader has had time to see whether those writers still
+    // exceed their limits.
     const endsFromMs = clock.nowMs() + quietMs;
     void every({ clock, signal, intervalMs: tickMs }, () => this.#update(clock.nowMs() >= endsFromMs));
   }
 
-  /** Takes the cost from the buckets. Throws RATE_LIMITED, with `retryAfterMs` in its data, if one of them is empty. */
+  /**
+   * Takes the cost from the buckets. Throws RATE_LIMITED, with `retryAfterMs` in its data, if one of them is
+   * empty.
+   */
   take(writer: Writer, cost: Cost): void {
     this.#take(this.#account(writer), writer, cost);
   }
 
   /**
-   * Counts an event that the leader writes because the suppression of one of the node's problems has changed. Otherwise a host with
-   * 2,000 failing checks could replace the whole event log in minutes, by turning maintenance on and off.
+   * Counts an event that the leader writes because the suppression of one of the node's problems has changed.
+   * Otherwise a host with 2,000 failing checks could replace the whole event log in minutes, by turning
+   * maintenance on and off.
    */
   countSuppression(node: string): void {
     const { balance } = this.#account({ kind: 'node', node });
@@ -145,9 +151,10 @@ export class RateLimits {
   }
 
   /**
-   * Runs `write` if the writer's buckets allow it, and otherwise rejects with RATE_LIMITED. The estimated cost is
-   * charged first, so that parallel writes cannot all slip through, and is corrected to the real number of events
-   * afterwards. `write` is delayed if the same writer has just made large writes, for example by 0.4 s after 1 MiB.
+   * Runs `write` if the writer's buckets allow it, and otherwise rejects with RATE_LIMITED. The estimated
+   * cost is charged first, so that parallel writes cannot all slip through, and is corrected to the real
+   * number of events afterwards. `write` is delayed if the same writer has just made large writes, for
+   * example by 0.4 s after 1 MiB.
    */
   async write<Result extends { readonly eventCount?: number }>(
     writer: Writer,
@@ -178,9 +185,10 @@ export class RateLimits {
   }
 
   /**
-   * Returns the refill rates and sizes of a writer's token buckets. A node may write an eighth of the event log's
-   * capacity at once. That is 125,000 events by default, more than an agent can have queued after an outage. Even with
-   * a small event log, a node may add the maximum number of services and checks and change each of them once.
+   * Returns the refill rates and sizes of a writer's token buckets. A node may write an eighth of the event
+   * log's capacity at once. That is 125,000 events by default, more than an agent can have queued after an
+   * outage. Even with a small event log, a node may add the maximum number of services and checks and change
+   * each of them once.
    */
   #allowance({ kind }: Writer): Allowance {
     const { rowsMax, bytesMax, eventsPerSecond, bytesPerSecond } = this.#limits;
@@ -215,8 +223,8 @@ export class RateLimits {
   }
 
   /**
-   * Forgets the writers whose token buckets are full again. Then adds or removes the rate limit warning checks in the
-   * catalog, so that they match the writers that are currently limited.
+   * Forgets the writers whose token buckets are full again. Then adds or removes the rate limit warning
+   * checks in the catalog, so that they match the writers that are currently limited.
    */
   async #update(mayEnd: boolean): Promise<void> {
     const { state, propose } = this.#leader;

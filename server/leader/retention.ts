@@ -1,6 +1,6 @@
 /**
- * Trims the event log when it has too many or too old events. The trim is a Raft command, so that all servers keep the same
- * events and subscribers get the same gap.
+ * Trims the event log when it has too many or too old events. The trim is a Raft command, so that all servers
+ * keep the same events and subscribers get the same gap.
  */
 import { every } from '../../proto/runtime/tasks/tasks.ts';
 import type { EventCount } from '../state/fsm/core-state.ts';
@@ -10,8 +10,8 @@ import type { LeaderContext, RetentionLimits } from './context.ts';
 export const retentionDefaults: RetentionLimits = { eventsMax: 1_000_000, ageMs: 30 * 24 * 60 * 60 * 1000 };
 const intervalMs = 60_000;
 /**
- * Fraction by which the event log may exceed its limit before it is trimmed, so that not every new event needs a trim
- * command.
+ * Fraction by which the event log may exceed its limit before it is trimmed, so that not every new event
+ * needs a trim command.
  */
 const slackShare = 0.01;
 
@@ -34,8 +34,8 @@ function firstByCount({ gaps, first, last }: EventCount, eventsMax: number): num
 }
 
 /**
- * Returns the first offset that the age limit keeps. `hours` lists one event per hour with its time, and the result is
- * the offset of the newest of those events that is not newer than `oldestClusterMs`.
+ * Returns the first offset that the age limit keeps. `hours` lists one event per hour with its time, and the
+ * result is the offset of the newest of those events that is not newer than `oldestClusterMs`.
  */
 function firstByAge({ first, hours }: EventCount, oldestClusterMs: number): number {
   return hours.findLast(({ clusterMs }) => clusterMs <= oldestClusterMs)?.offset ?? first;

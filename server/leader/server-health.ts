@@ -18,8 +18,8 @@ export function isHealthy(status: RaftStatus, peer: PeerStatus, limits: HealthLi
 }
 
 /**
- * Returns an error message if this set of voters would have no healthy majority, and otherwise null. The server
- * `promoted` is assumed to be healthy.
+ * Returns an error message if this set of voters would have no healthy majority, and otherwise null. The
+ * server `promoted` is assumed to be healthy.
  */
 export function quorumError(
   status: RaftStatus,

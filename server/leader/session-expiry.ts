@@ -1,6 +1,7 @@
 /**
- * Ends sessions that are not renewed. Renewals are not replicated: only the leader knows them, and a new leader gives
- * every session its full time again. Also starts and ends the lock delays and the waits for restarts.
+ * Ends sessions that are not renewed. Renewals are not replicated: only the leader knows them, and a new
+ * leader gives every session its full time again. Also starts and ends the lock delays and the waits for
+ * restarts.
  */
 
 import { isExpected } from '../../proto/errors.ts';
@@ -25,8 +26,8 @@ type Leader = Pick<LeaderContext, 'clock' | 'state' | 'events' | 'clusterMs' | '
 export class SessionExpiry {
   readonly #leader: Leader;
   /**
-   * Time of each session's last renewal, by session id. For a session that was never renewed, it is when this leader
-   * first saw the session.
+   * Time of each session's last renewal, by session id. For a session that was never renewed, it is when this
+   * leader first saw the session.
    */
   readonly #renewedMs = new Map<string, number>();
   #expiring: { readonly ids: ReadonlySet<string>; readonly written: Promise<unknown> } | null = null;
@@ -45,12 +46,12 @@ export class SessionExpiry {
   }
 
   /**
-   * Renews a session, which then lasts at least twice its TTL. Resolves with the session, or with null if it has
-   * already ended.
+   * Renews a session, which then lasts at least twice its TTL. Resolves with the session, or with null if it
+   * has already ended.
    */
   async renew(id: string): Promise<SessionRow | null> {
-    // If the session's expiry is already being written, wait for the outcome, so that the API client is not told that
-    // it has more time.
+    // If the session's expiry is already being written, wait for the outcome, so that the API client is not
+    // told that it has more time.
     if (this.#expiring?.ids.has(id)) await this.#expiring.written;
     const session = this.#leader.state().sessions.get(id) ?? null;
     if (session !== null && session.ttlMs > 0) this.#renewedMs.set(id, this.#running.nowMs());
@@ -75,8 +76,9 @@ export class SessionExpiry {
   }
 
   /**
-   * Starts new lock delays at once instead of at the next periodic check. Patroni, for example, uses a lock delay of 1
-   * ms and so expects the lock to be free at once. If its attempt is refused, it waits 10 s before it retries.
+   * Starts new lock delays at once instead of at the next periodic check. Patroni, for example, uses a lock
+   * delay of 1 ms and so expects the lock to be free at once. If its attempt is refused, it waits 10 s before
+   * it retries.
    */
   async #startLockDelays(): Promise<void> {
     const index = tableIndex(this.#leader.state(), 'sessions');

@@ -5,8 +5,8 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 
 /**
- * Returns the signed link that acknowledges the incident without an ACL token, or '' if `pageUrl` or `linkKey` is
- * empty. `pageUrl` must not end with a slash.
+ * Returns the signed link that acknowledges the incident without an ACL token, or '' if `pageUrl` or
+ * `linkKey` is empty. `pageUrl` must not end with a slash.
  */
 export function ackUrl(pageUrl: string, linkKey: string, incident: string): string {
   if (pageUrl === '' || linkKey === '') return '';

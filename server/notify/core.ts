@@ -1,12 +1,13 @@
 /**
- * Decides which notifications the leader sends, and when. This class does no I/O and reads no clock. Its caller passes
- * in the state, the time and the receivers' responses. The caller also writes the returned changes to Raft, and sends
- * the returned notifications.
+ * Decides which notifications the leader sends, and when. This class does no I/O and reads no clock. Its
+ * caller passes in the state, the time and the receivers' responses. The caller also writes the returned
+ * changes to Raft, and sends the returned notifications.
  *
  *   problems ──▶ reconcile ──▶ notice ──▶ saved in Raft ──▶ sent ──▶ result saved in Raft
  *
- * A notice is the stored form of a notification, and is saved before it is sent. If the next leader cannot tell whether
- * a notice was delivered, it can therefore send the same text again with the same idempotency key.
+ * A notice is the stored form of a notification, and is saved before it is sent. If the next leader cannot
+ * tell whether a notice was delivered, it can therefore send the same text again with the same idempotency
+ * key.
  */
 
 import type { ReceiverStatus } from '../../proto/rpc/rpc.ts';
@@ -30,28 +31,30 @@ export interface CoreOptions extends DeliveriesOptions, Pick<ReconcileInput, 'is
 }
 
 /**
- * Limits how often passes (see `reconcile/reconcile.ts`) run while the cluster keeps changing, because nearly every pass
- * writes a Raft entry. A pass counts as 250 ms, or as 0.2 ms for each item that it has looked at if that is more, up to
- * 2 s. The next pass waits only when the passes are more than 2 s ahead of the clock. So eight passes can follow each
- * other at once, and after that there are four a second, or one a second while 5,000 failures wait to be combined.
+ * Limits how often passes (see `reconcile/reconcile.ts`) run while the cluster keeps changing, because nearly
+ * every pass writes a Raft entry. A pass counts as 250 ms, or as 0.2 ms for each item that it has looked at
+ * if that is more, up to 2 s. The next pass waits only when the passes are more than 2 s ahead of the clock.
+ * So eight passes can follow each other at once, and after that there are four a second, or one a second
+ * while 5,000 failures wait to be combined.
  */
 const pace = { minMs: 250, perItemMs: 0.2, maxMs: 2_000, aheadMs: 2_000 };
 
 /**
- * Interval at which `NotifyCore` checks whether the server's state has changed. Polling is needed because some changes,
- * such as the removal of a silence, add no event to the event log.
+ * Interval at which `NotifyCore` checks whether the server's state has changed. Polling is needed because
+ * some changes, such as the removal of a silence, add no event to the event log.
  */
 const pollMs = 1_000;
 
 /**
- * Interval at which a pass looks at all open problems and incidents, and not only at those that have changed. If a bug
- * keeps a change from being noticed, its notification is then late instead of missing.
+ * Interval at which a pass looks at all open problems and incidents, and not only at those that have changed.
+ * If a bug keeps a change from being noticed, its notification is then late instead of missing.
  */
 export const reviewMs = 300_000;
 
 /**
- * The settings of the event log, and of a receiver that was removed from the configuration and therefore has no routes. The incidents of
- * such a receiver are kept until they end, because the operator may add the receiver again.
+ * The settings of the event log, and of a receiver that was removed from the configuration and therefore has
+ * no routes. The incidents of such a receiver are kept until they end, because the operator may add the
+ * receiver again.
  */
 const withoutOutbox: Omit<ReceiverInput, 'name'> = {
   refreshMs: null,
@@ -79,7 +82,9 @@ export class NotifyCore {
   #dueClusterMs = 0;
   /** The time up to which the passes so far count. See `pace`. */
   #pacedClusterMs = -never;
-  /** The first pass from this cluster time on looks at all open problems. A pass runs at least once a minute. */
+  /**
+   * The first pass from this cluster time on looks at all open problems. A pass runs at least once a minute.
+   */
   #reviewClusterMs: number;
 
   /** Loads the notification state that the previous leader saved in Raft, and continues from there. */
@@ -121,9 +126,9 @@ export class NotifyCore {
   }
 
   /**
-   * Decides on new notifications by running the next step of a pass, if one is due. Returns the changes to the notification
-   * state that must be written to Raft, or null if there are none. After writing the changes, the caller must call
-   * `deliveries.saved` before it calls `run` again.
+   * Decides on new notifications by running the next step of a pass, if one is due. Returns the changes to
+   * the notification state that must be written to Raft, or null if there are none. After writing the
+   * changes, the caller must call `deliveries.saved` before it calls `run` again.
    */
   run(now: Now): Iterable<RecordBatch> | null {
     if (this.passClusterMs() <= now.clusterMs) this.#runStep(this.#steps ?? this.#reconcile(now));
@@ -134,8 +139,8 @@ export class NotifyCore {
   }
 
   /**
-   * Returns the changes that must be written to Raft, such as delivery results, or null if there are none. Unlike
-   * `run`, this method creates no new notifications.
+   * Returns the changes that must be written to Raft, such as delivery results, or null if there are none.
+   * Unlike `run`, this method creates no new notifications.
    */
   takeChanges(): Iterable<RecordBatch> | null {
     return this.#changes.isEmpty ? null : this.#changes.take();
@@ -216,7 +221,8 @@ export class NotifyCore {
     for (const notice of notices) if (notice.receiver !== eventLogReceiver) this.deliveries.add(notice, now);
     for (const notice of refreshes)
       this.deliveries.outboxes.get(notice.receiver)!.refresh({ ...notice, sequence: 0 });
-    // The progress says what was notified. It must come after the notifications, in case only the first commands are saved.
+    // The progress says what was notified. It must come after the notifications, in case only the first
+    // commands are saved.
     for (const each of updates.announcements) changes.announce(...each);
     for (const prefix of ['progress', 'flap'] as const) {
       for (const [key, value] of updates[prefix]) {

@@ -1,6 +1,6 @@
 /**
- * Tracks the notices (stored notifications) of all receivers from their creation until they are delivered or have
- * failed. Each step is also collected in `RecordChanges`, which the leader writes to Raft.
+ * Tracks the notices (stored notifications) of all receivers from their creation until they are delivered or
+ * have failed. Each step is also collected in `RecordChanges`, which the leader writes to Raft.
  */
 
 import type { ReceiverStatus } from '../../proto/rpc/rpc.ts';
@@ -43,7 +43,10 @@ export class Deliveries {
   readonly #receivers = new Map<string, ReceiverRecord>();
   readonly #failed = new Map<number, FailedNotice>();
   #sequence: number;
-  /** Sequence number of the newest notification that is saved in Raft. Newer notifications must not be sent yet. */
+  /**
+   * Sequence number of the newest notification that is saved in Raft. Newer notifications must not be sent
+   * yet.
+   */
   #savedSequence: number;
 
   constructor(options: DeliveriesOptions, records: SavedRecords, changes: RecordChanges, now: Now) {
@@ -87,7 +90,10 @@ export class Deliveries {
     this.#route(notice, now);
   }
 
-  /** For each receiver that has too many queued notifications, replaces the queued notifications with one summary. */
+  /**
+   * For each receiver that has too many queued notifications, replaces the queued notifications with one
+   * summary.
+   */
   combine(now: Now): void {
     for (const [receiver, outbox] of this.outboxes) {
       const summary = summarize(outbox.takeBacklog());
@@ -103,8 +109,8 @@ export class Deliveries {
       };
       if (notice.total > 0) this.add(notice, now);
       outbox.drop(summary.replaced);
-      // Remove the notifications in the Raft command that saves their summary. If an earlier command removed them, a
-      // change of the leader between the two commands would lose them.
+      // Remove the notifications in the Raft command that saves their summary. If an earlier command removed
+      // them, a change of the leader between the two commands would lose them.
       for (const each of summary.replaced) this.#changes.remove(noticeKey(each.sequence), unitOf(notice));
     }
   }
@@ -114,7 +120,9 @@ export class Deliveries {
     this.#savedSequence = this.#sequence;
   }
 
-  /** Returns the delivery attempts to make now. The caller must report the result of each attempt to `settle`. */
+  /**
+   * Returns the delivery attempts to make now. The caller must report the result of each attempt to `settle`.
+   */
   toSend(now: Now): Attempt[] {
     const attempts = [...this.outboxes.values()].flatMap((outbox) =>
       outbox.take(now.clusterMs, this.#savedSequence),
@@ -128,7 +136,10 @@ export class Deliveries {
     });
   }
 
-  /** Records the result of a delivery attempt: the receiver's response, or the reason why there was no response. */
+  /**
+   * Records the result of a delivery attempt: the receiver's response, or the reason why there was no
+   * response.
+   */
   settle(attempt: Attempt, title: string, result: DeliveryResult, now: Now): void {
     const outcome =
       this.outboxes.get(attempt.notice.receiver)?.settle(attempt, result, now.clusterMs) ?? 'retry';
@@ -138,8 +149,8 @@ export class Deliveries {
   }
 
   /**
-   * Puts the failed notifications for which `fits` returns true back into their receivers' queues, in order. Returns
-   * how many were queued.
+   * Puts the failed notifications for which `fits` returns true back into their receivers' queues, in order.
+   * Returns how many were queued.
    */
   retryFailed(fits: (failed: FailedNotice) => boolean = () => true): number {
     const failed = [...this.#failed.values()].filter(
@@ -210,8 +221,8 @@ export class Deliveries {
   }
 
   /**
-   * If the given notification reports the end of an incident, and the incident's first notification could not be
-   * delivered, returns that first notification. Otherwise returns undefined.
+   * If the given notification reports the end of an incident, and the incident's first notification could not
+   * be delivered, returns that first notification. Otherwise returns undefined.
    */
   #failedStartOf({ kind, receiver, incident }: Notice): FailedNotice | undefined {
     if (kind !== 'resolved' && kind !== 'steady') return undefined;
@@ -221,8 +232,8 @@ export class Deliveries {
   }
 
   /**
-   * Removes an incident's undelivered notifications from the list of failed notifications. Called when a newer
-   * notification of that incident was delivered, which makes them obsolete.
+   * Removes an incident's undelivered notifications from the list of failed notifications. Called when a
+   * newer notification of that incident was delivered, which makes them obsolete.
    */
   #forgetFailed({ receiver, incident }: Notice): void {
     for (const [sequence, { notice }] of this.#failed) {
@@ -234,8 +245,8 @@ export class Deliveries {
 }
 
 /**
- * Returns the key of the notification's incident. `RecordChanges` puts all changes with the same key into one Raft
- * entry, so that a notification and its incident are saved atomically.
+ * Returns the key of the notification's incident. `RecordChanges` puts all changes with the same key into one
+ * Raft entry, so that a notification and its incident are saved atomically.
  */
 function unitOf({ receiver, incident }: Pick<Notice, 'receiver' | 'incident'>): string {
   return incidentKey({ receiver, id: incident });

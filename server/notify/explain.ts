@@ -1,6 +1,6 @@
 /**
- * Explains to operators which receivers were notified of a problem, why others were not, and which receivers would be
- * notified if a check or node failed.
+ * Explains to operators which receivers were notified of a problem, why others were not, and which receivers
+ * would be notified if a check or node failed.
  */
 
 import { ExpectedError } from '../../proto/errors.ts';
@@ -40,8 +40,8 @@ import { outageDefaults } from './suppression/outage-guard.ts';
 import { suppressedBy } from './suppression/suppression.ts';
 
 /**
- * Returns a function that tells, for any of the open `problems`, which receivers were notified, or why the notification
- * was held back. A receiver counts as notified once it has accepted the notification.
+ * Returns a function that tells, for any of the open `problems`, which receivers were notified, or why the
+ * notification was held back. A receiver counts as notified once it has accepted the notification.
  */
 export function* notificationsOf(
   state: Readonly<State>,
@@ -65,7 +65,8 @@ export function* notificationsOf(
         ...alerts.map(({ offset }) => `${receiver} ${offset}`),
       ]),
   );
-  // The first pause comes after all records were read, so that no undelivered notification counts as delivered.
+  // The first pause comes after all records were read, so that no undelivered notification counts as
+  // delivered.
   yield;
   const known = new KnownProblems();
   yield* forEachSliced([...copies, ...problems], (each) => each.kind === 'server' || known.set(each));
@@ -102,7 +103,10 @@ export function* notificationsOf(
   };
 }
 
-/** Applies the rules of the `problem.*` events anew, so that lists are right even if the task that writes these events is stuck. */
+/**
+ * Applies the rules of the `problem.*` events anew, so that lists are right even if the task that writes
+ * these events is stuck.
+ */
 function isExpected(pass: Pass, problem: Problem): boolean {
   const suppressedBy = progressOf(pass, problem)?.suppressedBy;
   if (isPlanned(suppressedBy) || isBehindSilencedSite(pass, problem)) return true;
@@ -113,7 +117,10 @@ function isPlanned(suppressedBy: string | null | undefined): boolean {
   return suppressedBy === 'silence' || suppressedBy === 'maintenance';
 }
 
-/** Whether a site that is silenced or in maintenance explains the problem. Lists show such a problem as part of that of the site. */
+/**
+ * Whether a site that is silenced or in maintenance explains the problem. Lists show such a problem as part
+ * of that of the site.
+ */
 function isBehindSilencedSite(pass: Pass, problem: Problem): boolean {
   if (problem.kind !== 'service')
     return (
@@ -135,8 +142,9 @@ function withheldOf(
 ): ProblemNotifications['withheld'] {
   const suppression = pass.suppression(problem);
   if (suppression?.kind === 'parent') {
-    // The notification is held back because a parent (the node, or something that the check depends on) is down. Name
-    // the parent only if `namesParents` is set, because the API client's ACL token may not permit reading the parent.
+    // The notification is held back because a parent (the node, or something that the check depends on) is
+    // down. Name the parent only if `namesParents` is set, because the API client's ACL token may not permit
+    // reading the parent.
     return {
       reason: 'parent',
       text: namesParents
@@ -182,8 +190,8 @@ function withheldOf(
 }
 
 /**
- * Lists the receivers that would be notified if the given check failed. If `check` is '', lists them for a failure of
- * the node. Throws NOT_FOUND if the servers do not know that check or node.
+ * Lists the receivers that would be notified if the given check failed. If `check` is '', lists them for a
+ * failure of the node. Throws NOT_FOUND if the servers do not know that check or node.
  */
 export function explain(
   state: Readonly<State>,
@@ -198,8 +206,8 @@ export function explain(
   const severities = subject.check === '' ? (['critical'] as const) : (['critical', 'warning'] as const);
   const receivers = severities.flatMap((severity) => {
     const recipients = recipientsOf(routes, subject, severity);
-    // For each receiver, only the first route that is active at the time applies. A route without `hours` is always
-    // active, so later routes to the same receiver can never apply and are left out.
+    // For each receiver, only the first route that is active at the time applies. A route without `hours` is
+    // always active, so later routes to the same receiver can never apply and are left out.
     const reachable = recipients.filter(
       ({ receiver }, n) =>
         !recipients.slice(0, n).some((each) => each.receiver === receiver && each.route.hours === null),
@@ -234,8 +242,8 @@ export function explain(
 }
 
 /**
- * Returns the properties of a check or node that notification routes match on. This also works for a node that has been
- * shut down. Throws NOT_FOUND if the check or node is unknown.
+ * Returns the properties of a check or node that notification routes match on. This also works for a node
+ * that has been shut down. Throws NOT_FOUND if the check or node is unknown.
  */
 export function knownSubject(
   { catalog, absentNodes, problems }: Readonly<State>,
@@ -266,8 +274,8 @@ export function knownSubject(
 }
 
 /**
- * Returns the receivers that are notified about the services that would lose an instance if the given check or node
- * failed.
+ * Returns the receivers that are notified about the services that would lose an instance if the given check
+ * or node failed.
  */
 function serviceReceivers(
   state: Readonly<State>,

@@ -1,6 +1,6 @@
 /**
- * Describes a whole service once for each of its instances. The problem of a service stores the tags and labels of only one instance, and
- * that instance alone must not decide who is notified.
+ * Describes a whole service once for each of its instances. The problem of a service stores the tags and
+ * labels of only one instance, and that instance alone must not decide who is notified.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -14,8 +14,8 @@ import { serviceSubject } from '../state/fsm/problems/subject.ts';
 import type { State } from '../state/fsm/state.ts';
 
 /**
- * Yields the service as each instance in one of `states` describes it, and then as each instance does that counts as failed although
- * the catalog no longer has it. The order is the same on all servers.
+ * Yields the service as each instance in one of `states` describes it, and then as each instance does that
+ * counts as failed although the catalog no longer has it. The order is the same on all servers.
  */
 export function* instanceSubjects(
   state: Readonly<State>,
@@ -37,10 +37,16 @@ export function* registeredSubjects(
     yield rememberedSubject(state, row, nodes);
 }
 
-/** The last result of `rememberedSubject` for each instance, with the definition of the check whose labels it has. */
+/**
+ * The last result of `rememberedSubject` for each instance, with the definition of the check whose labels it
+ * has.
+ */
 const remembered = new WeakMap<ServiceRow, { definition: unknown; subject: ProblemSubject }>();
 
-/** Returns the same object while the instance is unchanged, so that `differentlyRouted` need not compare it with the routes again. */
+/**
+ * Returns the same object while the instance is unchanged, so that `differentlyRouted` need not compare it
+ * with the routes again.
+ */
 function rememberedSubject(
   state: Readonly<State>,
   row: ServiceRow,

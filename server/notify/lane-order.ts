@@ -1,6 +1,7 @@
 /**
- * Decides which lane of a receiver's queue (see `outbox.ts`) is sent next. The hosts are served in round-robin order, so that thousands of
- * notifications about one host do not delay the one about another host. Lanes with a new critical problem are urgent, and come first.
+ * Decides which lane of a receiver's queue (see `outbox.ts`) is sent next. The hosts are served in
+ * round-robin order, so that thousands of notifications about one host do not delay the one about another
+ * host. Lanes with a new critical problem are urgent, and come first.
  */
 
 /** How many urgent notifications of one host may overtake the other notifications in each round. */
@@ -29,7 +30,10 @@ export class LaneOrder<Lane> {
     return this.#hostOf.get(lane)?.urgent.has(lane) ?? false;
   }
 
-  /** Puts the lane behind the other lanes of the host `name`. A lane that this host has already keeps its place. */
+  /**
+   * Puts the lane behind the other lanes of the host `name`. A lane that this host has already keeps its
+   * place.
+   */
   set(lane: Lane, name: string, isUrgent: boolean): void {
     if (this.hostOf(lane) !== name) this.delete(lane);
     const host = this.#hosts.get(name) ?? { name, lanes: new Set(), urgent: new Set(), overtakes: 0 };

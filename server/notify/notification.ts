@@ -1,6 +1,6 @@
 /**
- * The types of notifications and of receivers (destinations such as Slack or PagerDuty). The code in this folder
- * decides what to send, and the files in `receivers/` send it.
+ * The types of notifications and of receivers (destinations such as Slack or PagerDuty). The code in this
+ * folder decides what to send, and the files in `receivers/` send it.
  */
 import type { DeliveryResult } from '../../proto/schema/rpc/notify.ts';
 
@@ -15,17 +15,29 @@ export interface Alert {
   readonly check: string;
   /** Display name of the check; '' for a node. */
   readonly name: string;
-  /** Status of a check (`critical`, `warning`, `stale`, `passing`) or state of a node (`failed`, `left`, `alive`). */
+  /**
+   * Status of a check (`critical`, `warning`, `stale`, `passing`) or state of a node (`failed`, `left`,
+   * `alive`).
+   */
   readonly status: string;
-  /** Output of the check. For a node, one sentence: why it was declared failed or, after its return, why it was gone. */
+  /**
+   * Output of the check. For a node, one sentence: why it was declared failed or, after its return, why it
+   * was gone.
+   */
   readonly output: string;
   /** Start of the problem, Unix milliseconds. */
   readonly sinceWallMs: number;
   /** End of the problem, Unix milliseconds; null while it lasts. */
   readonly resolvedWallMs: number | null;
-  /** Milliseconds since `sinceWallMs` in which the node, service or check was healthy between two failures. Default: 0. */
+  /**
+   * Milliseconds since `sinceWallMs` in which the node, service or check was healthy between two failures.
+   * Default: 0.
+   */
   readonly healthyMs?: number | undefined;
-  /** True if the text must state no duration, because the servers' clock may be wrong after a boot, or history was lost. */
+  /**
+   * True if the text must state no duration, because the servers' clock may be wrong after a boot, or history
+   * was lost.
+   */
   readonly isDurationUncertain?: boolean | undefined;
   /** For a whole service, the host under which it is listed and queued. See `hostOfProblem`. */
   readonly host?: string | undefined;
@@ -40,8 +52,8 @@ export const notificationKinds = [
   /** A reminder: the problem is still open, and the route's `repeat` interval has passed. */
   'repeat',
   /**
-   * Some of the problems that were notified together have ended, while others are still open. `alerts` lists the
-   * problems that ended.
+   * Some of the problems that were notified together have ended, while others are still open. `alerts` lists
+   * the problems that ended.
    */
   'partly_resolved',
   'resolved',
@@ -53,8 +65,8 @@ export const notificationKinds = [
   /** A large share of the nodes or checks failed at once. */
   'outage',
   /**
-   * One message that replaces many queued notifications. It is used only for receivers that people read, such as a
-   * chat. `alerts` lists the latest state of each node and check.
+   * One message that replaces many queued notifications. It is used only for receivers that people read, such
+   * as a chat. `alerts` lists the latest state of each node and check.
    */
   'summary',
   /** The sending server cannot reach a quorum. This notification is sent without being saved in Raft. */
@@ -67,12 +79,14 @@ export type NotificationKind = (typeof notificationKinds)[number];
 
 export interface Notification {
   /**
-   * Idempotency key, built from the id of the event log, the receiver, the incident and `number`. All attempts to send
-   * one notification use the same key, even after a change of leader.
+   * Idempotency key, built from the id of the event log, the receiver, the incident and `number`. All
+   * attempts to send one notification use the same key, even after a change of leader.
    */
   readonly key: string;
   readonly receiver: string;
-  /** Id of the incident. All notifications about one problem share this id, from the first one to `resolved`. */
+  /**
+   * Id of the incident. All notifications about one problem share this id, from the first one to `resolved`.
+   */
   readonly incident: string;
   /** Sequence number of this notification among the notifications of its incident: 1, 2, 3 … */
   readonly number: number;
@@ -82,20 +96,22 @@ export interface Notification {
   readonly title: string;
   /** Body of the message: what failed, where and since when, with the check output and the cause. */
   readonly text: string;
-  /** The nodes, services and checks that this notification is about. Only the first `alertsMax` are listed. */
+  /**
+   * The nodes, services and checks that this notification is about. Only the first `alertsMax` are listed.
+   */
   readonly alerts: readonly Alert[];
   /** Total number of alerts that this notification covers, including those that `alerts` leaves out. */
   readonly total: number;
   /**
-   * A detail that depends on `kind`: the person who acknowledged the problem, the scope of an outage (`datacenter
-   * dc1`), or the server that reports on the quorum.
+   * A detail that depends on `kind`: the person who acknowledged the problem, the scope of an outage
+   * (`datacenter dc1`), or the server that reports on the quorum.
    */
   readonly note?: string;
   /** Additional lines of text that name the cause, or what is still failing. */
   readonly context?: string;
   /**
-   * Describes the problems that are still open when some of the problems that were notified together have ended. Set
-   * only for the kind `partly_resolved`.
+   * Describes the problems that are still open when some of the problems that were notified together have
+   * ended. Set only for the kind `partly_resolved`.
    */
   readonly open?: Pick<Notification, 'title' | 'text' | 'severity' | 'alerts' | 'total'>;
   /** Link to the web page about the problem; '' if `page_url` is not set. */
@@ -117,17 +133,19 @@ export type { DeliveryResult };
 export interface Receiver {
   readonly name: string;
   /**
-   * Interval in milliseconds at which the newest notification of an open incident is sent again, with the same key. Set
-   * for receivers that keep alerts only in memory (Alertmanager).
+   * Interval in milliseconds at which the newest notification of an open incident is sent again, with the
+   * same key. Set for receivers that keep alerts only in memory (Alertmanager).
    */
   readonly refreshMs?: number;
   /** How long the `resolved` notification keeps being sent again every `refreshMs`, in milliseconds. */
   readonly refreshResolvedMs?: number;
   /**
-   * Set if the receiver groups alerts itself (Alertmanager). Each alert then becomes its own incident, regardless of
-   * the route's `group`.
+   * Set if the receiver groups alerts itself (Alertmanager). Each alert then becomes its own incident,
+   * regardless of the route's `group`.
    */
   readonly ungrouped?: true;
-  /** Sends one notification. The promise never rejects, and resolves early when the AbortSignal is aborted. */
+  /**
+   * Sends one notification. The promise never rejects, and resolves early when the AbortSignal is aborted.
+   */
   send(notification: Notification, signal: AbortSignal): Promise<DeliveryResult>;
 }

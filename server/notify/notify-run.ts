@@ -1,6 +1,6 @@
 /**
- * Performs the I/O for `NotifyCore`: writes the core's changes to Raft and sends its notifications. One `NotifyRun`
- * uses one configuration and lasts at most one Raft term.
+ * Performs the I/O for `NotifyCore`: writes the core's changes to Raft and sends its notifications. One
+ * `NotifyRun` uses one configuration and lasts at most one Raft term.
  */
 
 import { setMaxListeners } from 'node:events';
@@ -43,15 +43,15 @@ export interface NotifyRunPorts {
 /** Delay before retrying a Raft write that the servers did not accept. */
 const retryMs = 1_000;
 /**
- * After a command with more events or changed problems than this, other work runs before the next pass, so that the two
- * do not block the server together.
+ * After a command with more events or changed problems than this, other work runs before the next pass, so
+ * that the two do not block the server together.
  */
 const manyChanges = 100;
 /** Failures of one receiver are logged at most this often. */
 const warningIntervalMs = 600_000;
 /**
- * Receiver types whose messages people read. To spare people a flood of messages, the queued notifications for such a
- * receiver are combined into one summary once `waitingForPeopleMax` are waiting.
+ * Receiver types whose messages people read. To spare people a flood of messages, the queued notifications
+ * for such a receiver are combined into one summary once `waitingForPeopleMax` are waiting.
  */
 const toPeople: ReadonlySet<ReceiverConfig['type']> = new Set([
   'slack',
@@ -76,8 +76,8 @@ export class NotifyRun {
   readonly #written = new WrittenMembers();
   #core: NotifyCore | null = null;
   /**
-   * The `notify` map of the server's state from which `#core` was loaded. Restoring a snapshot replaces that map with a
-   * new object, so `#loop` detects a restore by comparing the two.
+   * The `notify` map of the server's state from which `#core` was loaded. Restoring a snapshot replaces that
+   * map with a new object, so `#loop` detects a restore by comparing the two.
    */
   #records: State['notify'] | null = null;
   /** The index at which `#core` was loaded. The times in `#core` lack the later steps of the clock. */
@@ -86,8 +86,8 @@ export class NotifyRun {
   /** Cluster time at which the current wait of `#loop` ends. */
   #wakeClusterMs = 0;
   /**
-   * What to do once the requests in flight have finished: stop, or reload the notification state from Raft. Null in
-   * normal operation. No new notifications are sent while this field is set.
+   * What to do once the requests in flight have finished: stop, or reload the notification state from Raft.
+   * Null in normal operation. No new notifications are sent while this field is set.
    */
   #ending: 'stop' | 'reload' | null = null;
 
@@ -95,12 +95,14 @@ export class NotifyRun {
     this.#ports = ports;
     this.#config = config;
     this.#wake = new Notifier(ports.clock);
-    // Every request in flight adds a listener to this AbortSignal. Turn off Node.js's warning about too many listeners,
-    // since each receiver's queue already limits the number of requests.
+    // Every request in flight adds a listener to this AbortSignal. Turn off Node.js's warning about too many
+    // listeners, since each receiver's queue already limits the number of requests.
     setMaxListeners(0, this.#stopped.signal);
   }
 
-  /** The `NotifyCore` that decides what to send. Null until the notification state has been loaded from Raft. */
+  /**
+   * The `NotifyCore` that decides what to send. Null until the notification state has been loaded from Raft.
+   */
   get core(): NotifyCore | null {
     return this.#core;
   }
@@ -117,8 +119,8 @@ export class NotifyRun {
   }
 
   /**
-   * Saves and sends notifications until `stop` or `finish` is called. Rejects when this server is no longer the leader,
-   * or after an internal error.
+   * Saves and sends notifications until `stop` or `finish` is called. Rejects when this server is no longer
+   * the leader, or after an internal error.
    */
   async run(receivers: ReadonlyMap<string, Receiver>, onPass: () => void): Promise<void> {
     const { signal } = this.#stopped;
@@ -136,7 +138,8 @@ export class NotifyRun {
   }
 
   /**
-   * Stops the run once the notifications that are being sent have been answered, but after `finishMsMax` at the latest.
+   * Stops the run once the notifications that are being sent have been answered, but after `finishMsMax` at
+   * the latest.
    */
   async finish(): Promise<void> {
     this.#ending = 'stop';
@@ -154,8 +157,9 @@ export class NotifyRun {
       if (changes > manyChanges) await sleep(this.#ports.clock, 1, signal);
       if (signal.aborted) return;
       offset = this.#ports.state().events.last;
-      // If the map has been replaced, a snapshot was restored. The core must then be reloaded, because it does not know
-      // the restored incidents and would send their notifications again. A step of the clock replaces the map too.
+      // If the map has been replaced, a snapshot was restored. The core must then be reloaded, because it
+      // does not know the restored incidents and would send their notifications again. A step of the clock
+      // replaces the map too.
       if (this.#ports.state().notify !== this.#records) this.#ending ??= 'reload';
       const hasSaved = await this.#save(core);
       if (signal.aborted) return;
@@ -171,7 +175,10 @@ export class NotifyRun {
     }
   }
 
-  /** Creates the core from the notification state in Raft, so that it continues where the previous leader stopped. */
+  /**
+   * Creates the core from the notification state in Raft, so that it continues where the previous leader
+   * stopped.
+   */
   #load(): NotifyCore {
     const { state, random, events } = this.#ports;
     this.#records = state().notify;
@@ -193,7 +200,9 @@ export class NotifyRun {
     return this.#core;
   }
 
-  /** Writes the pending changes of the notification state to Raft. Returns false if there was nothing to save. */
+  /**
+   * Writes the pending changes of the notification state to Raft. Returns false if there was nothing to save.
+   */
   async #save(core: NotifyCore): Promise<boolean> {
     const batches = this.#ending === null ? core.run(this.#now()) : core.takeChanges();
     if (batches === null) return false;
@@ -250,8 +259,8 @@ export class NotifyRun {
       linkKey: this.#ports.state().linkKey,
     });
     const result = await this.#receivers.get(attempt.notice.receiver)!.send(notification, signal);
-    // If this `NotifyRun` was stopped during the request, the result cannot be saved. The next leader sends the
-    // notification again with the same idempotency key.
+    // If this `NotifyRun` was stopped during the request, the result cannot be saved. The next leader sends
+    // the notification again with the same idempotency key.
     if (signal.aborted) return;
     core.deliveries.settle(attempt, notification.title, result, this.#now());
     if (result.kind !== 'delivered') this.#warn(notification.receiver, result.reason);

@@ -1,6 +1,6 @@
 /**
- * Tells receivers and subscribers about problems while this server is the leader. The next leader continues from the
- * notification state that is saved in Raft.
+ * Tells receivers and subscribers about problems while this server is the leader. The next leader continues
+ * from the notification state that is saved in Raft.
  */
 import { isExpected, messageOf } from '../../proto/errors.ts';
 import { onAbort } from '../../proto/runtime/tasks/tasks.ts';
@@ -17,7 +17,9 @@ import { NotifyRun, type NotifyRunPorts } from './notify-run.ts';
 export interface NotifyPorts {
   /** Returns the current notification settings; null if the configuration has no `notify` section. */
   config(): NotifyConfig | null;
-  /** Creates a receiver from its configuration. Called once for each receiver after an election or a reload. */
+  /**
+   * Creates a receiver from its configuration. Called once for each receiver after an election or a reload.
+   */
   makeReceiver(config: ReceiverConfig): Promise<Receiver>;
   /** Sends a GET request. Rejects when the answer is not 2xx. */
   ping(url: string): Promise<void>;
@@ -43,23 +45,24 @@ export class NotifyTask {
   }
 
   /**
-   * The `NotifyCore` that currently decides which notifications to send. Null while this server is not the leader.
+   * The `NotifyCore` that currently decides which notifications to send. Null while this server is not the
+   * leader.
    */
   get core(): NotifyCore | null {
     return this.#run?.core ?? null;
   }
 
   /**
-   * Milliseconds since the notification loop last completed an iteration. The value stays below about ten seconds,
-   * unless the loop hangs or keeps failing.
+   * Milliseconds since the notification loop last completed an iteration. The value stays below about ten
+   * seconds, unless the loop hangs or keeps failing.
    */
   get stalledMs(): number {
     return this.#run === null ? 0 : this.#ports.clock.nowMs() - this.#passedMs;
   }
 
   /**
-   * Whether notifications are queued for this receiver. Also returns true while the notification state is not loaded,
-   * because the answer is unknown then.
+   * Whether notifications are queued for this receiver. Also returns true while the notification state is not
+   * loaded, because the answer is unknown then.
    */
   mayHaveWaiting(receiver: string): boolean {
     return this.core === null || (this.core.deliveries.outboxes.get(receiver)?.count ?? 0) > 0;
@@ -84,8 +87,8 @@ export class NotifyTask {
   }
 
   /**
-   * Restarts the notification loop after the configuration has changed. Notifications that are already being sent
-   * finish with the old configuration.
+   * Restarts the notification loop after the configuration has changed. Notifications that are already being
+   * sent finish with the old configuration.
    */
   async reload(): Promise<void> {
     const run = this.#run;
@@ -105,8 +108,8 @@ export class NotifyTask {
   }
 
   /**
-   * Runs the notification loop, and restarts it after an error. A bug in the notification code must not crash the
-   * server, because the next leader would hit the same bug and crash too.
+   * Runs the notification loop, and restarts it after an error. A bug in the notification code must not crash
+   * the server, because the next leader would hit the same bug and crash too.
    */
   async #monitor(run: NotifyRun, config: NotifyConfig, delivery: ReceiverSource): Promise<void> {
     const { clock, logger } = this.#ports;
@@ -123,7 +126,8 @@ export class NotifyTask {
           { stack },
         );
       clock.after(restartMs, () => {
-        // Restart only if this run is still the current one. `#run` is null once this server is no longer the leader.
+        // Restart only if this run is still the current one. `#run` is null once this server is no longer the
+        // leader.
         if (this.#run === run) this.#begin();
       });
     }

@@ -3,8 +3,8 @@ export interface Now {
   /** Cluster time in milliseconds, for deadlines. It does not jump when a clock is set. */
   readonly clusterMs: number;
   /**
-   * Wall-clock time in Unix milliseconds. It is used in the text of notifications, and to decide whether a silence is
-   * active.
+   * Wall-clock time in Unix milliseconds. It is used in the text of notifications, and to decide whether a
+   * silence is active.
    */
   readonly wallMs: number;
 }

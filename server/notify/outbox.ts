@@ -1,11 +1,11 @@
 /**
- * The queue of notices (stored notifications) that wait to be delivered to one receiver. The queue is divided into
- * lanes, such as one lane for each check or for each group of checks. Notices in the same lane are sent in order, and
- * lanes do not wait for each other. `lane-order.ts` decides which lane is next.
+ * The queue of notices (stored notifications) that wait to be delivered to one receiver. The queue is divided
+ * into lanes, such as one lane for each check or for each group of checks. Notices in the same lane are sent
+ * in order, and lanes do not wait for each other. `lane-order.ts` decides which lane is next.
  *
- * A notice that failed is retried with back-off. If notices of many lanes fail without a success in between, the outbox
- * starts probing: it sends only one notice at a time until one succeeds, and then sends the rest. If the receiver
- * reports a rate limit or wrong credentials, the outbox starts probing at once.
+ * A notice that failed is retried with back-off. If notices of many lanes fail without a success in between,
+ * the outbox starts probing: it sends only one notice at a time until one succeeds, and then sends the rest.
+ * If the receiver reports a rate limit or wrong credentials, the outbox starts probing at once.
  */
 
 import { Backoff } from '../../proto/runtime/tasks/tasks.ts';
@@ -18,8 +18,9 @@ import type { Notice } from './records.ts';
 export interface Attempt {
   readonly notice: Notice;
   /**
-   * True if this attempt only repeats the newest notification of an incident, for a receiver that needs periodic
-   * repeats (Alertmanager, see `refreshMs`). If such a repeat fails, it is dropped instead of retried.
+   * True if this attempt only repeats the newest notification of an incident, for a receiver that needs
+   * periodic repeats (Alertmanager, see `refreshMs`). If such a repeat fails, it is dropped instead of
+   * retried.
    */
   readonly isRefresh: boolean;
 }
@@ -35,8 +36,8 @@ interface Waiting extends Attempt {
 const sendingMax = 8;
 const retryMs = { first: 1_000, max: 60_000 };
 /**
- * Maximum delay before a failed notification is retried while the receiver is accepting other notifications. With the
- * normal, higher maximum, a notification that happens to fail several times would wait for minutes.
+ * Maximum delay before a failed notification is retried while the receiver is accepting other notifications.
+ * With the normal, higher maximum, a notification that happens to fail several times would wait for minutes.
  */
 const workingRetryMsMax = 4_000;
 /**
@@ -47,12 +48,13 @@ const workingRetryMsMax = 4_000;
 const unreachableAfter = 3;
 const probingAfter = 10;
 /**
- * Maximum pause between attempts while the receiver refuses all requests. The values suit ntfy 2.11, which allows one
- * request every 5 s, and one request with a wrong token every minute.
+ * Maximum pause between attempts while the receiver refuses all requests. The values suit ntfy 2.11, which
+ * allows one request every 5 s, and one request with a wrong token every minute.
  */
 const refusedRetryMsMax = { rateLimited: 5_000, unauthorized: 240_000 };
 /**
- * While the receiver is rate limiting, queued notifications are combined into one summary once this many are waiting.
+ * While the receiver is rate limiting, queued notifications are combined into one summary once this many are
+ * waiting.
  */
 const limitedBacklog = 10;
 /**
@@ -74,20 +76,20 @@ export type Outcome = 'delivered' | 'failed' | 'retry';
 export class Outbox {
   readonly #backoff: Backoff;
   /**
-   * The queued notifications by lane. A lane holds the notifications that must be sent in order, such as those about
-   * one check.
+   * The queued notifications by lane. A lane holds the notifications that must be sent in order, such as
+   * those about one check.
    */
   readonly #lanes = new Map<string, Waiting[]>();
   readonly #order = new LaneOrder<Waiting[]>();
   readonly #backlog: number;
   /**
-   * True if no notification was added since the last call of `takeBacklog`, so that there is nothing new to combine
-   * into a summary.
+   * True if no notification was added since the last call of `takeBacklog`, so that there is nothing new to
+   * combine into a summary.
    */
   #isCombined = true;
   /**
-   * Why the receiver refuses all requests (a rate limit or wrong credentials), or null if it does not. A rate limit is
-   * assumed to last until the queue is empty.
+   * Why the receiver refuses all requests (a rate limit or wrong credentials), or null if it does not. A rate
+   * limit is assumed to last until the queue is empty.
    */
   #refusal: keyof typeof refusedRetryMsMax | null = null;
   #count = 0;
@@ -95,8 +97,8 @@ export class Outbox {
   /** Number of failed delivery attempts since the last successful one. */
   #failures = 0;
   /**
-   * Names of the lanes (sub-queues) in which a delivery has failed since the last successful delivery. Holds at most
-   * `sendingMax` names.
+   * Names of the lanes (sub-queues) in which a delivery has failed since the last successful delivery. Holds
+   * at most `sendingMax` names.
    */
   readonly #failedLanes = new Set<string>();
   /** Cluster time of the next attempt while the receiver is unreachable. */
@@ -110,8 +112,8 @@ export class Outbox {
   #succeededClusterMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * Queued notifications are combined into one summary once `backlog` of them are waiting. Pass Infinity to never
-   * combine them.
+   * Queued notifications are combined into one summary once `backlog` of them are waiting. Pass Infinity to
+   * never combine them.
    */
   constructor(random: () => number, backlog: number) {
     this.#backlog = backlog;
@@ -133,9 +135,9 @@ export class Outbox {
   }
 
   /**
-   * Whether the outbox sends only one notification at a time because the whole receiver seems to be failing. Unless the
-   * receiver refuses all requests, this requires failures in many lanes (sub-queues). Otherwise a few notifications
-   * that always fail would slow down all others.
+   * Whether the outbox sends only one notification at a time because the whole receiver seems to be failing.
+   * Unless the receiver refuses all requests, this requires failures in many lanes (sub-queues). Otherwise a
+   * few notifications that always fail would slow down all others.
    */
   get #isProbing(): boolean {
     return this.#refusal !== null || (this.#failures >= probingAfter && this.#failedLanes.size >= sendingMax);
@@ -150,17 +152,17 @@ export class Outbox {
   }
 
   /**
-   * Current limit of concurrent requests. The limit is 1 while the whole receiver seems to be failing. It is also 1
-   * while a summary is due or queued, because a summary covers notifications from several lanes (sub-queues), which are
-   * otherwise sent in parallel.
+   * Current limit of concurrent requests. The limit is 1 while the whole receiver seems to be failing. It is
+   * also 1 while a summary is due or queued, because a summary covers notifications from several lanes
+   * (sub-queues), which are otherwise sent in parallel.
    */
   get #sendingMax(): number {
     return this.#isProbing || this.#hasBacklog || this.isWaiting(summaryLane) ? 1 : sendingMax;
   }
 
   /**
-   * If the queued notifications should be combined into a summary now, returns all of them in order. Otherwise returns
-   * an empty list.
+   * If the queued notifications should be combined into a summary now, returns all of them in order.
+   * Otherwise returns an empty list.
    */
   takeBacklog(): Notice[] {
     if (!this.#hasBacklog || this.#sending > 0) return [];
@@ -171,7 +173,10 @@ export class Outbox {
       .sort((a, b) => a.sequence - b.sequence);
   }
 
-  /** Removes the notifications that a summary has replaced. They must be at the front of their lanes (sub-queues). */
+  /**
+   * Removes the notifications that a summary has replaced. They must be at the front of their lanes
+   * (sub-queues).
+   */
   drop(notices: readonly Notice[]): void {
     for (const { lane } of notices) this.#remove(this.#lanes.get(lane)!, lane);
     this.#isCombined = true;
@@ -202,8 +207,8 @@ export class Outbox {
     lane.push({ notice, isRefresh, attempts: 0, notBeforeClusterMs: 0, isSending: false });
     const hosts = notice.alerts.map(hostOfAlert);
     const host = this.#order.hostOf(lane) ?? hosts[0] ?? '';
-    // A lane about several hosts is served like a host of its own. So is the combined lane, for which the new failures of all hosts wait
-    // while the queue is full.
+    // A lane about several hosts is served like a host of its own. So is the combined lane, for which the new
+    // failures of all hosts wait while the queue is full.
     const isShared = notice.lane === combinedLane || hosts.some((each) => each !== host);
     const owner = isShared ? `lane ${notice.lane}` : host;
     this.#order.set(lane, owner, this.#order.isUrgent(lane) || (!isRefresh && isUrgent(notice)));
@@ -212,8 +217,9 @@ export class Outbox {
   }
 
   /**
-   * Returns the notifications to send now. Notifications with a sequence number above `savedSequence` are left out,
-   * because they are not saved in Raft yet. The caller must report the result of each attempt to `settle`.
+   * Returns the notifications to send now. Notifications with a sequence number above `savedSequence` are
+   * left out, because they are not saved in Raft yet. The caller must report the result of each attempt to
+   * `settle`.
    */
   take(nowClusterMs: number, savedSequence: number): Attempt[] {
     const taken: Attempt[] = [];
@@ -246,8 +252,8 @@ export class Outbox {
       if (first.attempts < partialAttemptsMax || lane.length === 1) return 'retry';
     } else if (result.kind === 'retry') {
       this.#retry(first, result, nowClusterMs);
-      // The receiver may be refusing only this one notification. Move its lane (sub-queue) to the back, so that the
-      // other lanes are tried first.
+      // The receiver may be refusing only this one notification. Move its lane (sub-queue) to the back, so
+      // that the other lanes are tried first.
       const host = this.#order.hostOf(lane)!;
       const staysUrgent = this.#order.isUrgent(lane) && this.#refusal !== null;
       this.#order.delete(lane);
@@ -276,8 +282,8 @@ export class Outbox {
   }
 
   /**
-   * Resets the failure counters after a response. A rejection counts too, because it proves that the receiver is
-   * reachable.
+   * Resets the failure counters after a response. A rejection counts too, because it proves that the receiver
+   * is reachable.
    */
   #noteAnswer(error: string, nowClusterMs: number): void {
     this.#failures = 0;

@@ -1,6 +1,6 @@
 /**
- * Schemas of the notification state that is saved in Raft, as listed in `records.ts`. The size limits are generous,
- * because only the leader writes this state and its writes must never be refused.
+ * Schemas of the notification state that is saved in Raft, as listed in `records.ts`. The size limits are
+ * generous, because only the leader writes this state and its writes must never be refused.
  */
 
 import { z } from 'zod';
@@ -143,8 +143,8 @@ export const recordKey = text;
 const values = { progress, flap, incident: writtenIncident, position, notice, failed, recent, receiver };
 
 /**
- * Schema of one entry of the saved notification state: a `[key, value]` pair in which the key's prefix determines the
- * type of the value.
+ * Schema of one entry of the saved notification state: a `[key, value]` pair in which the key's prefix
+ * determines the type of the value.
  */
 export const notifyRecord: z.ZodType<[string, unknown]> = z.union(
   Object.entries(values).map(([prefix, value]) => z.tuple([recordKey.startsWith(prefix), value])),

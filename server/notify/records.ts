@@ -1,6 +1,7 @@
 /**
- * The notification state that is saved in Raft, as key-value pairs called records. The leader decides what the records
- * contain, and the state machine only stores them by key. The next leader loads them and continues from there.
+ * The notification state that is saved in Raft, as key-value pairs called records. The leader decides what
+ * the records contain, and the state machine only stores them by key. The next leader loads them and
+ * continues from there.
  *
  * | key | value |
  * | --- | --- |
@@ -27,14 +28,17 @@ export interface Position {
   readonly sequence: number;
 }
 
-/** The stored form of a notification: its content, without the title and text that the templates generate from it. */
+/**
+ * The stored form of a notification: its content, without the title and text that the templates generate from
+ * it.
+ */
 export interface Notice {
   readonly sequence: number;
   readonly receiver: string;
   readonly incident: string;
   /**
-   * Name of the sub-queue in which this notification waits. There is one sub-queue for each check or group, and its
-   * notifications are sent strictly in order.
+   * Name of the sub-queue in which this notification waits. There is one sub-queue for each check or group,
+   * and its notifications are sent strictly in order.
    */
   readonly lane: string;
   readonly number: number;
@@ -67,8 +71,8 @@ export interface ReceiverRecord extends Pick<ReceiverStatus, 'delivered' | 'fail
 }
 
 /**
- * Maximum estimated size of the changes to the notification state that go into one Raft command. It is well below the size limit
- * of a command, because a server decodes and validates a command in one step.
+ * Maximum estimated size of the changes to the notification state that go into one Raft command. It is well
+ * below the size limit of a command, because a server decodes and validates a command in one step.
  */
 const batchBytesMax = 512 * 1024;
 
@@ -76,13 +80,13 @@ const batchBytesMax = 512 * 1024;
 type Key = string | Announcement;
 
 /**
- * Collects changes to the notification state that have not been written to Raft yet. The caller can give several
- * changes the same `unit` name to have them written atomically, in one command.
+ * Collects changes to the notification state that have not been written to Raft yet. The caller can give
+ * several changes the same `unit` name to have them written atomically, in one command.
  */
 export class RecordChanges {
   /**
-   * The pending changes, by unit (a set of changes that must be written atomically) and then by key. The value
-   * undefined means that the key is removed.
+   * The pending changes, by unit (a set of changes that must be written atomically) and then by key. The
+   * value undefined means that the key is removed.
    */
   #units = new Map<string, Map<Key, unknown>>();
 
@@ -97,7 +101,10 @@ export class RecordChanges {
     this.#units.set(unit, (this.#units.get(unit) ?? new Map()).set(key, value));
   }
 
-  /** Adds an announcement to the command that writes the record `unit`, which says that the announcement was made. */
+  /**
+   * Adds an announcement to the command that writes the record `unit`, which says that the announcement was
+   * made.
+   */
   announce(announcement: Announcement, unit: string): void {
     this.#units.set(unit, (this.#units.get(unit) ?? new Map()).set(announcement, null));
   }
@@ -107,9 +114,9 @@ export class RecordChanges {
   }
 
   /**
-   * Returns the pending changes in order and clears them. The changes are split into batches that each fit into one
-   * Raft command. There are several batches only when hundreds of keys have changed. Each batch is built when the caller
-   * asks for it, so that Raft can run in between.
+   * Returns the pending changes in order and clears them. The changes are split into batches that each fit
+   * into one Raft command. There are several batches only when hundreds of keys have changed. Each batch is
+   * built when the caller asks for it, so that Raft can run in between.
    */
   take(): Iterable<RecordBatch> {
     const units = this.#units;
@@ -142,7 +149,8 @@ function batchOf(changes: ReadonlyMap<Key, unknown>): RecordBatch {
     else if (value === undefined) batch.remove.push(key);
     else batch.put.push([key, value]);
   }
-  // Subscribers hear of a whole service after the checks and nodes that are its causes, and of an alert after its problem.
+  // Subscribers hear of a whole service after the checks and nodes that are its causes, and of an alert after
+  // its problem.
   const rank = ({ name, subject }: Announcement) =>
     name.startsWith('alert ') ? 2 : Number(subject?.Node === '');
   batch.announcements.sort((a, b) => rank(a) - rank(b));

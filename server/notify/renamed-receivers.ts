@@ -1,6 +1,6 @@
 /**
- * Detects that a receiver was renamed in the configuration, that is, has a new name but the same destination. A renamed
- * receiver keeps its incidents and its queued notifications.
+ * Detects that a receiver was renamed in the configuration, that is, has a new name but the same destination.
+ * A renamed receiver keeps its incidents and its queued notifications.
  */
 import { createHash } from 'node:crypto';
 import type { ReceiverConfig } from '../../proto/schema/notify/settings.ts';
@@ -17,16 +17,16 @@ import type { FailedNotice, Notice, ReceiverRecord, RecordChanges } from './reco
 const destinationKeys = ['type', 'url', 'urls', 'routing_key', 'channel', 'chat_id', 'to', 'args'];
 
 /**
- * Returns a short hash of the receiver's destination, such as its URL or channel. The destination is hashed because the
- * result is stored in snapshots, and URLs can contain secrets.
+ * Returns a short hash of the receiver's destination, such as its URL or channel. The destination is hashed
+ * because the result is stored in snapshots, and URLs can contain secrets.
  */
 export function destinationOf(config: ReceiverConfig): string {
   return createHash('sha256').update(JSON.stringify(config, destinationKeys)).digest('hex').slice(0, 8);
 }
 
 /**
- * Returns a copy of the saved notification state in which the data of each renamed receiver is moved to the new name.
- * Also adds these moves to `changes`, so that they are written to Raft.
+ * Returns a copy of the saved notification state in which the data of each renamed receiver is moved to the
+ * new name. Also adds these moves to `changes`, so that they are written to Raft.
  */
 export function withCurrentNames(
   saved: SavedRecords,

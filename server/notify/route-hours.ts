@@ -6,8 +6,8 @@ import { type RouteHours, weekdayNames } from '../../proto/schema/notify/hours.t
 
 const minuteMs = 60_000;
 /**
- * How far ahead to search for the next time at which a route turns on or off. One week is not enough, because the start
- * of daylight saving time can skip a route's only hour of that week.
+ * How far ahead to search for the next time at which a route turns on or off. One week is not enough, because
+ * the start of daylight saving time can skip a route's only hour of that week.
  */
 const searchMs = 15 * 24 * 60 * minuteMs;
 
@@ -20,8 +20,8 @@ interface Period {
 }
 
 /**
- * Caches, for each route's `hours`, whether the route is active and until when. Converting to a time zone is slow, and
- * `isActive` is called for every problem.
+ * Caches, for each route's `hours`, whether the route is active and until when. Converting to a time zone is
+ * slow, and `isActive` is called for every problem.
  */
 const lastPeriods = new WeakMap<RouteHours, Period>();
 
@@ -44,8 +44,9 @@ function findPeriod(hours: RouteHours, fromWallMs: number): Period {
   for (let atWallMs = fromWallMs; atWallMs < fromWallMs + searchMs; ) {
     const time = localTime(atWallMs);
     if (includes(hours, time) !== active) return { active, fromWallMs, untilWallMs: atWallMs };
-    // Advance to the next start or end of the route's hours, or to the next quarter of an hour if that comes first. No
-    // change is missed, because a new day or a daylight saving time switch always falls on a full quarter of an hour.
+    // Advance to the next start or end of the route's hours, or to the next quarter of an hour if that comes
+    // first. No change is missed, because a new day or a daylight saving time switch always falls on a full
+    // quarter of an hour.
     const nextQuarter = time.minute - (time.minute % 15) + 15;
     atWallMs +=
       (Math.min(nextQuarter, ...limits.filter((limit) => limit > time.minute)) - time.minute) * minuteMs;

@@ -6,8 +6,8 @@ import { patternsMatcher } from '../../proto/text/glob.ts';
 import { checkPattern, namesForPatterns } from '../../proto/text/plain-words.ts';
 
 /**
- * The properties by which a route can select a node, a check or a whole service. Properties that do not apply are '' or
- * empty.
+ * The properties by which a route can select a node, a check or a whole service. Properties that do not apply
+ * are '' or empty.
  */
 export type Subject = ProblemSubject;
 
@@ -61,9 +61,9 @@ function selects(
 }
 
 /**
- * Returns the condition for the route's `node` patterns. A whole service has no node name, so a pattern
- * such as `web-*` never matches it. A negated pattern such as `!staging-*` excludes the service if all its instances
- * run on `staging-*` nodes.
+ * Returns the condition for the route's `node` patterns. A whole service has no node name, so a pattern such
+ * as `web-*` never matches it. A negated pattern such as `!staging-*` excludes the service if all its
+ * instances run on `staging-*` nodes.
  */
 function selectsNode(patterns: RouteMatch['node']): Condition[] {
   if (patterns === undefined) return [];

@@ -7,8 +7,8 @@ import { isActive } from './route-hours.ts';
 import { matches, type Subject } from './route-match.ts';
 
 /**
- * Default `delay` of a route, which hides the brief check failures that deployments often cause. Failed nodes have no
- * default delay, because gossip has already confirmed their failure.
+ * Default `delay` of a route, which hides the brief check failures that deployments often cause. Failed nodes
+ * have no default delay, because gossip has already confirmed their failure.
  */
 export const defaultDelayMs = 3_000;
 
@@ -17,16 +17,20 @@ export interface Recipient {
   readonly route: RouteConfig;
   readonly delayMs: number;
   /**
-   * For a receiver in the route's `escalate_to`, the additional wait after `delayMs` before that receiver is notified.
-   * An acknowledgement in this time prevents the escalation. 0 for all other receivers.
+   * For a receiver in the route's `escalate_to`, the additional wait after `delayMs` before that receiver is
+   * notified. An acknowledgement in this time prevents the escalation. 0 for all other receivers.
    */
   readonly escalatesAfterMs: number;
-  /** For a whole service, the instance that the route matches, unless that is the instance whose labels the problem has. */
+  /**
+   * For a whole service, the instance that the route matches, unless that is the instance whose labels the
+   * problem has.
+   */
   readonly instance?: Subject;
 }
 
 /**
- * Returns the receivers of all matching routes in the order of the routes, ignoring the routes' `hours` and `weekdays`.
+ * Returns the receivers of all matching routes in the order of the routes, ignoring the routes' `hours` and
+ * `weekdays`.
  */
 export function recipientsOf(
   routes: readonly RouteConfig[],
@@ -54,7 +58,10 @@ export function selectsInstances(routes: readonly RouteConfig[]): boolean {
   );
 }
 
-/** Like `recipientsOf`, for the problem of a whole service, which matches a route if any of its `instances` does. */
+/**
+ * Like `recipientsOf`, for the problem of a whole service, which matches a route if any of its `instances`
+ * does.
+ */
 export function serviceRecipientsOf(
   routes: readonly RouteConfig[],
   service: Subject,
@@ -67,7 +74,10 @@ export function serviceRecipientsOf(
   );
 }
 
-/** The routes that each instance matches. When one of thousands of instances changes, only that one is compared again. */
+/**
+ * The routes that each instance matches. When one of thousands of instances changes, only that one is
+ * compared again.
+ */
 const matchedRoutes = new WeakMap<readonly RouteConfig[], WeakMap<Subject, string>>();
 
 /** Leaves out each instance of one service that matches the same routes as an earlier one. */
@@ -87,8 +97,8 @@ export function differentlyRouted(routes: readonly RouteConfig[], instances: Ite
 /**
  * Returns the routes in `recipients` by which the receiver is notified at `wallMs` (Unix milliseconds). These
  * are the first route within its `hours` that names the receiver directly, and every route within its `hours`
- * that escalates to the receiver. Each instance of a service has its own first route, so that one instance cannot
- * delay the notification by matching an earlier, slower route.
+ * that escalates to the receiver. Each instance of a service has its own first route, so that one instance
+ * cannot delay the notification by matching an earlier, slower route.
  */
 export function activeRecipients(
   recipients: readonly Recipient[],
@@ -121,8 +131,8 @@ export function waitMsOf({ delayMs, escalatesAfterMs }: Recipient): number {
 }
 
 /**
- * Returns the name of the notification group that a problem belongs to. The name consists of the problem's values for
- * the fields and labels in `names`, such as `datacenter=dc1 service=web`.
+ * Returns the name of the notification group that a problem belongs to. The name consists of the problem's
+ * values for the fields and labels in `names`, such as `datacenter=dc1 service=web`.
  */
 export function groupOf(names: readonly string[], subject: Subject, severity: Severity): string {
   const { node, check, datacenter, labels } = subject;

@@ -1,8 +1,9 @@
 /**
- * Decides which notification rules a server uses: those of `rollcall apply` if there are any, and otherwise those in its files.
+ * Decides which notification rules a server uses: those of `rollcall apply` if there are any, and otherwise
+ * those in its files.
  *
- * The server keeps a copy of the applied rules next to its Raft log. After a restart it does not replay the log until it reaches
- * other servers, and it must be able to report that it reaches none.
+ * The server keeps a copy of the applied rules next to its Raft log. After a restart it does not replay the
+ * log until it reaches other servers, and it must be able to report that it reaches none.
  */
 import { z } from 'zod';
 import { messageOf } from '../../proto/errors.ts';
@@ -35,7 +36,10 @@ export type Admitted<Destination> =
   | { readonly resolved: Destination; readonly secrets: readonly string[] }
   | { readonly reason: string };
 
-/** What the agent provides for applied rules. `makeReceiver` and `ping` connect only to the addresses that the server allows. */
+/**
+ * What the agent provides for applied rules. `makeReceiver` and `ping` connect only to the addresses that the
+ * server allows.
+ */
 export interface AppliedNotifyPorts extends Pick<NotifyPorts, 'makeReceiver' | 'ping'> {
   /** Returns the paths of the configuration files that have notification rules. */
   files(): readonly string[];
@@ -70,10 +74,15 @@ export class NotifyRules implements NotifyPorts {
   readonly #ports: RulesPorts;
   readonly #path: string;
   readonly #changed: Notifier;
-  /** The receivers that come from `rollcall apply`. A caller may still hold one after the rules have changed. */
+  /**
+   * The receivers that come from `rollcall apply`. A caller may still hold one after the rules have changed.
+   */
   readonly #appliedReceivers = new WeakSet<ReceiverConfig>();
   readonly #secretsByName = new Map<string, readonly string[]>();
-  /** Takes JSON. Repeated calls share one read, because each read that hangs occupies a thread that Raft needs too. */
+  /**
+   * Takes JSON. Repeated calls share one read, because each read that hangs occupies a thread that Raft needs
+   * too.
+   */
   readonly #admitOnce = sharePending((json: string) => this.#ports.applied.admit(JSON.parse(json)));
   #secrets: readonly string[] = [];
   #state: (() => Readonly<State>) | null = null;
@@ -99,7 +108,10 @@ export class NotifyRules implements NotifyPorts {
     return this.#secrets;
   }
 
-  /** The result of `examine` for the applied rules. Null if there are none, or if they have not been examined yet. */
+  /**
+   * The result of `examine` for the applied rules. Null if there are none, or if they have not been examined
+   * yet.
+   */
   get findings(): NotifyFindings | null {
     return this.#findings;
   }
@@ -122,14 +134,18 @@ export class NotifyRules implements NotifyPorts {
     this.update();
   }
 
-  /** Takes the rules from the replicated state, unless that state is older than the saved copy. Call it after each Raft entry. */
+  /**
+   * Takes the rules from the replicated state, unless that state is older than the saved copy. Call it after
+   * each Raft entry.
+   */
   update(): void {
     if (this.#state === null) return;
     const { term, index, appliedNotify: source } = this.#state();
     const current = this.#current;
     if (index < current.index && term <= current.term) return;
     if (source === current.source) {
-      // Comparing a string with itself takes no time, whereas an equal string from a file is compared in full.
+      // Comparing a string with itself takes no time, whereas an equal string from a file is compared in
+      // full.
       current.source = source;
       return;
     }
@@ -138,7 +154,9 @@ export class NotifyRules implements NotifyPorts {
     this.#ports.onChange();
   }
 
-  /** Makes new settings for all applied receivers, so that their users read the files of `${file:…}` again. */
+  /**
+   * Makes new settings for all applied receivers, so that their users read the files of `${file:…}` again.
+   */
   reload(): void {
     this.#block = parseApplied(this.#current.source);
     this.#config = this.#block && notifyConfigOf(this.#block);
@@ -174,7 +192,10 @@ export class NotifyRules implements NotifyPorts {
     }
   }
 
-  /** Finds what this server could not use of `block`, which is null if `parseApplied` has failed. Nothing is sent. */
+  /**
+   * Finds what this server could not use of `block`, which is null if `parseApplied` has failed. Nothing is
+   * sent.
+   */
   async examine(block: NotifySettings | null): Promise<NotifyFindings> {
     const { applied } = this.#ports;
     const hasOwnReceivers = (this.configInFiles()?.receivers.length ?? 0) > 0;
@@ -192,8 +213,8 @@ export class NotifyRules implements NotifyPorts {
   }
 
   /**
-   * If this server cannot use an applied receiver, each attempt fails with the reason. The notification then stays queued, and the
-   * other servers try to send it, as for a receiver that is unreachable.
+   * If this server cannot use an applied receiver, each attempt fails with the reason. The notification then
+   * stays queued, and the other servers try to send it, as for a receiver that is unreachable.
    */
   async makeReceiver(config: ReceiverConfig): Promise<Receiver> {
     const { name, own, applied } = this.#ports;
@@ -246,7 +267,10 @@ export class NotifyRules implements NotifyPorts {
   }
 }
 
-/** Parses the JSON of an applied block. Returns null for '', and if this server cannot read it, for example for lack of a time zone. */
+/**
+ * Parses the JSON of an applied block. Returns null for '', and if this server cannot read it, for example
+ * for lack of a time zone.
+ */
 export function parseApplied(source: string): NotifySettings | null {
   const block = tryParseJson(source);
   return findAppliedError(block) === null ? (block as NotifySettings) : null;

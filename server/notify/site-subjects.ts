@@ -1,4 +1,7 @@
-/** A site is notified in place of its hosts. So the routes, silences and maintenance of these hosts decide who is told about the site. */
+/**
+ * A site is notified in place of its hosts. So the routes, silences and maintenance of these hosts decide who
+ * is told about the site.
+ */
 import type { RouteConfig } from '../../proto/schema/notify/settings.ts';
 import type { Problem, ProblemSubject } from '../../proto/schema/rpc/problems.ts';
 import { isExpectedToAnswer } from '../state/catalog/site-counts.ts';
@@ -18,7 +21,10 @@ export function hostSubjects({ catalog }: Readonly<State>, site: string): Proble
     .map(({ name }) => subjectOf(catalog, name));
 }
 
-/** Returns the services that have failed with the site, the checks of the targets that only these hosts check, and the cron jobs that report from the site. */
+/**
+ * Returns the services that have failed with the site, the checks of the targets that only these hosts check,
+ * and the cron jobs that report from the site.
+ */
 function dependentSubjects(
   state: Readonly<State>,
   site: Problem,
@@ -44,7 +50,10 @@ function dependentSubjects(
   ];
 }
 
-/** Like `recipientsOf`, for a site. It also has the recipients of each problem that the site suppresses, unless that is silenced. */
+/**
+ * Like `recipientsOf`, for a site. It also has the recipients of each problem that the site suppresses,
+ * unless that is silenced.
+ */
 export function siteRecipientsOf(
   routes: readonly RouteConfig[],
   state: Readonly<State>,
@@ -63,7 +72,8 @@ export function siteRecipientsOf(
     const matched = matchedBy(subject);
     if (seen.has(matched) || plannedOf(state, namedOf(subject), nowWallMs) !== null) continue;
     seen.add(matched);
-    // The notification names the site. Each host still has its own first route, which a copy of the site stands for.
+    // The notification names the site. Each host still has its own first route, which a copy of the site
+    // stands for.
     const instance = { ...site };
     recipients.push(...recipientsOf(routes, subject, 'critical').map((each) => ({ ...each, instance })));
   }

@@ -1,4 +1,6 @@
-/** Combines a backlog of notifications into one summary, for receivers that people read (chat, mail, ntfy). */
+/**
+ * Combines a backlog of notifications into one summary, for receivers that people read (chat, mail, ntfy).
+ */
 
 import { dataSize } from '../state/catalog/data-size.ts';
 import { inFairOrder } from '../state/fsm/fair-order.ts';
@@ -9,28 +11,28 @@ import { shortOutput } from './reconcile/content.ts';
 import type { Notice } from './records.ts';
 
 /**
- * When queued notifications are combined into a summary, up to this many of the newest notifications about critical
- * problems are exempt and are still sent individually.
+ * When queued notifications are combined into a summary, up to this many of the newest notifications about
+ * critical problems are exempt and are still sent individually.
  */
 const urgentMax = 5;
 /**
- * Maximum number of alerts stored in a summary. This is more than a notification displays, because an undelivered
- * summary may be merged into a later one, which needs the alerts to avoid counting a check twice.
+ * Maximum number of alerts stored in a summary. This is more than a notification displays, because an
+ * undelivered summary may be merged into a later one, which needs the alerts to avoid counting a check twice.
  */
 const savedAlertsMax = 1_000;
 
 export interface Summary {
   readonly replaced: readonly Notice[];
   /**
-   * The summary's content, with the latest state of each node and check. Nodes and checks that still fail are listed
-   * first, followed by those that were critical and have recovered.
+   * The summary's content, with the latest state of each node and check. Nodes and checks that still fail are
+   * listed first, followed by those that were critical and have recovered.
    */
   readonly content: Pick<Notice, 'kind' | 'severity' | 'alerts' | 'total'>;
 }
 
 /**
- * Builds a summary of the queued notifications in `waiting`, which must be sorted by sequence number. Returns null if
- * there is nothing to combine.
+ * Builds a summary of the queued notifications in `waiting`, which must be sorted by sequence number. Returns
+ * null if there is nothing to combine.
  */
 export function summarize(waiting: readonly Notice[]): Summary | null {
   const newest = new Map(waiting.map((notice) => [notice.lane, notice]));

@@ -1,6 +1,6 @@
 /**
- * Keeps the Raft entries of large incidents small. If 10 failures join an incident that has 1,000, the command has the 10 new members,
- * and only the positions of the others in the stored incident.
+ * Keeps the Raft entries of large incidents small. If 10 failures join an incident that has 1,000, the
+ * command has the 10 new members, and only the positions of the others in the stored incident.
  */
 import type { Incident, Member, RecordBatch, SavedRecords } from '../state/fsm/tables/notify.ts';
 
@@ -19,7 +19,9 @@ export class WrittenMembers {
     }
   }
 
-  /** Replaces each member that has not changed since it was written with its position in the stored incident. */
+  /**
+   * Replaces each member that has not changed since it was written with its position in the stored incident.
+   */
   withPositions(put: Records, stored: SavedRecords): Records {
     return put.map((record) => {
       const [key, incident] = record as [string, Incident];

@@ -1,7 +1,7 @@
 /**
- * Creates a new cluster from servers that belong to none (Consul's `bootstrap_expect`). When the expected number of servers is
- * visible in gossip and they all see each other, the server with the lowest node id creates the cluster identity (cluster id,
- * log id, first voters) and sends it to the others.
+ * Creates a new cluster from servers that belong to none (Consul's `bootstrap_expect`). When the expected
+ * number of servers is visible in gossip and they all see each other, the server with the lowest node id
+ * creates the cluster identity (cluster id, log id, first voters) and sends it to the others.
  *
  *     no cluster ──▶ N servers visible? ──▶ lowest node id? ──▶ all N see the same N, none has a cluster ──▶ create identity
  *          ▲                                                                                                   │
@@ -27,8 +27,8 @@ export interface BootstrapIdentity {
   readonly name: string;
   readonly datacenter: string;
   /**
-   * The `bootstrap_expect` setting. With 0, this server never creates a cluster, and waits until an existing cluster
-   * adds it.
+   * The `bootstrap_expect` setting. With 0, this server never creates a cluster, and waits until an existing
+   * cluster adds it.
    */
   readonly expect: number;
   /** The highest command level that this server supports. */
@@ -44,23 +44,29 @@ export interface BootstrapPorts {
   /** RPC address of this server. */
   address(): Endpoint;
   /**
-   * Whether the agent's first attempt to join the gossip pool has finished. Before that, this server may not yet see an
-   * existing cluster.
+   * Whether the agent's first attempt to join the gossip pool has finished. Before that, this server may not
+   * yet see an existing cluster.
    */
   hasTriedToJoin(): boolean;
   /**
-   * Returns the stored cluster identity (cluster ID, event log ID and first voters), or null while this server is in no
-   * cluster.
+   * Returns the stored cluster identity (cluster ID, event log ID and first voters), or null while this
+   * server is in no cluster.
    */
   clusterIdentity(): ClusterIdentity | null;
-  /** Stores the cluster identity durably, which makes this server a part of the cluster. It is called only once. */
+  /**
+   * Stores the cluster identity durably, which makes this server a part of the cluster. It is called only
+   * once.
+   */
   store(identity: ClusterIdentity): Promise<void>;
   rpc(server: ServerId): Rpc;
 }
 
 /** Milliseconds between two attempts to create a cluster. */
 const lookMs = 200;
-/** Milliseconds between two attempts to send the identity of the new cluster to a server that does not respond. */
+/**
+ * Milliseconds between two attempts to send the identity of the new cluster to a server that does not
+ * respond.
+ */
 const offerMs = 500;
 const callTimeoutMs = 2_000;
 /** Minimum time between two log lines with the same reason for waiting. */
@@ -81,8 +87,8 @@ export class Bootstrap {
   }
 
   /**
-   * Stops bootstrapping, and waits until a pending write of the cluster identity has finished. An error of that write
-   * is ignored here, because it has already been logged.
+   * Stops bootstrapping, and waits until a pending write of the cluster identity has finished. An error of
+   * that write is ignored here, because it has already been logged.
    */
   async stop(): Promise<void> {
     this.#stopping.abort();
@@ -106,8 +112,8 @@ export class Bootstrap {
   }
 
   /**
-   * Handles `bootstrap.take`, with which another server offers the identity of a new cluster. Stores that identity
-   * unless this server already has one, and returns this server's cluster ID.
+   * Handles `bootstrap.take`, with which another server offers the identity of a new cluster. Stores that
+   * identity unless this server already has one, and returns this server's cluster ID.
    */
   async acceptIdentity(identity: ClusterIdentity): Promise<{ clusterId: string }> {
     if (this.#stopping.signal.aborted) throw new ExpectedError('STOPPING');
@@ -145,8 +151,8 @@ export class Bootstrap {
     const reason =
       statuses === null ? 'not all visible servers respond' : this.#reasonToWait(statuses, first);
     if (reason !== null) return this.#logReason(`not bootstrapping yet: ${reason}`);
-    // While this server waited for the answers, another server may have sent it a cluster identity. Do not create a
-    // second cluster then.
+    // While this server waited for the answers, another server may have sent it a cluster identity. Do not
+    // create a second cluster then.
     if (this.#ports.clusterIdentity() !== null || this.#storing !== null || this.#stopping.signal.aborted)
       return;
     await this.#store({
@@ -158,8 +164,8 @@ export class Bootstrap {
   }
 
   /**
-   * Asks all other visible servers for their bootstrap status. Returns null if any of them does not respond, because
-   * that server may already belong to a cluster.
+   * Asks all other visible servers for their bootstrap status. Returns null if any of them does not respond,
+   * because that server may already belong to a cluster.
    */
   async #askAll(): Promise<Map<ServerId, BootstrapStatus> | null> {
     const others = this.#servers().filter((member) => member.id !== this.#ports.identity.nodeId);
@@ -195,8 +201,8 @@ export class Bootstrap {
   }
 
   /**
-   * Sends the cluster identity to the other initial voters. Returns true once each of them has stored it or turns out
-   * to belong to another cluster.
+   * Sends the cluster identity to the other initial voters. Returns true once each of them has stored it or
+   * turns out to belong to another cluster.
    */
   async #distribute(identity: ClusterIdentity): Promise<boolean> {
     const { nodeId } = this.#ports.identity;
@@ -257,15 +263,16 @@ export class Bootstrap {
   }
 
   /**
-   * Returns a message for each visible server that does not count toward `bootstrap_expect`, because it has another
-   * datacenter or expects another number of servers.
+   * Returns a message for each visible server that does not count toward `bootstrap_expect`, because it has
+   * another datacenter or expects another number of servers.
    */
   #incompatibleServers(): string[] {
     const { expect, datacenter } = this.#ports.identity;
     return this.#servers().flatMap((member) => {
       if (member.datacenter !== datacenter) return [`${member.name} is in datacenter ${member.datacenter}`];
       const theirs = member.server?.expect ?? 0;
-      // Do not report servers without `bootstrap_expect` (0). They are meant to wait until a cluster adds them.
+      // Do not report servers without `bootstrap_expect` (0). They are meant to wait until a cluster adds
+      // them.
       return theirs === expect || theirs === 0 ? [] : [`${member.name} expects ${theirs} servers`];
     });
   }

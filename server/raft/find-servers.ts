@@ -1,7 +1,8 @@
 /**
- * Makes gossip join the servers of the Raft configuration that are missing in this server's member list. A server that restarts during
- * a network split knows only the members on its own side. Gossip reconnects to failed members, but not to unknown members, so without
- * this task the server could wait minutes for a push/pull with a member that happens to know the other side.
+ * Makes gossip join the servers of the Raft configuration that are missing in this server's member list. A
+ * server that restarts during a network split knows only the members on its own side. Gossip reconnects to
+ * failed members, but not to unknown members, so without this task the server could wait minutes for a
+ * push/pull with a member that happens to know the other side.
  */
 import type { Clock } from '../../proto/runtime/host.ts';
 import { every } from '../../proto/runtime/tasks/tasks.ts';
@@ -34,8 +35,8 @@ async function joinIfMissing(
 ): Promise<void> {
   const self = gossip.member(name);
   if (self === undefined || gossip.member(server) !== undefined) return;
-  // The catalog has no gossip ports, so assume that the other server uses the same port as this server. Only the named member answers a
-  // ping, so an agent of another cluster at that address is never joined.
+  // The catalog has no gossip ports, so assume that the other server uses the same port as this server. Only
+  // the named member answers a ping, so an agent of another cluster at that address is never joined.
   const address = { host, port: self.port };
   const hasAnswered = (await gossip.ping(server, address)) === 'answered';
   // A join would cancel a leave that this server has begun in the meantime.

@@ -1,7 +1,7 @@
 /**
- * Measures the CPU time of an agent's start, and its private memory (RssAnon) when it is idle. Each agent has one HTTP check and one
- * script check, is connected to a server, and runs with the Node.js flags of the service. The CPU time includes child processes,
- * and is read 2 s after the first answer of the HTTP API.
+ * Measures the CPU time of an agent's start, and its private memory (RssAnon) when it is idle. Each agent has
+ * one HTTP check and one script check, is connected to a server, and runs with the Node.js flags of the
+ * service. The CPU time includes child processes, and is read 2 s after the first answer of the HTTP API.
  *
  *     npm run build && node dist/test/bench/agent-start.js [options] [CHECKOUT]
  *
@@ -11,7 +11,8 @@
  *     --npm          without the flags and the setting for malloc, as the command of the npm package starts an agent
  *     --kinds client,enrolled,remote   a client agent without TLS, one that was enrolled with TLS and ACLs, and a remote agent
  *
- * The floor is a bare Node.js program with an HTTP server. Use the Node.js of the packages (agent/package/node.json).
+ * The floor is a bare Node.js program with an HTTP server. Use the Node.js of the packages
+ * (agent/package/node.json).
  */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';

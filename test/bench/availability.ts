@@ -1,10 +1,11 @@
 /**
- * The record of availability for 10,000 nodes (as for 5,000 hosts and 5,000 targets) after 400 days: its memory, its part of a snapshot,
- * and the time of a command, a report and a restore.
+ * The record of availability for 10,000 nodes (as for 5,000 hosts and 5,000 targets) after 400 days: its
+ * memory, its part of a snapshot, and the time of a command, a report and a restore.
  *
  *     node --expose-gc dist/test/bench/availability.js [INCIDENTS_PER_DAY]
  *
- * Default: one incident a week for every node. One node gets the commands, and the others get copies of its track.
+ * Default: one incident a week for every node. One node gets the commands, and the others get copies of its
+ * track.
  */
 import { fullAccess } from '../../proto/acl/access.ts';
 import { decode, encode } from '../../proto/encoding/codec.ts';

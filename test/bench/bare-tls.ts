@@ -1,6 +1,7 @@
 /**
- * The least that a connection costs a Node.js server: an echo server with no TLS, with one layer, and with two layers as on the remote
- * port. It has no WebSocket and no RPC. Compare its figures with those of `bench:fleet`.
+ * The least that a connection costs a Node.js server: an echo server with no TLS, with one layer, and with
+ * two layers as on the remote port. It has no WebSocket and no RPC. Compare its figures with those of
+ * `bench:fleet`.
  *
  *     node test/bench/bare-tls.ts [connections = 1000]
  */

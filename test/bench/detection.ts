@@ -1,14 +1,15 @@
 /**
- * Measures the time until a failure is detected. One of 32 members is killed (SIGKILL) or paused (SIGSTOP), and the clock stops
- * when the first other member reports it as failed. It compares small processes that only run rollcall's gossip (`gossip-
- * member.ts`) with stock `serf agent`. Both clusters run all the time, and the rounds alternate. A report about another member is
- * a false failure.
+ * Measures the time until a failure is detected. One of 32 members is killed (SIGKILL) or paused (SIGSTOP),
+ * and the clock stops when the first other member reports it as failed. It compares small processes that only
+ * run rollcall's gossip (`gossip- member.ts`) with stock `serf agent`. Both clusters run all the time, and
+ * the rounds alternate. A report about another member is a false failure.
  *
  *     npm run build && node dist/test/bench/detection.js [rounds = 9] [members = 32]
  *
- * On two busy CPUs (2026-11-22, Node 20, Serf 0.9.4): after SIGKILL 1,767 ms, Serf 7,737 ms (0.23 times). After SIGSTOP 8,017 ms,
- * Serf 7,531 ms (1.06 times, in two other runs 1.00 and 0.95). No false failures. The result depends on when the member is next
- * probed, so with fewer than nine rounds the ratio may be up to 0.45.
+ * On two busy CPUs (2026-11-22, Node 20, Serf 0.9.4): after SIGKILL 1,767 ms, Serf 7,737 ms (0.23 times).
+ * After SIGSTOP 8,017 ms, Serf 7,531 ms (1.06 times, in two other runs 1.00 and 0.95). No false failures. The
+ * result depends on when the member is next probed, so with fewer than nine rounds the ratio may be up to
+ * 0.45.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { machineLine, median, ratioLine, spread } from './support/figures.ts';

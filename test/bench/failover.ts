@@ -1,7 +1,8 @@
 /**
- * Measures how long a cluster of three servers accepts no writes after its leader was killed (SIGKILL), with default timing.
- * After the kill, the other two get a write every 25 ms until one is accepted. Then the killed server is started again. Consul
- * runs in turn, with `raft_multiplier` 1, its fastest setting. The target is a ratio of at most 0.2.
+ * Measures how long a cluster of three servers accepts no writes after its leader was killed (SIGKILL), with
+ * default timing. After the kill, the other two get a write every 25 ms until one is accepted. Then the
+ * killed server is started again. Consul runs in turn, with `raft_multiplier` 1, its fastest setting. The
+ * target is a ratio of at most 0.2.
  *
  *     npm run build && node dist/test/bench/failover.js [kills = 20]
  */

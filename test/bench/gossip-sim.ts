@@ -1,6 +1,6 @@
 /**
- * Measurements that need a simulator: thousands of members with the real gossip core, in virtual time. The seed is printed first.
- * The same seed gives the same results, except for `speed`.
+ * Measurements that need a simulator: thousands of members with the real gossip core, in virtual time. The
+ * seed is printed first. The same seed gives the same results, except for `speed`.
  *
  *     npm run build
  *     node dist/test/bench/gossip-sim.js spread     [--seed S] [--members 5000] [--rounds 1] [--after-ms 0]
@@ -9,15 +9,17 @@
  *     node dist/test/bench/gossip-sim.js speed      [--seed S] [--members 1000]
  *     node dist/test/bench/gossip-sim.js lifeguard  [--seed S] [--block messages] [--open-ms 250] [--all]
  *
- * `spread`: a user event is sent while 25 % of all datagrams are lost and 10 % of the members are disconnected for `--after-ms`.
- * `sizing`: a row of the table in docs/reference/sizing.md.
- * `load`: traffic of an idle cluster of 100, 1,000 and 5,000 members. `speed`: one virtual minute. `lifeguard`: see
- * `test/sim/gossip/lifeguard.ts`; `--all` measures all configurations in smaller steps and takes an hour. 5,000 members need 2
- * GiB of memory, and in `load` 8 GiB while they behave like stock agents, which takes 15 minutes.
+ * `spread`: a user event is sent while 25 % of all datagrams are lost and 10 % of the members are
+ * disconnected for `--after-ms`. `sizing`: a row of the table in docs/reference/sizing.md.
+ * `load`: traffic of an idle cluster of 100, 1,000 and 5,000 members. `speed`: one virtual minute.
+ * `lifeguard`: see `test/sim/gossip/lifeguard.ts`; `--all` measures all configurations in smaller steps and
+ * takes an hour. 5,000 members need 2 GiB of memory, and in `load` 8 GiB while they behave like stock agents,
+ * which takes 15 minutes.
  *
- * Seed 11 (2026-11-22): `spread` reaches 4,500 of 4,500 members, half of them after 0.5 s, the last after 1.1 s. `load`: 212.8,
- * 214.8 and 216.6 bytes per second and member, plus 1.6, 1.4 and 1.4 for push/pull. `lifeguard`: 74,412 false failures with plain
- * SWIM, 3,604 with Lifeguard, none with rollcall; seed 29: 72,357, 3,657 and 1.
+ * Seed 11 (2026-11-22): `spread` reaches 4,500 of 4,500 members, half of them after 0.5 s, the last after
+ * 1.1 s. `load`: 212.8, 214.8 and 216.6 bytes per second and member, plus 1.6, 1.4 and 1.4 for push/pull.
+ * `lifeguard`: 74,412 false failures with plain SWIM, 3,604 with Lifeguard, none with rollcall; seed 29:
+ * 72,357, 3,657 and 1.
  */
 import { parseArgs } from 'node:util';
 import { GossipCluster } from '../sim/gossip/cluster.ts';

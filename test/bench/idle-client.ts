@@ -1,7 +1,8 @@
 /**
- * Measures the memory and CPU time of idle client agents that run the checks of the packages (agent/package/etc/checks.yaml), with the
- * Node.js flags of the service. The memory is VmRSS, and includes child processes that stay alive. The CPU time includes the
- * programs that the checks run, and leaves out the first tenth of the duration.
+ * Measures the memory and CPU time of idle client agents that run the checks of the packages
+ * (agent/package/etc/checks.yaml), with the Node.js flags of the service. The memory is VmRSS, and includes
+ * child processes that stay alive. The CPU time includes the programs that the checks run, and leaves out the
+ * first tenth of the duration.
  *
  *     npm run build && node dist/test/bench/idle-client.js [options] [CHECKOUT ...]
  *
@@ -10,8 +11,8 @@
  *     --agents 3    client agents of each checkout; their median is printed
  *     --speed 1     divides the intervals of the checks and of the watchdog. With 15, four minutes have as many runs as an hour.
  *
- * Use the Node.js of the packages (agent/package/node.json). On a host without systemd, a script stands in for
- * `systemctl`. It lists 300 units, and the list changes in about one run of five.
+ * Use the Node.js of the packages (agent/package/node.json). On a host without systemd, a script stands in
+ * for `systemctl`. It lists 300 units, and the list changes in about one run of five.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -34,7 +35,10 @@ const ownCheckout = ['../..', '../../..']
   .find((path) => existsSync(join(path, packagedChecks)))!;
 const samples = 10;
 
-/** Writes a script into `folder` that prints what `systemctl` prints on a server with 300 units, 30 of them running services. */
+/**
+ * Writes a script into `folder` that prints what `systemctl` prints on a server with 300 units, 30 of them
+ * running services.
+ */
 function installSystemctl(folder: string): void {
   const kinds = [
     ['service', 'active', 'running'],

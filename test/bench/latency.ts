@@ -1,7 +1,8 @@
 /**
- * Compares with Consul how soon a client learns of a change of health. One client agent runs an HTTP check whose target is in this
- * process, and another one is asked. The clock starts with the first changed response of the target, so waiting for the next run of the
- * check does not count. It stops when a blocking query of `health/checks` responds, or when the event stream has the event.
+ * Compares with Consul how soon a client learns of a change of health. One client agent runs an HTTP check
+ * whose target is in this process, and another one is asked. The clock starts with the first changed response
+ * of the target, so waiting for the next run of the check does not count. It stops when a blocking query of
+ * `health/checks` responds, or when the event stream has the event.
  *
  *     npm run build && node dist/test/bench/latency.js [failures = 15]
  */
@@ -51,7 +52,10 @@ const eventStream: Watch = async (agent, status) => {
   setImmediate(() => input.destroy());
 };
 
-/** Milliseconds from the first response with this HTTP status until the watcher has the new status of the check. */
+/**
+ * Milliseconds from the first response with this HTTP status until the watcher has the new status of the
+ * check.
+ */
 async function change({ name, clients }: Cluster, watch: Watch, code: 200 | 500): Promise<number> {
   const seen = watch(clients[1]!, code === 200 ? 'passing' : 'critical');
   // The watcher connects first.

@@ -1,9 +1,9 @@
 /**
- * Measures how fast one event reaches 1,000 and 10,000 subscribers. They read server-sent events from one server over plain
- * sockets, in their own process. The clock starts with a write that creates an event, and stops when the last subscriber has it.
- * The memory per subscriber is the growth of the server's resident set, including garbage. Consul's 1,000 blocking queries needed
- * 220 to 860 ms on the machine where this was first measured; this benchmark does not run Consul. Both processes need 10,000 open
- * files (`ulimit -n`).
+ * Measures how fast one event reaches 1,000 and 10,000 subscribers. They read server-sent events from one
+ * server over plain sockets, in their own process. The clock starts with a write that creates an event, and
+ * stops when the last subscriber has it. The memory per subscriber is the growth of the server's resident
+ * set, including garbage. Consul's 1,000 blocking queries needed 220 to 860 ms on the machine where this was
+ * first measured; this benchmark does not run Consul. Both processes need 10,000 open files (`ulimit -n`).
  *
  *     npm run build && node dist/test/bench/listeners.js [events = 9] [most listeners = 10000]
  */
@@ -34,7 +34,10 @@ function sharedMs(): number {
   return performance.timeOrigin + performance.now();
 }
 
-/** Runs in the process of the subscribers: opens connections, and reports when all of them have received an event. */
+/**
+ * Runs in the process of the subscribers: opens connections, and reports when all of them have received an
+ * event.
+ */
 function listen(host: string, port: number): void {
   let listeners = 0;
   let timesMs: number[] = [];

@@ -2,8 +2,9 @@
  * Measures notifications with three real servers and three webhooks.
  *
  * 1. Latency: how much later a webhook gets its request than an SSE subscriber of the leader gets the event.
- * 2. Load: 10,000 events in a minute. One receiver refuses every second request, and one is down for the first half of the time. With
- *    `--kill`, the leader is killed at 45 s. The outage guard is off, since it would combine the failures.
+ * 2. Load: 10,000 events in a minute. One receiver refuses every second request, and one is down for the
+ *    first half of the time. With `--kill`, the leader is killed at 45 s. The outage guard is off, since it
+ *    would combine the failures.
  *
  *     npm run build && node dist/test/bench/notifications.js [--kill]
  *

@@ -1,6 +1,7 @@
 /**
- * Measures what an idle remote agent sends and receives on its network interface, with the default settings and the checks of the
- * package. The agent is behind NAT, and connects with HTTPS. This needs Linux, root, nftables and Python.
+ * Measures what an idle remote agent sends and receives on its network interface, with the default settings
+ * and the checks of the package. The agent is behind NAT, and connects with HTTPS. This needs Linux, root,
+ * nftables and Python.
  *
  *     npm run build && node --import ./test/strip-types.js test/bench/remote-traffic.ts [minutes = 30]
  *

@@ -1,8 +1,9 @@
 /**
- * Measures the restart of one of three servers with a large catalog. First, a follower is killed after many writes and started
- * again. It is ready when it responds over HTTP and has applied all entries that were committed at its start. Second, a follower
- * is stopped while many more entries are written, and started again under half of the measured maximum load. This measures how
- * long it needs to catch up, and how much the write rate of clients drops. All limits have their defaults.
+ * Measures the restart of one of three servers with a large catalog. First, a follower is killed after many
+ * writes and started again. It is ready when it responds over HTTP and has applied all entries that were
+ * committed at its start. Second, a follower is stopped while many more entries are written, and started
+ * again under half of the measured maximum load. This measures how long it needs to catch up, and how much
+ * the write rate of clients drops. All limits have their defaults.
  *
  *     npm run build && node dist/test/bench/restart.js [writes = 200000] [checks = 100000] [entries missed = writes / 2]
  */

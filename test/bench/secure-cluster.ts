@@ -1,10 +1,12 @@
 /**
- * Sets up three servers and two client agents on 127.24.0.1 to 127.24.0.5, as docs/how-to/set-up-a-cluster.md#try-a-cluster-on-one-machine says, and counts the commands:
+ * Sets up three servers and two client agents on 127.24.0.1 to 127.24.0.5, as
+ * docs/how-to/set-up-a-cluster.md#try-a-cluster-on-one-machine says, and counts the commands:
  *
  *     npm run build && node dist/test/bench/secure-cluster.js
  *
- * Each host has its own directories and home. Only the printed commands pass from one to another. Certificates last 30 s here, so
- * that the run can also kill the first server and see all other hosts renew theirs. The exit code is 1 above 12 commands.
+ * Each host has its own directories and home. Only the printed commands pass from one to another.
+ * Certificates last 30 s here, so that the run can also kill the first server and see all other hosts renew
+ * theirs. The exit code is 1 above 12 commands.
  */
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';

@@ -1,6 +1,7 @@
 /**
- * Measures the memory and the data directory of one server while its catalog grows, for docs/reference/sizing.md. Each node has ten checks
- * with 200 bytes of output. The nodes are registered through the API, so the connections and the gossip of their agents are missing.
+ * Measures the memory and the data directory of one server while its catalog grows, for
+ * docs/reference/sizing.md. Each node has ten checks with 200 bytes of output. The nodes are registered
+ * through the API, so the connections and the gossip of their agents are missing.
  *
  *     npm run build && node dist/test/bench/server-size.js
  */

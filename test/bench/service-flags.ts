@@ -26,7 +26,10 @@ export function nodeFlagsOfService(checkout = ownCheckout): string[] {
   return words.slice(1, programAt);
 }
 
-/** The flags that the launcher script gives a server. A server of 1.1.0 starts with those of the service, and changes them itself. */
+/**
+ * The flags that the launcher script gives a server. A server of 1.1.0 starts with those of the service, and
+ * changes them itself.
+ */
 export function nodeFlagsOfServer(checkout = ownCheckout): string[] {
   const launcher = readFileSync(join(checkout, 'agent/package/rollcall'), 'utf8');
   const flags = [...launcher.matchAll(/^(?:common|server)_flags='(.*)'$/gm)].flatMap(([, words]) =>

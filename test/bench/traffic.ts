@@ -1,13 +1,14 @@
 /**
- * Measures the cost of an idle cluster of 32 members: bytes on the network and CPU time per member. It compares processes that
- * only run rollcall's gossip with stock `serf agent`. It also measures the memory of client agents with three checks and a server
- * (median VmRSS of three agents), which start with the Node.js options of examples/systemd/rollcall.service. Each part has its
- * own network namespace, where all traffic on `lo` belongs to the cluster. This needs Linux and root.
+ * Measures the cost of an idle cluster of 32 members: bytes on the network and CPU time per member. It
+ * compares processes that only run rollcall's gossip with stock `serf agent`. It also measures the memory of
+ * client agents with three checks and a server (median VmRSS of three agents), which start with the Node.js
+ * options of examples/systemd/rollcall.service. Each part has its own network namespace, where all traffic on
+ * `lo` belongs to the cluster. This needs Linux and root.
  *
  *     npm run build && node dist/test/bench/traffic.js [minutes = 1] [members = 32]
  *
- * On two busy CPUs (2026-11-22, Node 20, Serf 0.9.4, one minute): 305 bytes per second and member, Serf 355 (0.86 times). CPU
- * time: 0.82 times that of Serf for gossip alone, 1.09 times for a client agent.
+ * On two busy CPUs (2026-11-22, Node 20, Serf 0.9.4, one minute): 305 bytes per second and member, Serf 355
+ * (0.86 times). CPU time: 0.82 times that of Serf for gossip alone, 1.09 times for a client agent.
  */
 import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';

@@ -1,6 +1,6 @@
 /**
- * Sends a thousand status changes per second from the journals of 50 agents to 100 subscribers, while the leader is killed twice.
- * Ends with exit code 1 when an event was lost, duplicated or out of order.
+ * Sends a thousand status changes per second from the journals of 50 agents to 100 subscribers, while the
+ * leader is killed twice. Ends with exit code 1 when an event was lost, duplicated or out of order.
  *
  *     npm run build && node dist/test/bench/transitions.js [seconds = 60] [a second = 1000] [agents = 50] [listeners = 100] [kills = 2] [net = 50]
  */

@@ -1,12 +1,13 @@
 /**
- * Measures how fast a user event of 64 bytes reaches all of 32 members. The clock starts when the first member reports the event.
- * It compares processes that only run rollcall's gossip (`gossip-member.ts`) with stock `serf agent`. Both clusters run all the
- * time, and the rounds alternate. It prints the times of the median member and of the last member.
+ * Measures how fast a user event of 64 bytes reaches all of 32 members. The clock starts when the first
+ * member reports the event. It compares processes that only run rollcall's gossip (`gossip-member.ts`) with
+ * stock `serf agent`. Both clusters run all the time, and the rounds alternate. It prints the times of the
+ * median member and of the last member.
  *
  *     npm run build && node dist/test/bench/user-events.js [rounds = 30] [members = 32]
  *
- * On two CPUs that twenty other processes also used (2026-11-22, Node 20, Serf 0.9.4): median member after 20 ms, Serf 241 ms
- * (0.08 times); last member after 216 ms, Serf 489 ms (0.44 times).
+ * On two CPUs that twenty other processes also used (2026-11-22, Node 20, Serf 0.9.4): median member after
+ * 20 ms, Serf 241 ms (0.08 times); last member after 216 ms, Serf 489 ms (0.44 times).
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { machineLine, median, ratioLine, spread } from './support/figures.ts';

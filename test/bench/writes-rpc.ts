@@ -1,15 +1,17 @@
 /**
- * Compares rollcall's internal RPC with etcd's gRPC: 256 durable writes in flight with an output of 256 bytes each, three
- * servers, alternating runs. Rollcall writes in two ways: `call` sends one `catalog.write` for each write, as for external nodes.
- * `journal` works like an agent: all changes that arrive during one delivery are sent with the next one, and each change is also
- * an event. etcd gets puts. All clients are minimal (`grpc-client.ts`) and run in one process. Each program uses the number of
- * connections with which it is fastest, which is measured first.
+ * Compares rollcall's internal RPC with etcd's gRPC: 256 durable writes in flight with an output of 256 bytes
+ * each, three servers, alternating runs. Rollcall writes in two ways: `call` sends one `catalog.write` for
+ * each write, as for external nodes. `journal` works like an agent: all changes that arrive during one
+ * delivery are sent with the next one, and each change is also an event. etcd gets puts. All clients are
+ * minimal (`grpc-client.ts`) and run in one process. Each program uses the number of connections with which
+ * it is fastest, which is measured first.
  *
  *     npm run build && node dist/test/bench/writes-rpc.js [rounds = 5] [seconds = 5] [writes in flight = 256]
  *
- * With all six servers and the client on two CPUs (2026-11-22, `writes-rpc.js 3 3`, etcd 17,000 to 21,000 writes per second):
- * `call` 1.13 times and `journal` 1.73 times the rate of etcd on Node 20, 1.71 and 2.55 times on Node 24. At the highest rate,
- * 43,000 per second, client and servers together use 46 µs of two CPUs for each write.
+ * With all six servers and the client on two CPUs (2026-11-22, `writes-rpc.js 3 3`, etcd 17,000 to 21,000
+ * writes per second): `call` 1.13 times and `journal` 1.73 times the rate of etcd on Node 20, 1.71 and 2.55
+ * times on Node 24. At the highest rate, 43,000 per second, client and servers together use 46 µs of two CPUs
+ * for each write.
  */
 
 import { mkdtemp, rm } from 'node:fs/promises';

@@ -1,12 +1,13 @@
 /**
- * Compares durable writes per second of three rollcall servers, through `PUT /v1/catalog/register` (a check with an output of 256
- * bytes), and three etcd servers, through its JSON gateway. All requests go to the leader, and each commit is flushed to disk.
- * The runs alternate. First, 64 clients warm up both for some seconds. It prints medians and ratios; on a shared machine, only
- * ratios are meaningful.
+ * Compares durable writes per second of three rollcall servers, through `PUT /v1/catalog/register` (a check
+ * with an output of 256 bytes), and three etcd servers, through its JSON gateway. All requests go to the
+ * leader, and each commit is flushed to disk. The runs alternate. First, 64 clients warm up both for some
+ * seconds. It prints medians and ratios; on a shared machine, only ratios are meaningful.
  *
  *     npm run build && node dist/test/bench/writes.js [rounds = 5] [seconds = 5] [clients = 1,64,256]
  *
- * Ratios to etcd on two otherwise idle CPUs, by number of clients (2026-11-22, etcd 3.4.23, three seconds per run):
+ * Ratios to etcd on two otherwise idle CPUs, by number of clients (2026-11-22, etcd 3.4.23, three seconds per
+ * run):
  *
  *     1      writes 1.36, 1.30   p50 0.70, 0.73   p99 1.16, 1.21   Node 24, two runs of five rounds
  *     64            1.90, 1.98       0.49, 0.46       0.66, 0.85

@@ -103,7 +103,9 @@ export function signal(): Signal {
   };
 }
 
-/** Shell commands that start a `sleep` in its own session and continue when it runs. Its process id is `$!`. */
+/**
+ * Shell commands that start a `sleep` in its own session and continue when it runs. Its process id is `$!`.
+ */
 export function inOwnSession(sleep: string): string {
   return `setsid ${sleep} & until grep -q "^$! (sleep)" /proc/$!/stat; do sleep 0.01; done`;
 }

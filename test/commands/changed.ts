@@ -1,7 +1,9 @@
 /**
- * `npm run test:changed [-- COMMIT]`: runs the tests for the files that differ from COMMIT, by default from HEAD.
+ * `npm run test:changed [-- COMMIT]`: runs the tests for the files that differ from COMMIT, by default from
+ * HEAD.
  *
- * `vitest --changed` is too slow for this: most modules are part of every agent, so it would run most tests for most changes.
+ * `vitest --changed` is too slow for this: most modules are part of every agent, so it would run most tests
+ * for most changes.
  */
 import { relative } from 'node:path';
 import { build } from 'esbuild';
@@ -31,7 +33,8 @@ const listed: Array<{ file: string; projectName: string }> = JSON.parse(
 );
 const projects = new Map(listed.map(({ file, projectName }) => [relative('.', file), projectName]));
 const { selected, leftOut } = selectTests(changed, await importsOf([...projects.keys()]), projects);
-// The tests of the rules for the code, of the documents and of the examples read files that they do not import.
+// The tests of the rules for the code, of the documents and of the examples read files that they do not
+// import.
 const always = [...projects.keys()].filter(
   (path) => /^test\/(house\.|docs\/|examples\/)/.test(path) && projects.get(path) === 'quick',
 );

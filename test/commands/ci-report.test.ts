@@ -4,7 +4,10 @@ import { tmpdir } from 'node:os';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 
-/** The step `first` has passed two tests with the same title. `statuses` are their results in the step `second`. */
+/**
+ * The step `first` has passed two tests with the same title. `statuses` are their results in the step
+ * `second`.
+ */
 function report(statuses: readonly string[], exitStatus = 0) {
   const folder = mkdtempSync(`${tmpdir()}/rollcall-report-`);
   onTestFinished(() => rmSync(folder, { recursive: true }));

@@ -1,4 +1,7 @@
-/** Chooses the test files that `npm run test:changed` runs. All paths are relative to the root of the repository. */
+/**
+ * Chooses the test files that `npm run test:changed` runs. All paths are relative to the root of the
+ * repository.
+ */
 import { dirname } from 'node:path';
 
 /** Tests that reach a change only through other modules are added until the selection has this many files. */
@@ -11,10 +14,12 @@ export interface Selection {
 }
 
 /**
- * Selects the changed test files and those named after a changed file. Of the quick tests, it adds those in the folder that mirrors a
- * changed file, and those that import a changed file, with the shortest chains of imports first.
+ * Selects the changed test files and those named after a changed file. Of the quick tests, it adds those in
+ * the folder that mirrors a changed file, and those that import a changed file, with the shortest chains of
+ * imports first.
  *
- * `imports` has the files that each file imports. `projects` has the project of each test file in `vitest.config.ts`.
+ * `imports` has the files that each file imports. `projects` has the project of each test file in
+ * `vitest.config.ts`.
  */
 export function selectTests(
   changed: readonly string[],
@@ -42,7 +47,10 @@ export function selectTests(
   };
 }
 
-/** For each file that imports a changed file, the length of the shortest chain of imports. A changed file has 0. */
+/**
+ * For each file that imports a changed file, the length of the shortest chain of imports. A changed file
+ * has 0.
+ */
 function importDistances(
   changed: readonly string[],
   imports: ReadonlyMap<string, readonly string[]>,

@@ -1,4 +1,6 @@
-/** Compares the names in all documents with the code. The tests in test/e2e and test/hosts run their commands. */
+/**
+ * Compares the names in all documents with the code. The tests in test/e2e and test/hosts run their commands.
+ */
 
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -21,7 +23,10 @@ import { sampleMetrics } from './reference/metrics.ts';
 const folder = mkdtempSync(join(tmpdir(), 'rollcall-documents-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-/** Checks all items that `find` returns for any document. `atLeast` notices a pattern that no longer finds them. */
+/**
+ * Checks all items that `find` returns for any document. `atLeast` notices a pattern that no longer finds
+ * them.
+ */
 async function expectAll(
   atLeast: number,
   find: (markdown: string, document: string) => readonly string[],
@@ -161,7 +166,9 @@ test.each(['rnu', 'list', 'rnu backup -- true'])(
   },
 );
 
-/** The jobs that documents name in `rollcall cron-jobs NAME`. Any other word there is a misspelled subcommand. */
+/**
+ * The jobs that documents name in `rollcall cron-jobs NAME`. Any other word there is a misspelled subcommand.
+ */
 const exampleJobs = ['backup'];
 
 function isCommand(program: Command, line: string): boolean {

@@ -20,7 +20,10 @@ export interface Block {
 
 const fenced = /^```(.*)\n([\s\S]*?)^```$/gm;
 
-/** Reads a file. With `PATH#ANCHOR`, returns only that section of level 2 with its subsections, and throws if there is none. */
+/**
+ * Reads a file. With `PATH#ANCHOR`, returns only that section of level 2 with its subsections, and throws if
+ * there is none.
+ */
 export function read(document: string): string {
   const [path, anchor] = document.split('#');
   const text = readFileSync(root + path, 'utf8');

@@ -1,5 +1,6 @@
 /**
- * Follows guides on a cluster that `rollcall init` and `rollcall enroll` have made, without root and without systemd.
+ * Follows guides on a cluster that `rollcall init` and `rollcall enroll` have made, without root and without
+ * systemd.
  *
  *     const cluster = new GuideCluster();
  *     afterAll(() => cluster.stop());
@@ -8,10 +9,11 @@
  *     const web = await cluster.enroll('web-1');
  *     await web.follow('docs/how-to/silence-notifications.md', 'Put a host into maintenance mode');
  *
- * Each host has its own folder, which stands for `/etc/rollcall.d`, `/var/lib/rollcall` and the other paths in
- * `pathsOf`. The commands that need root are replaced:
+ * Each host has its own folder, which stands for `/etc/rollcall.d`, `/var/lib/rollcall` and the other paths
+ * in `pathsOf`. The commands that need root are replaced:
  *
- * - `sudo COMMAND` runs the command so that it finds the token of the host. Without `sudo` it finds none, as on a real host.
+ * - `sudo COMMAND` runs the command so that it finds the token of the host. Without `sudo` it finds none, as
+ *   on a real host.
  * - `systemctl start|stop|restart|reload rollcall` acts on the agent of the host.
  * - `chown`, `chgrp` and the options `-o` and `-g` of `install` do nothing.
  *

@@ -1,4 +1,7 @@
-/** The files of docs/reference/ and the JSON Schemas of examples/ are generated from the code. `npm run docs` writes them again. */
+/**
+ * The files of docs/reference/ and the JSON Schemas of examples/ are generated from the code. `npm run docs`
+ * writes them again.
+ */
 import { expect, test } from 'vitest';
 import { schemaOf } from '../../agent/cli/commands/schema.ts';
 import { checksPage, configurationPage } from './reference/configuration.ts';

@@ -1,4 +1,7 @@
-/** Each row of the table in the security reference ends with one or more comments `<!-- FILE: TITLE -->`, which name its tests. */
+/**
+ * Each row of the table in the security reference ends with one or more comments `<!-- FILE: TITLE -->`,
+ * which name its tests.
+ */
 import { expect, test } from 'vitest';
 import { read, sectionOf } from './documents.ts';
 

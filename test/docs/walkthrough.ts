@@ -1,4 +1,7 @@
-/** Follows a document in a temporary folder: saves its files and runs its commands. The conventions are in CONTRIBUTING.md. */
+/**
+ * Follows a document in a temporary folder: saves its files and runs its commands. The conventions are in
+ * CONTRIBUTING.md.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -11,7 +14,10 @@ import { blocksOf, read, sectionOf } from './documents.ts';
 const patience = { timeout: 90_000, interval: 1_000 };
 
 export class Walkthrough {
-  /** Blocks with these commands are not run, because they change the machine. `npm run test:hosts` runs those with sudo. */
+  /**
+   * Blocks with these commands are not run, because they change the machine. `npm run test:hosts` runs those
+   * with sudo.
+   */
   protected readonly notRun: RegExp = /\b(sudo|npm|docker) /;
   readonly #folder: string;
   readonly #ports: Ports;
@@ -20,7 +26,9 @@ export class Walkthrough {
   readonly #groups: number[] = [];
   #runs = 0;
 
-  /** Commands connect to the agent at `ports`. `replacements` are for other ports and URLs in the document. */
+  /**
+   * Commands connect to the agent at `ports`. `replacements` are for other ports and URLs in the document.
+   */
   constructor(folder: string, ports: Ports, replacements: Readonly<Record<string, string | number>> = {}) {
     this.#folder = folder;
     this.#ports = ports;
@@ -69,7 +77,10 @@ export class Walkthrough {
     else expect(this.#runs, `commands in ${document}`).toBeGreaterThan(runsBefore);
   }
 
-  /** Runs commands that prepare for a document, and fails if they do. Paths and ports are replaced as in a document. */
+  /**
+   * Runs commands that prepare for a document, and fails if they do. Paths and ports are replaced as in a
+   * document.
+   */
   run(script: string): Promise<void> {
     return this.#run(this.localized(script), null);
   }

@@ -167,7 +167,10 @@ export async function freePorts(): Promise<Ports> {
   return { http: await freePort(), serf: await freePort(), server: await freePort(), dns: await freePort() };
 }
 
-/** Repeats the question until its result is neither `undefined` nor `false`, and returns that. `''` and `null` end the wait too. */
+/**
+ * Repeats the question until its result is neither `undefined` nor `false`, and returns that. `''` and `null`
+ * end the wait too.
+ */
 export async function until<T>(
   what: string,
   question: () => Promise<T | undefined | false> | T | undefined | false,

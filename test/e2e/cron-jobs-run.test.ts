@@ -10,7 +10,10 @@ import { program } from './agents.ts';
 
 const secret = '5ec2e712-7a42-4c1b-9e55-0b6f3a2d7c10';
 
-/** Starts a bash script in a process group of its own. In the script, `$run` is the command up to the job's name. */
+/**
+ * Starts a bash script in a process group of its own. In the script, `$run` is the command up to the job's
+ * name.
+ */
 async function start(script: string, answer: (request: Request) => Reply = () => ({ body: 'OK' })) {
   const { address, requests } = await fakeAgent(answer);
   const cwd = mkdtempSync(join(tmpdir(), 'rollcall-job-'));

@@ -1,4 +1,7 @@
-/** Hosts that are set up with `rollcall init` and `rollcall enroll`: real processes, each with its own directories and ports. */
+/**
+ * Hosts that are set up with `rollcall init` and `rollcall enroll`: real processes, each with its own
+ * directories and ports.
+ */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -33,15 +36,18 @@ export class EnrolledHost {
 
   readonly read = (path: string): string => readFileSync(join(this.home, path), 'utf8').trim();
 
-  /** Runs a command on this host. Returns the exit code and the output, such as `0 Reloaded without changes.` */
+  /**
+   * Runs a command on this host. Returns the exit code and the output, such as `0 Reloaded without changes.`
+   */
   async run(...args: string[]): Promise<string> {
     const command = new ManagedProcess(this.name, [program, ...args], this.#commandEnv);
     return `${await command.ended} ${command.lines.join('\n')}`;
   }
 
   /**
-   * Like `run`, but inside the process of the test. Use it to set up a cluster, and to read or wait for its state: each new process
-   * takes up to a second of CPU time away from the agents. Use `run` for the commands that a test is about.
+   * Like `run`, but inside the process of the test. Use it to set up a cluster, and to read or wait for its
+   * state: each new process takes up to a second of CPU time away from the agents. Use `run` for the commands
+   * that a test is about.
    */
   async runInProcess(...args: string[]): Promise<string> {
     const { code, out, error } = await rollcall(args, this.#commandEnv);
@@ -57,7 +63,10 @@ export class EnrolledHost {
     return this.agent;
   }
 
-  /** Gives a stopped host other ports for gossip and RPC. For the other hosts, that is the same as a new IP address. */
+  /**
+   * Gives a stopped host other ports for gossip and RPC. For the other hosts, that is the same as a new IP
+   * address.
+   */
   async changePorts(): Promise<void> {
     const { serf, server } = await freePorts();
     const config = this.read('etc/enrollment.yaml')

@@ -1,4 +1,7 @@
-/** A server and a client agent that are set up with `rollcall init` and `rollcall enroll`. The tests build on each other. */
+/**
+ * A server and a client agent that are set up with `rollcall init` and `rollcall enroll`. The tests build on
+ * each other.
+ */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { Resolver } from 'node:dns/promises';
 import { readdirSync, writeFileSync } from 'node:fs';

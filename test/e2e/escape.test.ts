@@ -1,4 +1,7 @@
-/** A script whose child process has a new session, another parent and no environment is still killed, on hosts with cgroups. */
+/**
+ * A script whose child process has a new session, another parent and no environment is still killed, on hosts
+ * with cgroups.
+ */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';

@@ -10,8 +10,9 @@ interface Row {
 }
 
 /**
- * Whether the process is gone, or the kernel is ending it (`PF_EXITING` in the flags of proc_pid_stat(5)). If bindfs was stopped in the
- * middle of a request, the kernel keeps the waiting thread even after SIGKILL, and the parent is not told of the end.
+ * Whether the process is gone, or the kernel is ending it (`PF_EXITING` in the flags of proc_pid_stat(5)). If
+ * bindfs was stopped in the middle of a request, the kernel keeps the waiting thread even after SIGKILL, and
+ * the parent is not told of the end.
  */
 async function hasEnded(pid: number): Promise<boolean> {
   const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => null);
@@ -74,7 +75,8 @@ describeWithFuse('an agent with file systems that hang', () => {
         timeout: '1s',
       })),
     );
-    // These wait for longer than the test runs, and are more than the checks of their kind that may run at a time.
+    // These wait for longer than the test runs, and are more than the checks of their kind that may run at a
+    // time.
     const patient = Array.from({ length: 20 }, (_, at) => ({
       id: `patient-${at}`,
       disk: `${fleet.folder}/a/${at}`,

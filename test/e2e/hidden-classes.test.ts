@@ -1,4 +1,7 @@
-/** This file looks into V8, where earlier tests would leave traces. It is in this folder because each file here gets its own process. */
+/**
+ * This file looks into V8, where earlier tests would leave traces. It is in this folder because each file
+ * here gets its own process.
+ */
 import { setFlagsFromString } from 'node:v8';
 import { expect, test } from 'vitest';
 import { shapeInstance } from '../../proto/schema/consul-shapes.ts';

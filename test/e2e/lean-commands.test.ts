@@ -9,7 +9,10 @@ import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-/** Records the scripts that the process has loaded, and the tag that V8 compares before it accepts compiled code. */
+/**
+ * Records the scripts that the process has loaded, and the tag that V8 compares before it accepts compiled
+ * code.
+ */
 const recorder = `
   process.once('exit', () => {
     const modules = [...process.moduleLoadList];

@@ -48,13 +48,16 @@ test('a command that ignores SIGTERM is killed when its lock is lost', async () 
   expect(holder.lines).toEqual(['started', 'rollcall: b/.lock: stopping the command: the lock was lost']);
 });
 
-test.each(['env', 'setsid'])('a command under %s gets SIGTERM and SIGKILL when rollcall lock is killed', async (starter) => {
-  const script = 'trap "echo stopping" TERM; (trap "" TERM; echo started; exec sleep 600) & wait; wait';
-  const holder = lock(`c-${starter}`, `exec ${starter} sh -c '${script}'`, '--stop-timeout', '1s');
-  await output(holder);
-  await holder.kill();
-  expect(holder.lines).toEqual(['started', 'stopping']);
-});
+test.each(['env', 'setsid'])(
+  'a command under %s gets SIGTERM and SIGKILL when rollcall lock is killed',
+  async (starter) => {
+    const script = 'trap "echo stopping" TERM; (trap "" TERM; echo started; exec sleep 600) & wait; wait';
+    const holder = lock(`c-${starter}`, `exec ${starter} sh -c '${script}'`, '--stop-timeout', '1s');
+    await output(holder);
+    await holder.kill();
+    expect(holder.lines).toEqual(['started', 'stopping']);
+  },
+);
 
 test('the command is stopped if rollcall lock is killed before its watchdog knows the command', async () => {
   // The preloaded module kills rollcall lock at the moment when it has started the command.
@@ -73,7 +76,8 @@ test('the command is stopped if rollcall lock is killed before its watchdog know
 });
 
 /**
- * Runs a bash script in an empty folder and without a terminal. In the script, `$LOCK` starts `rollcall lock`.
+ * Runs a bash script in an empty folder and without a terminal. In the script, `$LOCK` starts
+ * `rollcall lock`.
  */
 function caller(script: string, LOCK = `${program} lock --http-addr ${agent.url} d --`) {
   const child = spawn('bash', ['--norc', '-c', script], {

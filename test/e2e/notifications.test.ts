@@ -1,4 +1,6 @@
-/** Three real servers notify a webhook while they are killed. `ROLLCALL_NOTIFY_ROUNDS` is the number of kills. */
+/**
+ * Three real servers notify a webhook while they are killed. `ROLLCALL_NOTIFY_ROUNDS` is the number of kills.
+ */
 import { randomInt } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

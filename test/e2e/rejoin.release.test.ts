@@ -11,7 +11,8 @@ test('a server that missed a rotation restores the quorum, and its old key does 
   await rotate(s2);
   const rotated = keysOf(s2);
   await Promise.all([s2.agent!.kill(), s3.agent!.kill()]);
-  // The first server has no `retry_join`, neither of the two has a leader, and the one with the new key has new addresses.
+  // The first server has no `retry_join`, neither of the two has a leader, and the one with the new key has
+  // new addresses.
   await s2.changePorts();
   s1.start();
   await expect.poll(s1.log).toMatch(/No other server answers.*retry_join/);

@@ -1,4 +1,7 @@
-/** Runs this version with the files that each release has written (`npm run fixtures`), and checks that nothing is lost. */
+/**
+ * Runs this version with the files that each release has written (`npm run fixtures`), and checks that
+ * nothing is lost.
+ */
 import { execFileSync } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -106,7 +109,10 @@ describe.each(releases)('the files of release %s', (release) => {
   });
 });
 
-/** The certificate in a fixture expires after 90 days. A server signs a new one for itself, but a client agent cannot. */
+/**
+ * The certificate in a fixture expires after 90 days. A server signs a new one for itself, but a client agent
+ * cannot.
+ */
 async function renewCertificate(client: EnrolledHost, server: EnrolledHost): Promise<void> {
   const ca = {
     cert: new X509Certificate(server.read('data/enrollment/ca.pem')),

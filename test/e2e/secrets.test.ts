@@ -1,4 +1,7 @@
-/** Secrets on an enrolled server and client agent, whose data directories existed before and whose umask allows everything. */
+/**
+ * Secrets on an enrolled server and client agent, whose data directories existed before and whose umask
+ * allows everything.
+ */
 import { chmodSync, lstatSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

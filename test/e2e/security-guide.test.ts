@@ -1,4 +1,7 @@
-/** Follows the steps of docs/how-to/set-up-a-cluster-by-hand.md#use-your-own-certificates-and-tokens on a server and a client agent, each with only its own files, and then uses that cluster. */
+/**
+ * Follows the steps of docs/how-to/set-up-a-cluster-by-hand.md#use-your-own-certificates-and-tokens on a
+ * server and a client agent, each with only its own files, and then uses that cluster.
+ */
 import { randomUUID } from 'node:crypto';
 import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -4,7 +4,10 @@ import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts, program } from './agents.ts';
 
-/** A module that makes the agent send a signal to itself when it opens its HTTP port. A signal from the test could come too late. */
+/**
+ * A module that makes the agent send a signal to itself when it opens its HTTP port. A signal from the test
+ * could come too late.
+ */
 const signalAtListen = (signal: string, port: number) => `
   const { prototype } = require('node:net').Server;
   const { listen } = prototype;

@@ -428,7 +428,8 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await page.getByRole('button', { name: 'Log out' }).click();
     await waitForHeading('An access token is needed');
 
-    // A token that may only look gets no actions. A second tab needs no login, and its logout applies to both tabs.
+    // A token that may only look gets no actions. A second tab needs no login, and its logout applies to both
+    // tabs.
     const acl = (...words: string[]) =>
       rollcall(['acl', 'token', ...words, '--http-addr', locked.url, '--token', secret, '--format', 'json']);
     const viewer = JSON.parse((await acl('create', '--viewer')).out);

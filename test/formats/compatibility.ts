@@ -1,4 +1,6 @@
-/** Finds the changes of formats that would break an upgrade from the previous release, or going back to it. */
+/**
+ * Finds the changes of formats that would break an upgrade from the previous release, or going back to it.
+ */
 import type { Description } from './describe.ts';
 
 export interface Difference {
@@ -21,7 +23,10 @@ export function formatDifference({ format, line, isAdded }: Difference): string 
   return `${format}: ${isAdded ? '+' : '-'} ${line}`;
 }
 
-/** Returns each incompatible difference, followed by advice in parentheses. `keyLevels` are those of the newer release. */
+/**
+ * Returns each incompatible difference, followed by advice in parentheses. `keyLevels` are those of the newer
+ * release.
+ */
 export function incompatibilities(
   before: Description,
   after: Description,
@@ -70,7 +75,10 @@ function isNewRequiredKey(line: string, oldLines: readonly string[]): boolean {
   return !oldLines.some((old) => old.startsWith(`${parent}.${key}: `));
 }
 
-/** The entries of `keyLevels` that would cover a line: `.a?.b[]: "x"` of `check` gives `check.a`, `check.a.b` and `check.a.b=x`. */
+/**
+ * The entries of `keyLevels` that would cover a line: `.a?.b[]: "x"` of `check` gives `check.a`, `check.a.b`
+ * and `check.a.b=x`.
+ */
 function namesInKeyLevels(subject: string, line: string): string[] {
   const [, path = '', value = ''] = /^(\S*): "?(.*?)"?$/.exec(line) ?? [];
   const keys = [subject, ...(path.match(/(?<=\.)\w+/g) ?? [])];

@@ -1,9 +1,15 @@
-/** What the writer of the fixtures and their test share: how they talk to a host, and which content they compare. */
+/**
+ * What the writer of the fixtures and their test share: how they talk to a host, and which content they
+ * compare.
+ */
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { Ports } from '../e2e/agents.ts';
 import type { EnrolledHost } from '../e2e/enrolled-hosts.ts';
 
-/** The file `expected.json` of a release. Later releases may add keys to it, but must be able to read the older files. */
+/**
+ * The file `expected.json` of a release. Later releases may add keys to it, but must be able to read the
+ * older files.
+ */
 export interface Expected {
   /** The folder and the ports that each host had, which its files name. */
   readonly hosts: Readonly<Record<'server' | 'client', { readonly home: string; readonly ports: Ports }>>;
@@ -12,7 +18,10 @@ export interface Expected {
   readonly events: readonly HealthEvent[];
 }
 
-/** Sends a request with the token of the host's administrator, and resolves with the JSON of the response. Rejects if it fails. */
+/**
+ * Sends a request with the token of the host's administrator, and resolves with the JSON of the response.
+ * Rejects if it fails.
+ */
 export async function request<Body>(
   host: EnrolledHost,
   method: string,
@@ -34,7 +43,9 @@ export function eventsOf(server: EnrolledHost): Promise<HealthEvent[]> {
   return request(server, 'GET', 'events?after=0&limit=1000');
 }
 
-/** Reads what operators have stored in the cluster. It leaves out indexes and times, which a restore changes. */
+/**
+ * Reads what operators have stored in the cluster. It leaves out indexes and times, which a restore changes.
+ */
 export async function contentOf(server: EnrolledHost) {
   const rows = async (path: string, ...keys: string[]) => {
     const found = await request<Array<Record<string, unknown>>>(server, 'GET', path);

@@ -1,6 +1,6 @@
 /**
- * `npm run fixtures`: runs a cluster of one server and one client agent, and keeps its files for all later releases.
- * `test/e2e/release-fixtures.test.ts` loads them. Their keys and tokens belong to no real cluster.
+ * `npm run fixtures`: runs a cluster of one server and one client agent, and keeps its files for all later
+ * releases. `test/e2e/release-fixtures.test.ts` loads them. Their keys and tokens belong to no real cluster.
  */
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -52,7 +52,8 @@ test('write the data directories, a snapshot and a backup of this release', asyn
   await run(server, 'backup', backupFile!);
   const events = await eventsOf(server);
   await server.agent!.stop();
-  // No server gets this failure, so it is only in the journal of the client agent. The later result replaces it in the saved state.
+  // No server gets this failure, so it is only in the journal of the client agent. The later result replaces
+  // it in the saved state.
   await request(client, 'PUT', 'agent/check/fail/orders?note=only-in-the-journal');
   await request(client, 'PUT', 'agent/check/pass/orders');
   await client.agent!.stop();
@@ -106,7 +107,10 @@ async function fill(server: EnrolledHost, number: number): Promise<void> {
   await run(server, 'apply', `${server.home}/fleet.json`);
 }
 
-/** Runs Raft on the data directory of a stopped server until it has taken a snapshot. An agent would wait for 16,384 entries. */
+/**
+ * Runs Raft on the data directory of a stopped server until it has taken a snapshot. An agent would wait for
+ * 16,384 entries.
+ */
 async function takeRaftSnapshot({ home }: EnrolledHost): Promise<void> {
   const host = { disk: new RealDisk(), clock: hostClock(), random: hostRandom() };
   const folder = await DataFolder.open(`${home}/data`, host);

@@ -1,4 +1,7 @@
-/** Fails when a format changes without a new version, or in a way that breaks an upgrade. See docs/internals/formats.md. */
+/**
+ * Fails when a format changes without a new version, or in a way that breaks an upgrade. See
+ * docs/internals/formats.md.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { keyLevels } from '../../proto/schema/definitions/key-levels.ts';
@@ -8,8 +11,8 @@ import { type Description, describeFormats, parseDescription } from './describe.
 import { ownRelease, pathIn, releasesWith } from './releases.ts';
 
 /**
- * Changes since the previous release that break a rule and are still safe, each as the failing test prints it, without the
- * advice in parentheses. Give the reason in a comment. Empty this list after a release.
+ * Changes since the previous release that break a rule and are still safe, each as the failing test prints
+ * it, without the advice in parentheses. Give the reason in a comment. Empty this list after a release.
  */
 const acceptedChanges: readonly string[] = [];
 
@@ -46,7 +49,10 @@ test('each value that an agent keeps in the folder local/ is described', () => {
 });
 
 describe('the rules', () => {
-  /** Judges a release that differs from this one in these lines. `isRaised`: it has the next command level, `NEXT`. */
+  /**
+   * Judges a release that differs from this one in these lines. `isRaised`: it has the next command level,
+   * `NEXT`.
+   */
   function judge(format: string, changes: string[], isRaised: boolean, keys: string[] = []): string {
     const level = Number(current.get('command level')![0]);
     const lines = new Set(current.get(format));

@@ -1,4 +1,7 @@
-/** The folder `test/fixtures/releases/`, which has the description of the formats and the data of each release. */
+/**
+ * The folder `test/fixtures/releases/`, which has the description of the formats and the data of each
+ * release.
+ */
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { programVersion } from '../../proto/version.ts';
 import { root } from '../docs/documents.ts';
@@ -19,7 +22,10 @@ export function releasesWith(file: string): string[] {
     .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
 }
 
-/** Returns the path at which to write a file of this release. Throws if the file exists and the version is a released one. */
+/**
+ * Returns the path at which to write a file of this release. Throws if the file exists and the version is a
+ * released one.
+ */
 export function pathToWrite(file: string): string {
   const path = pathIn(ownRelease, file);
   if (existsSync(path) && ownRelease === programVersion && !process.env.ROLLCALL_OVERWRITE_RELEASE) {

@@ -1,4 +1,6 @@
-/** Examples of the formats that code writes byte by byte, so that neither a schema nor a type describes them. */
+/**
+ * Examples of the formats that code writes byte by byte, so that neither a schema nor a type describes them.
+ */
 
 import { generateKeyPairSync } from 'node:crypto';
 import { Readable } from 'node:stream';

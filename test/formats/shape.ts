@@ -1,5 +1,6 @@
 /**
- * Lists the structure of a value as lines such as `.servers[].port?: number`, from a JSON Schema or a TypeScript type.
+ * Lists the structure of a value as lines such as `.servers[].port?: number`, from a JSON Schema or a
+ * TypeScript type.
  *
  *     .key     a key of an object; `.key?` may be missing
  *     .*       any key of a map

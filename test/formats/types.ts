@@ -1,6 +1,6 @@
 /**
- * The formats that are defined by a TypeScript type. `describe.ts` asks the compiler for the structure of each property of
- * `Formats`, so renaming a type or moving it changes nothing.
+ * The formats that are defined by a TypeScript type. `describe.ts` asks the compiler for the structure of
+ * each property of `Formats`, so renaming a type or moving it changes nothing.
  */
 
 import type { SavedToken } from '../../agent/api/acl/saved-rights.ts';

@@ -1,4 +1,7 @@
-/** For `npm run formats` and `npm run fixtures`. They run in Vitest, because Node.js 20 cannot run TypeScript itself. */
+/**
+ * For `npm run formats` and `npm run fixtures`. They run in Vitest, because Node.js 20 cannot run TypeScript
+ * itself.
+ */
 import { defineConfig } from 'vitest/config';
 
 export default defineConfig({

@@ -1,4 +1,7 @@
-/** Serves https://blog.example.com/, the target in the README's fleet.yaml, because the hosts cannot reach the internet. */
+/**
+ * Serves https://blog.example.com/, the target in the README's fleet.yaml, because the hosts cannot reach the
+ * internet.
+ */
 import { appendFile } from 'node:fs/promises';
 import { createServer } from 'node:https';
 import { run } from './commands.ts';

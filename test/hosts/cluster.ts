@@ -13,7 +13,10 @@ export interface JoinTokens {
   readonly client: string;
 }
 
-/** Runs the command of the README's "Set up a secure cluster" that matches the pattern, and resolves with its output. */
+/**
+ * Runs the command of the README's "Set up a secure cluster" that matches the pattern, and resolves with its
+ * output.
+ */
 export function runFromReadme(host: Host, pattern: RegExp, token = ''): Promise<string> {
   const command = documentedCommand('README.md', 'Set up a secure cluster', pattern);
   return host.run(command.replace('TOKEN', token), { user: 'admin' });
@@ -40,19 +43,28 @@ export async function start(host: Host): Promise<void> {
   await runFromReadme(host, /^sudo systemctl enable/);
 }
 
-/** Resolves with the JSON of a path such as `/v1/agent/members`. It uses the token that `init` or `enroll` has stored, if there is one. */
+/**
+ * Resolves with the JSON of a path such as `/v1/agent/members`. It uses the token that `init` or `enroll` has
+ * stored, if there is one.
+ */
 export async function get<Body>(host: Host, path: string): Promise<Body> {
   return JSON.parse(await host.run(`${curl} 'http://127.0.0.1:8500${path}'`));
 }
 
-/** Sends a PUT request with the same token as `get`. The exit code is 0 if it has succeeded, and the output is the response. */
+/**
+ * Sends a PUT request with the same token as `get`. The exit code is 0 if it has succeeded, and the output is
+ * the response.
+ */
 export function put(host: Host, path: string, body: object = {}): Promise<Outcome> {
   return host.attempt(
     `${curl} --request PUT --data '${JSON.stringify(body)}' 'http://127.0.0.1:8500${path}'`,
   );
 }
 
-/** Resolves with the address of each member that is alive in the gossip of this host, by the name of the member. */
+/**
+ * Resolves with the address of each member that is alive in the gossip of this host, by the name of the
+ * member.
+ */
 export async function aliveMembers(host: Host): Promise<Record<string, string>> {
   const members = await get<Array<{ Name: string; Addr: string; Status: number }>>(host, '/v1/agent/members');
   return Object.fromEntries(
@@ -78,7 +90,10 @@ export async function eventLog(server: Host, mode?: 'stale'): Promise<HealthEven
   }
 }
 
-/** Returns a line such as `check.changed web-1 service:shop critical` for each event that says that something is wrong. */
+/**
+ * Returns a line such as `check.changed web-1 service:shop critical` for each event that says that something
+ * is wrong.
+ */
 export function failuresIn(events: readonly HealthEvent[]): string[] {
   const badKinds = /^(node\.missing|server\.warning|journal\.lost|outage\.started|security\..*)$/;
   return events
@@ -87,7 +102,10 @@ export function failuresIn(events: readonly HealthEvent[]): string[] {
     .map(({ Kind, Node, Check, To }) => [Kind, Node, Check, To].filter(Boolean).join(' '));
 }
 
-/** Waits until all servers vote, each host sees exactly these hosts alive, and the catalog has them with only passing checks. */
+/**
+ * Waits until all servers vote, each host sees exactly these hosts alive, and the catalog has them with only
+ * passing checks.
+ */
 export async function waitUntilHealthy(servers: readonly Host[], clients: readonly Host[]): Promise<void> {
   const hosts = [...servers, ...clients];
   const namesOf = (some: readonly Host[]) => some.map(({ name }) => name).sort();

@@ -9,7 +9,10 @@ export function documentedBlock(document: string, heading: string, language: str
   return block.text;
 }
 
-/** Returns the command under a heading that matches the pattern: a line of a block, or code in a sentence. Throws if there is none. */
+/**
+ * Returns the command under a heading that matches the pattern: a line of a block, or code in a sentence.
+ * Throws if there is none.
+ */
 export function documentedCommand(document: string, heading: string, pattern: RegExp): string {
   const pieces = sectionOf(read(document), heading).split(/[`\n]/);
   const command = pieces.find((piece) => pattern.test(piece));
@@ -18,8 +21,9 @@ export function documentedCommand(document: string, heading: string, pattern: Re
 }
 
 /**
- * Follows the section under a heading as the user `admin`: runs its `sh` blocks, and saves each block whose first line is a comment
- * with an absolute path. Rejects if a command fails, or if the section has nothing to follow.
+ * Follows the section under a heading as the user `admin`: runs its `sh` blocks, and saves each block whose
+ * first line is a comment with an absolute path. Rejects if a command fails, or if the section has nothing to
+ * follow.
  */
 export async function follow(host: Host, document: string, heading: string): Promise<void> {
   let hasFollowed = false;

@@ -1,4 +1,7 @@
-/** Settings and an image for Docker and Podman on a test host, which has no registry and may lack cgroup controllers. */
+/**
+ * Settings and an image for Docker and Podman on a test host, which has no registry and may lack cgroup
+ * controllers.
+ */
 
 /** The files that a host with `hasEngines` has before its first boot, by their paths. */
 export const engineFiles = {
@@ -14,14 +17,20 @@ export const engineFiles = {
     '[containers]\nnetns = "host"\npids_limit = 0\ndefault_sysctls = []\ndefault_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]\n[engine]\nruntime = "runc"\n',
 };
 
-/** Debian enables these units. They cost CPU time at each boot, and the timer would fire if a test ran at midnight. */
+/**
+ * Debian enables these units. They cost CPU time at each boot, and the timer would fire if a test ran at
+ * midnight.
+ */
 export const disabledEngineUnits = [
   'podman.service',
   'podman-auto-update.service',
   'podman-auto-update.timer',
 ];
 
-/** Creates the image `box` in both engines. Its command `serve` runs until SIGTERM and exits with 0, or with 3 after SIGUSR1. */
+/**
+ * Creates the image `box` in both engines. Its command `serve` runs until SIGTERM and exits with 0, or with 3
+ * after SIGUSR1.
+ */
 export const importImage = `
 mkdir -p image/bin
 cp /bin/busybox image/bin
@@ -31,8 +40,9 @@ tar -C image -cf image.tar .
 for engine in docker podman; do $engine import --change 'ENV PATH=/bin' image.tar box; done`;
 
 /**
- * Defines the Bash function `enable_memory_limits`. If the machine has its memory controller in control groups v1, the host's
- * systemd cannot offer that controller. The function then replaces Docker's service with a process that sees only v1.
+ * Defines the Bash function `enable_memory_limits`. If the machine has its memory controller in control
+ * groups v1, the host's systemd cannot offer that controller. The function then replaces Docker's service
+ * with a process that sees only v1.
  */
 export const memoryLimitsFunction = `
 enable_memory_limits() {

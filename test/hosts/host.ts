@@ -1,4 +1,7 @@
-/** A test host: Debian with its own systemd in a container of systemd-nspawn, with its own disk and network interfaces. */
+/**
+ * A test host: Debian with its own systemd in a container of systemd-nspawn, with its own disk and network
+ * interfaces.
+ */
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -76,7 +79,10 @@ export class Host {
     return `sudo nsenter --all --target "$(head -n 1 ${processes})" su --login`;
   }
 
-  /** Turns the host on, and resolves when systemd has started all enabled services. The disk is as the last boot has left it. */
+  /**
+   * Turns the host on, and resolves when systemd has started all enabled services. The disk is as the last
+   * boot has left it.
+   */
   async boot(): Promise<void> {
     if (this.#container !== null) throw new Error(`${this.name} is already running`);
     if (!this.#hasDisk) await this.#createDisk();
@@ -101,8 +107,8 @@ export class Host {
   }
 
   /**
-   * Cuts the power: all processes end at once, and other hosts get no further packet. Does nothing if the host is off.
-   * Unlike after a real loss of power, the disk keeps writes that were not flushed.
+   * Cuts the power: all processes end at once, and other hosts get no further packet. Does nothing if the
+   * host is off. Unlike after a real loss of power, the disk keeps writes that were not flushed.
    */
   async powerOff(): Promise<void> {
     if (this.#container === null) return;
@@ -113,8 +119,8 @@ export class Host {
   }
 
   /**
-   * Runs a Bash script in the home folder of the user, and resolves with its standard output, without the final line break.
-   * Rejects with all output as soon as one of its commands fails.
+   * Runs a Bash script in the home folder of the user, and resolves with its standard output, without the
+   * final line break. Rejects with all output as soon as one of its commands fails.
    */
   async run(script: string, options: RunOptions = {}): Promise<string> {
     return stdoutOf(await this.attempt(script, options), `${this.name}: ${script}`);
@@ -136,13 +142,19 @@ export class Host {
     await this.run(`cat | install -D --mode=${mode} /dev/stdin '${path}'`, { input: content });
   }
 
-  /** Resolves with the journal of all boots, also while the host is off. `options` are those of journalctl, such as `--unit=rollcall`. */
+  /**
+   * Resolves with the journal of all boots, also while the host is off. `options` are those of journalctl,
+   * such as `--unit=rollcall`.
+   */
   async journal(...options: string[]): Promise<string> {
     const directory = `--directory=${this.disk}/var/log/journal`;
     return run(['journalctl', directory, '--no-pager', '--all', '--output=short-precise', ...options]);
   }
 
-  /** Adds a bridge with one running container, as installing Docker or libvirt does. It is there again after each boot. */
+  /**
+   * Adds a bridge with one running container, as installing Docker or libvirt does. It is there again after
+   * each boot.
+   */
   async addBridge(name: string, addressWithPrefix: string): Promise<void> {
     this.#bridges[name] = addressWithPrefix;
     const suffix = randomBytes(3).toString('hex');
@@ -159,7 +171,10 @@ export class Host {
     this.#interfaces = interfaces;
   }
 
-  /** The disk is in memory and has a fixed size, so that checks of the disk do not depend on how full this machine is. */
+  /**
+   * The disk is in memory and has a fixed size, so that checks of the disk do not depend on how full this
+   * machine is.
+   */
   async #createDisk(): Promise<void> {
     const folder = `/run/hosts/${this.#id}`;
     await mkdir(folder, { recursive: true });
@@ -220,7 +235,8 @@ export class Host {
     const findSystemd = async () => {
       if (child.exitCode !== null) return null;
       const processes = await readFile(`${group}/payload/init.scope/cgroup.procs`, 'utf8');
-      // Children of systemd are briefly in its group too. The last number of NSpid is the pid inside the container.
+      // Children of systemd are briefly in its group too. The last number of NSpid is the pid inside the
+      // container.
       for (const pid of processes.trim().split('\n'))
         if (/^NSpid:.*\t1$/m.test(await readFile(`/proc/${pid}/status`, 'utf8'))) return Number(pid);
       throw new Error(`the systemd of ${this.name} has not started`);

@@ -12,7 +12,10 @@ export class Load {
   #isStopped = false;
   readonly #running: Promise<void>;
 
-  /** Registers about three services a second at these hosts in turn. Every tenth goes through the journal of the agent. */
+  /**
+   * Registers about three services a second at these hosts in turn. Every tenth goes through the journal of
+   * the agent.
+   */
   constructor(hosts: readonly Host[]) {
     this.#running = this.#run(hosts);
   }
@@ -23,8 +26,8 @@ export class Load {
   }
 
   /**
-   * Stops, and resolves with the event log. Rejects unless each confirmed registration is in the log exactly once, and all servers and
-   * the subscriber have the same events.
+   * Stops, and resolves with the event log. Rejects unless each confirmed registration is in the log exactly
+   * once, and all servers and the subscriber have the same events.
    */
   async stopAndVerify(servers: readonly Host[], subscriber: Subscriber): Promise<HealthEvent[]> {
     await this.stop();
@@ -67,7 +70,10 @@ export class Load {
   }
 }
 
-/** Returns the events that repeat the previous event of their service. A service is registered again after its agent has left. */
+/**
+ * Returns the events that repeat the previous event of their service. A service is registered again after its
+ * agent has left.
+ */
 function doubledIn(events: readonly HealthEvent[]): HealthEvent[] {
   const lastKinds = new Map<string, string>();
   return events.filter(({ Service, Kind }) => {

@@ -1,4 +1,7 @@
-/** The packages that `npm run package` has built, and their installation as docs/how-to/install.md describes it. */
+/**
+ * The packages that `npm run package` has built, and their installation as docs/how-to/install.md describes
+ * it.
+ */
 import { readFileSync } from 'node:fs';
 import { copyFile } from 'node:fs/promises';
 import { basename } from 'node:path';
@@ -7,7 +10,8 @@ import { root } from '../docs/documents.ts';
 import { documentedBlock } from './documents.ts';
 import type { Host } from './host.ts';
 
-// `npm run test:chaos` builds into a folder of its own, so that it can run at the same time as `npm run test:hosts`.
+// `npm run test:chaos` builds into a folder of its own, so that it can run at the same time as
+// `npm run test:hosts`.
 export const packageFolder = process.env.ROLLCALL_HOSTS_PACKAGES ?? `${root}dist/package`;
 
 const isArm = process.arch === 'arm64';
@@ -19,7 +23,10 @@ const formats = {
 
 export type Format = keyof typeof formats;
 
-/** Returns a version as dpkg and rpm write it: `1.0.0~rc.2` for `1.0.0-rc.2`, which they then order before `1.0.0`. */
+/**
+ * Returns a version as dpkg and rpm write it: `1.0.0~rc.2` for `1.0.0-rc.2`, which they then order before
+ * `1.0.0`.
+ */
 export function packageVersion(version: string): string {
   return version.replaceAll('-', '~');
 }

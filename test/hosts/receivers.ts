@@ -1,4 +1,6 @@
-/** The two ways in which people and programs hear of failures: a webhook, and a subscriber of the event log. */
+/**
+ * The two ways in which people and programs hear of failures: a webhook, and a subscriber of the event log.
+ */
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
 import type { HealthEvent } from '../../proto/schema/event.ts';
@@ -15,12 +17,18 @@ interface Notification {
 
 /** Listens at http://hooks.example.com/, outside of all hosts. */
 export class Webhook {
-  /** A line such as `firing web-1 service:shop` or `resolved web-1` for each request, also for one that is a repetition. */
+  /**
+   * A line such as `firing web-1 service:shop` or `resolved web-1` for each request, also for one that is a
+   * repetition.
+   */
   readonly heard: string[] = [];
   /** The text of each request, in the same order. */
   readonly texts: string[] = [];
 
-  /** Starts to listen, and writes the receiver into the configuration of the servers. Call it before their agents start. */
+  /**
+   * Starts to listen, and writes the receiver into the configuration of the servers. Call it before their
+   * agents start.
+   */
   async start(router: Router, servers: readonly Host[]): Promise<void> {
     const server = createServer(async (request, response) => {
       const { Kind, Title, Text, Alerts } = (await json(request)) as Notification;
@@ -36,7 +44,10 @@ export class Webhook {
   }
 }
 
-/** `rollcall events --follow --cursor pager` as a service on a host, with the rights that docs/reference/event-log.md gives to a subscriber. */
+/**
+ * `rollcall events --follow --cursor pager` as a service on a host, with the rights that
+ * docs/reference/event-log.md gives to a subscriber.
+ */
 export class Subscriber {
   readonly #host: Host;
 

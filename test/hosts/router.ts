@@ -1,4 +1,7 @@
-/** The router of a scenario: a network namespace that connects the hosts with each other, and with nothing else. */
+/**
+ * The router of a scenario: a network namespace that connects the hosts with each other, and with nothing
+ * else.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Server } from 'node:net';
@@ -10,19 +13,29 @@ const networks = {
   lan: { prefix: '10.20.0', mtu: 1500 },
   /** Rented hosts, which have only a public address. */
   public: { prefix: '203.0.113', mtu: 1500 },
-  /** A tunnel such as WireGuard. Like a badly configured one, it silently drops larger packets, and all fragments. */
+  /**
+   * A tunnel such as WireGuard. Like a badly configured one, it silently drops larger packets, and all
+   * fragments.
+   */
   vpn: { prefix: '100.64.0', mtu: 1280 },
-  /** A branch office. Its hosts reach `internetAddress`, but no packet passes between it and the other networks, except after `forwardPort`. */
+  /**
+   * A branch office. Its hosts reach `internetAddress`, but no packet passes between it and the other
+   * networks, except after `forwardPort`.
+   */
   office: { prefix: '192.168.1', mtu: 1500 },
 } as const;
 
 /** The address of services that are not on a host, such as the webhook. Every host reaches it. */
 export const internetAddress = '198.51.100.10';
 
-/** The IPv4 address of each interface of a host, as in `{ eth0: '10.20.0.11' }`. The address selects the network. */
+/**
+ * The IPv4 address of each interface of a host, as in `{ eth0: '10.20.0.11' }`. The address selects the
+ * network.
+ */
 export type Interfaces = Readonly<Record<string, string>>;
 
-// TCP is left alone: it agrees on a segment size that fits, and the kernel shows several segments to these rules as one packet.
+// TCP is left alone: it agrees on a segment size that fits, and the kernel shows several segments to these
+// rules as one packet.
 const firewall = `
   table ip router {
     counter dropped {}
@@ -70,12 +83,18 @@ export class Router {
     await run(this.inside(['nft', '--file', '-']), { input: firewall });
   }
 
-  /** Returns a command that runs `command` on this machine, but in the network of the router, from where it reaches all hosts. */
+  /**
+   * Returns a command that runs `command` on this machine, but in the network of the router, from where it
+   * reaches all hosts.
+   */
   inside(command: readonly string[]): string[] {
     return ['nsenter', `--net=/run/netns/${this.#namespace}`, ...command];
   }
 
-  /** Creates the interfaces in the namespace of a host. The first one gets the default route, and a tunnel the routes to other hosts. */
+  /**
+   * Creates the interfaces in the namespace of a host. The first one gets the default route, and a tunnel the
+   * routes to other hosts.
+   */
   async connect(namespace: string, interfaces: Interfaces): Promise<void> {
     const ports: string[] = [];
     this.#ports.set(namespace, ports);
@@ -107,7 +126,10 @@ export class Router {
     );
   }
 
-  /** Silently drops all packets between these addresses and the other hosts of their network, until `endSplit`. All still reach `internetAddress`. */
+  /**
+   * Silently drops all packets between these addresses and the other hosts of their network, until
+   * `endSplit`. All still reach `internetAddress`.
+   */
   async split(addresses: readonly string[]): Promise<void> {
     const side = `{ ${addresses.join(', ')} }`;
     const rules = `
@@ -126,8 +148,9 @@ export class Router {
   }
 
   /**
-   * Forwards a TCP port of `internetAddress` to the same port of a host, with NAT in both directions: that host sees only the router's
-   * address, and still cannot connect to the office. A later call replaces the earlier one.
+   * Forwards a TCP port of `internetAddress` to the same port of a host, with NAT in both directions: that
+   * host sees only the router's address, and still cannot connect to the office. A later call replaces the
+   * earlier one.
    *
    * With NAT, the kernel reassembles fragments, so `tunnelPackets` no longer counts them as dropped.
    */
@@ -149,7 +172,10 @@ export class Router {
     await run(this.inside(['nft', '--file', '-']), { input: rules });
   }
 
-  /** Counts the packets that the tunnel has dropped, and the UDP packets of more than 1,000 bytes that it has carried. */
+  /**
+   * Counts the packets that the tunnel has dropped, and the UDP packets of more than 1,000 bytes that it has
+   * carried.
+   */
   async tunnelPackets(): Promise<{ dropped: number; large: number }> {
     const count = async (name: string) => {
       const text = await run(this.inside(['nft', 'list', 'counter', 'ip', 'router', name]));
@@ -160,7 +186,8 @@ export class Router {
 
   /** Makes a server of this process listen on a port of `internetAddress`. */
   async listen(server: Server, port: number): Promise<void> {
-    // Node.js cannot open a socket in another namespace, but it can use one that a child process has opened there.
+    // Node.js cannot open a socket in another namespace, but it can use one that a child process has opened
+    // there.
     const script = `const server = net.createServer().listen(${port}, '${internetAddress}', () =>
       process.send('', server, () => process.exit()))`;
     const [program, ...args] = this.inside([process.execPath, '--eval', script]);
@@ -181,7 +208,10 @@ function networkOf(address: string) {
   return found;
 }
 
-/** A host keeps its MAC address across boots, or its neighbors would not reach it until their ARP entries expire. */
+/**
+ * A host keeps its MAC address across boots, or its neighbors would not reach it until their ARP entries
+ * expire.
+ */
 function macAddressOf(address: string): string {
   const bytes = address.split('.').map((part) => Number(part).toString(16).padStart(2, '0'));
   return ['02', '01', ...bytes].join(':');

@@ -15,9 +15,13 @@ export class Scenario {
   readonly #hosts: Host[] = [];
   #hasFailed = false;
 
-  /** Call it once, at the top of a file. `name` is that of the file, such as `readme`. All hosts boot before the first step. */
+  /**
+   * Call it once, at the top of a file. `name` is that of the file, such as `readme`. All hosts boot before
+   * the first step.
+   */
   constructor(name: string) {
-    // The scenarios mount file systems and change networks, which must not happen in the namespaces of the machine.
+    // The scenarios mount file systems and change networks, which must not happen in the namespaces of the
+    // machine.
     if (process.env.ROLLCALL_HOSTS_SYSTEM === undefined)
       throw new Error('Run the scenarios with `sudo npm run test:hosts`.');
     this.#name = name;
@@ -42,7 +46,9 @@ export class Scenario {
     return host;
   }
 
-  /** Declares the next step, which is a test of Vitest. After a step has failed, the later ones are skipped. */
+  /**
+   * Declares the next step, which is a test of Vitest. After a step has failed, the later ones are skipped.
+   */
   readonly step = (title: string, body: () => Promise<void>): void => {
     test(title, async ({ skip, onTestFailed }) => {
       skip(this.#hasFailed, 'an earlier step has failed');

@@ -8,7 +8,8 @@ export default defineConfig({
     include: ['test/hosts/scenarios/*.hosts.ts'],
     // A scenario spends about half of its time waiting, so three of them share even a small machine well.
     maxWorkers: 3,
-    // These limits only end what hangs. They are far above the usual times, so that a busy machine does not fail a step.
+    // These limits only end what hangs. They are far above the usual times, so that a busy machine does not
+    // fail a step.
     testTimeout: 600_000,
     hookTimeout: 300_000,
     expect: { poll: { timeout: 120_000, interval: 500 } },

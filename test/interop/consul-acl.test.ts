@@ -1,4 +1,7 @@
-/** Sends the same requests to an agent and to a real Consul, both with access control, and compares statuses and shapes. */
+/**
+ * Sends the same requests to an agent and to a real Consul, both with access control, and compares statuses
+ * and shapes.
+ */
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { anonymousId } from '../../proto/acl/access.ts';

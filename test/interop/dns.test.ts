@@ -116,7 +116,10 @@ describeWithPeers('HAProxy', ['haproxy'], () => {
     return backend;
   }
 
-  /** Returns its port. The `resolvers` section is the one of docs/how-to/use-dns-and-locks.md#find-services-with-dns. */
+  /**
+   * Returns its port. The `resolvers` section is the one of
+   * docs/how-to/use-dns-and-locks.md#find-services-with-dns.
+   */
   async function startHaproxy(dnsPort: number): Promise<number> {
     const port = await freePort();
     const config = join(folder, 'haproxy.cfg');

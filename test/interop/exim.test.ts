@@ -1,4 +1,7 @@
-/** The mail receiver against Exim (4.96 in Debian 12). It listens on loopback, and its only transport writes to a temporary folder. */
+/**
+ * The mail receiver against Exim (4.96 in Debian 12). It listens on loopback, and its only transport writes
+ * to a temporary folder.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chown, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';

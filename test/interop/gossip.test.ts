@@ -110,7 +110,8 @@ describeWithPeers('in one cluster with stock Serf', ['serf'], () => {
       encryptKey: keys[0],
       eventHandlers: ['user:large=wc -c > size.txt'],
     });
-    // Without push/pull from this side. That of Serf comes after up to 30 s, and is why the counter is checked too.
+    // Without push/pull from this side. That of Serf comes after up to 30 s, and is why the counter is
+    // checked too.
     const agent = await ours('agent', {
       keys: [keys[0]],
       config: { userEventBytesMax: 1_400, pushPullIntervalMs: 0 },

@@ -1,4 +1,7 @@
-/** Vault, OpenTofu, Traefik and Consul's command line use keys and sessions. Failures of hosts and servers are in `failover/`. */
+/**
+ * Vault, OpenTofu, Traefik and Consul's command line use keys and sessions. Failures of hosts and servers are
+ * in `failover/`.
+ */
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { until } from '../e2e/agents.ts';

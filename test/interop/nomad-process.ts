@@ -32,7 +32,8 @@ export class NomadProcess {
       consul: { address: `127.0.0.1:${consulPort}`, ...consul },
       client: {
         cpu_total_compute: 4_000,
-        // Nomad gives a task a port without checking that it is free, and its default range is that of `freePort`.
+        // Nomad gives a task a port without checking that it is free, and its default range is that of
+        // `freePort`.
         min_dynamic_port: 32_000,
         max_dynamic_port: 32_767,
         options: {

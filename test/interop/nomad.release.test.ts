@@ -63,8 +63,9 @@ function jobOf(name: string, count: number, script: string, checks: readonly str
 }
 
 /**
- * Two instances that need three seconds to listen, and that exit only after their deregistration. Nomad signals and deregisters an
- * instance concurrently. On a busy machine, an instance that exits at once can stay registered for more than 3 s, which rollcall notifies.
+ * Two instances that need three seconds to listen, and that exit only after their deregistration. Nomad
+ * signals and deregisters an instance concurrently. On a busy machine, an instance that exits at once can
+ * stay registered for more than 3 s, which rollcall notifies.
  */
 function shopJob(version: number, agentUrl: string): string {
   const server = `http.createServer((_, response) => response.end('${version}'))`;
@@ -114,7 +115,10 @@ describeWithPeers('Nomad', ['nomad'], () => {
       agent.get<HealthEvent[]>(`/v1/events?${query}&limit=1000&wait=0s`),
     );
   const lastOffset = async () => (await events('after=0')).at(-1)!.Offset;
-  /** Waits for `count` events after an offset, and returns the offset of the last. Polling the catalog could miss a short state. */
+  /**
+   * Waits for `count` events after an offset, and returns the offset of the last. Polling the catalog could
+   * miss a short state.
+   */
   const logged = (service: string, kind: string, after: number, count = 1) =>
     fleet.until(`${count} events ${kind} of ${service}`, async () => {
       const found = await events(`after=${after}&kind=${kind}`);
@@ -125,7 +129,8 @@ describeWithPeers('Nomad', ['nomad'], () => {
     await nomad.run(shopJob(0, agent.url));
     await deployment(0, ({ Status }) => Status === 'successful');
     await instances('shop?passing', 2);
-    // rollcall waits 3 s for the checks of instances with this key, because they may fail while Nomad stops them.
+    // rollcall waits 3 s for the checks of instances with this key, because they may fail while Nomad stops
+    // them.
     const [instance] = (await agent.get<object[]>('/v1/catalog/service/shop'))!;
     expect(instance).toMatchObject({ ServiceMeta: { 'external-source': 'nomad' } });
 
@@ -154,7 +159,8 @@ describeWithPeers('Nomad', ['nomad'], () => {
     });
   });
 
-  // Both jobs run at the same time, because the crash loop is notified only after the start period of one minute.
+  // Both jobs run at the same time, because the crash loop is notified only after the start period of one
+  // minute.
   test('a crash loop is one notification, and a deployment, a canary, a restart and a stop are none', async () => {
     await nomad.run(jobOf('broken', 1, 'setTimeout(() => process.exit(1), 15000)', [httpCheck]));
     await deployRestartAndStop();

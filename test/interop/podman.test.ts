@@ -1,4 +1,7 @@
-/** The `container` check against a real Podman, through its Docker socket. The image is only BusyBox, so no registry is needed. */
+/**
+ * The `container` check against a real Podman, through its Docker socket. The image is only BusyBox, so no
+ * registry is needed.
+ */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';

@@ -1,4 +1,7 @@
-/** The `snmp` check against Net-SNMP's snmpd (5.9.3 in Debian 12), which listens on loopback and keeps its state in a temporary folder. */
+/**
+ * The `snmp` check against Net-SNMP's snmpd (5.9.3 in Debian 12), which listens on loopback and keeps its
+ * state in a temporary folder.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import dgram from 'node:dgram';
 import { once } from 'node:events';

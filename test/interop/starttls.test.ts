@@ -1,4 +1,7 @@
-/** Certificate checks with STARTTLS against real servers. Each listens on loopback, with its files in a temporary folder. */
+/**
+ * Certificate checks with STARTTLS against real servers. Each listens on loopback, with its files in a
+ * temporary folder.
+ */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, chownSync, copyFileSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,5 +1,6 @@
 /**
- * A deliberate bug that the simulator or a test must find: replaces the text `from`, which must occur exactly once in the file, with `to`.
+ * A deliberate bug that the simulator or a test must find: replaces the text `from`, which must occur exactly
+ * once in the file, with `to`.
  */
 import type { SystemFaultKind } from '../sim/system/faults.ts';
 

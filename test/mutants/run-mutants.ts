@@ -1,4 +1,7 @@
-/** Runs in a process with a mutant: simulates seeds until a rule is violated, and prints the violation as JSON. */
+/**
+ * Runs in a process with a mutant: simulates seeds until a rule is violated, and prints the violation as
+ * JSON.
+ */
 import { randomHistory } from '../sim/histories/random-history.ts';
 import { runHistory } from '../sim/histories/run-history.ts';
 import { runLocksSeed } from '../sim/locks/run-locks.ts';

@@ -1,6 +1,7 @@
 /**
- * `npm run build && node dist/test/mutants/run.js [NAME …]`: simulates seeds with each mutant until a rule is violated, or runs its
- * test. Prints a line of the table in README.md for each mutant. Exits with 1 when one is not found.
+ * `npm run build && node dist/test/mutants/run.js [NAME …]`: simulates seeds with each mutant until a rule is
+ * violated, or runs its test. Prints a line of the table in README.md for each mutant. Exits with 1 when one
+ * is not found.
  */
 import { failedTest } from './failed-test.ts';
 import type { Mutant } from './mutant.ts';

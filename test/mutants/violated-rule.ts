@@ -12,7 +12,10 @@ export interface Detection {
 /** A mutant with an endless loop is detected by this timeout. */
 const timeoutMs = 600_000;
 
-/** Simulates up to `count` seeds with the mutant. Null: no rule was violated. Throws when the mutant does not match its file. */
+/**
+ * Simulates up to `count` seeds with the mutant. Null: no rule was violated. Throws when the mutant does not
+ * match its file.
+ */
 export async function violatedRule(
   root: string,
   mutant: Mutant,

@@ -1,4 +1,7 @@
-/** Runs tests with the mutant that `failed-test.ts` passes. Processes that a test starts from `dist` do not have it. */
+/**
+ * Runs tests with the mutant that `failed-test.ts` passes. Processes that a test starts from `dist` do not
+ * have it.
+ */
 import { defineConfig } from 'vitest/config';
 
 export default defineConfig({

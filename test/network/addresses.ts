@@ -1,5 +1,6 @@
 /**
- * Tests the choice of the advertised address with the interfaces and routes of the kernel, and with real agents:
+ * Tests the choice of the advertised address with the interfaces and routes of the kernel, and with real
+ * agents:
  *
  *     sudo npm run test:network -- addresses
  *

@@ -1,6 +1,6 @@
 /**
- * Three servers and six client agents of rollcall or Consul with default timing. Each has a network namespace and a tmpfs as its disk.
- * `ROLLCALL` is the path of the `main.js` of another build, `CONSUL` that of Consul.
+ * Three servers and six client agents of rollcall or Consul with default timing. Each has a network namespace
+ * and a tmpfs as its disk. `ROLLCALL` is the path of the `main.js` of another build, `CONSUL` that of Consul.
  */
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
 import { Resolver } from 'node:dns/promises';
@@ -75,8 +75,9 @@ export class Cluster {
   }
 
   async startAll(): Promise<void> {
-    // The agents of a scenario share one session's CPU time (see `spawnInNamespaces`). If all nine started at once on a busy machine,
-    // a server could get so little of that time that it rightly reports itself as stalled.
+    // The agents of a scenario share one session's CPU time (see `spawnInNamespaces`). If all nine started at
+    // once on a busy machine, a server could get so little of that time that it rightly reports itself as
+    // stalled.
     for (const host of hosts) {
       this.start(host);
       await until(`${host} answers`, () => this.get(host, '/v1/agent/members'), 180_000);

@@ -1,6 +1,6 @@
 /**
- * Waits for what a person must be told, and prints how long it took. Everything is due two minutes after the last fault, as in
- * docs/reference/failure-modes.md. With Consul, only the catalog and DNS are observed.
+ * Waits for what a person must be told, and prints how long it took. Everything is due two minutes after the
+ * last fault, as in docs/reference/failure-modes.md. With Consul, only the catalog and DNS are observed.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Cluster, clients, hosts, servers } from './cluster.ts';

@@ -97,7 +97,8 @@ export class Faults {
       method: 'PUT',
       body,
     });
-    // The response may wait for a server, which must not delay the scenario. A lost update shows in the event log.
+    // The response may wait for a server, which must not delay the scenario. A lost update shows in the event
+    // log.
     request.catch((error) => this.#report.log(`no response to the update: ${error}`));
   }
 
@@ -120,7 +121,10 @@ export class Faults {
     ]);
   }
 
-  /** Writes to the catalog until that fails, at most 4 MiB, to use up the space that the files of the servers already have. */
+  /**
+   * Writes to the catalog until that fails, at most 4 MiB, to use up the space that the files of the servers
+   * already have.
+   */
   async writeToCatalog(server: string): Promise<void> {
     for (let count = 0; count < 128; count++) {
       const meta = Array.from({ length: 64 }, (_, at) => [`key${at}`, `${count}`.padEnd(500, 'x')]);

@@ -1,6 +1,7 @@
 /**
- * Runs a program in new network, mount and PID namespaces. They have no names on the host, so the kernel removes them, with all
- * processes, devices and mounts, when the program or its parent ends, also after SIGKILL.
+ * Runs a program in new network, mount and PID namespaces. They have no names on the host, so the kernel
+ * removes them, with all processes, devices and mounts, when the program or its parent ends, also after
+ * SIGKILL.
  */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -44,7 +45,10 @@ export function isInNewNamespaces(): boolean {
   return process.pid === 1 && Object.keys(networkInterfaces()).length === 0;
 }
 
-/** Mounts a private `/run`, for the names of `ip netns` and the data of the agents, and raises the priority of the test. */
+/**
+ * Mounts a private `/run`, for the names of `ip netns` and the data of the agents, and raises the priority of
+ * the test.
+ */
 export function prepareNamespaces(): void {
   if (!isInNewNamespaces()) throw new Error('refusing to change the network of the host');
   execFileSync('mount', ['-n', '-t', 'tmpfs', 'tmpfs', '/run']);
@@ -53,11 +57,12 @@ export function prepareNamespaces(): void {
 }
 
 /**
- * Lets this process and its children run before the other programs of a busy machine. The tests check times, and an agent that waits
- * 5 s for the CPU rightly reports itself as stalled.
+ * Lets this process and its children run before the other programs of a busy machine. The tests check times,
+ * and an agent that waits 5 s for the CPU rightly reports itself as stalled.
  *
- * With autogrouping (see sched(7)), a whole session counts as much as one thread of a program that belongs to no group, such as a
- * build in CI. The session's own nice value corrects that. Without autogrouping, the nice value of each process counts.
+ * With autogrouping (see sched(7)), a whole session counts as much as one thread of a program that belongs to
+ * no group, such as a build in CI. The session's own nice value corrects that. Without autogrouping, the nice
+ * value of each process counts.
  */
 function raisePriority(): void {
   const nice = -15;

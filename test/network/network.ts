@@ -54,7 +54,10 @@ export class Network {
     return this.#hosts.find((host) => this.address(host) === address) ?? address;
   }
 
-  /** Filters at the destination: with a rule at the source, `send` would fail, which it does not on a broken network. */
+  /**
+   * Filters at the destination: with a rule at the source, `send` would fail, which it does not on a broken
+   * network.
+   */
   block(from: readonly string[], to: readonly string[], { match = '', reject = false }: Filter = {}): void {
     const actions = reject
       ? ['tcp flags & rst == 0 reject with tcp reset', 'meta l4proto udp reject']

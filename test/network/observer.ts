@@ -1,4 +1,7 @@
-/** Polls the catalog and DNS each second, prints the changes, and compares them with the truth. The same for both products. */
+/**
+ * Polls the catalog and DNS each second, prints the changes, and compares them with the truth. The same for
+ * both products.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Cluster, clients, except, type HealthCheck, servers } from './cluster.ts';
 import type { Report } from './report.ts';

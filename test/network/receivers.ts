@@ -1,4 +1,6 @@
-/** Two webhooks and the heartbeat service. Each has its own port, so that a firewall can block one of them. */
+/**
+ * Two webhooks and the heartbeat service. Each has its own port, so that a firewall can block one of them.
+ */
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
 import type { Network } from './network.ts';

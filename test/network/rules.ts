@@ -1,4 +1,7 @@
-/** Compares the event log and the notifications with the truth at the end of a scenario. Each function returns the problems. */
+/**
+ * Compares the event log and the notifications with the truth at the end of a scenario. Each function returns
+ * the problems.
+ */
 import { clients } from './cluster.ts';
 import type { Notification } from './receivers.ts';
 import type { Truth } from './truth.ts';
@@ -19,7 +22,10 @@ export interface LoggedEvent {
 
 export const webCheck = 'service:web';
 const observedWithinMs = 2_000;
-/** An agent dates its own crash by its last complete save. It saves every 5 s, and the crash can interrupt a save. */
+/**
+ * An agent dates its own crash by its last complete save. It saves every 5 s, and the crash can interrupt a
+ * save.
+ */
 const saveIntervalMs = 6_000;
 
 function observedMs(event: LoggedEvent): number {
@@ -68,7 +74,10 @@ export function checkNotifications(notifications: readonly Notification[], truth
     .map(({ Node }) => `the healthy host ${Node} was notified as failed`);
 }
 
-/** A subscriber to `problem.*` hears of no failure of a healthy host, and after the recovery every problem has exactly one end. */
+/**
+ * A subscriber to `problem.*` hears of no failure of a healthy host, and after the recovery every problem has
+ * exactly one end.
+ */
 export function checkProblemEvents(events: readonly LoggedEvent[], truth: Truth): string[] {
   return events
     .filter(({ Kind }) => Kind === 'problem.opened')
@@ -92,7 +101,10 @@ export function isNodeAlert({ Node, Check }: { readonly Node: string; readonly C
   return Node !== '' && (Check === '' || Check === 'serfHealth');
 }
 
-/** The last notification of each incident whose end is due. Flapping ends after 20 minutes, and `_agent_data` after an hour. */
+/**
+ * The last notification of each incident whose end is due. Flapping ends after 20 minutes, and `_agent_data`
+ * after an hour.
+ */
 export function openIncidents(notifications: readonly Notification[]): Notification[] {
   const last = new Map(notifications.map((it) => [`${it.Receiver} ${it.Incident}`, it]));
   return [...last.values()]

@@ -186,7 +186,10 @@ export class TestServer {
     await starting;
   }
 
-  /** Runs a command on the data directory of this stopped server. The disk needs a process, to which it reports completed writes. */
+  /**
+   * Runs a command on the data directory of this stopped server. The disk needs a process, to which it
+   * reports completed writes.
+   */
   async withFolder<T>(command: (folder: DataFolder) => Promise<T>): Promise<T> {
     const { clock, random } = this.#cluster;
     this.#process = new VirtualProcess(this.#clock);

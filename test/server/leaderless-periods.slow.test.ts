@@ -1,4 +1,7 @@
-/** The periods without a leader, which the uptime history and the late reports of agents depend on, match the true outages. */
+/**
+ * The periods without a leader, which the uptime history and the late reports of agents depend on, match the
+ * true outages.
+ */
 import { describe, expect, test } from 'vitest';
 import { TestCluster, type TestServer, until } from './cluster.ts';
 
@@ -10,7 +13,10 @@ async function settleUntil(cluster: TestCluster, isDone: () => boolean): Promise
   }
 }
 
-/** Starts the servers, and returns their leader in the moment of its election, before it has replicated anything. */
+/**
+ * Starts the servers, and returns their leader in the moment of its election, before it has replicated
+ * anything.
+ */
 async function startUntilElected(cluster: TestCluster, servers: readonly TestServer[]): Promise<TestServer> {
   for (const server of servers) await server.start();
   cluster.updateGossip();
@@ -27,7 +33,10 @@ async function areLeaderless(cluster: TestCluster, ...wallTimesMs: number[]): Pr
   return wallTimesMs.map((wallMs) => leaderless.some(([from, to]) => from <= wallMs && wallMs <= to));
 }
 
-/** Returns a cluster whose three servers have been down for 10 minutes, and two times near the ends of that outage. */
+/**
+ * Returns a cluster whose three servers have been down for 10 minutes, and two times near the ends of that
+ * outage.
+ */
 async function afterOutage(seed: number) {
   const cluster = new TestCluster(`k${seed}`);
   await cluster.grow(3);

@@ -1,6 +1,6 @@
 /**
- * Runs the checks of an agent for hours of virtual time, with the real scheduling, journal and files. Memory, files and timers must
- * not grow after the first hour.
+ * Runs the checks of an agent for hours of virtual time, with the real scheduling, journal and files. Memory,
+ * files and timers must not grow after the first hour.
  */
 
 import { setFlagsFromString } from 'node:v8';

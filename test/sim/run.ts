@@ -1,4 +1,7 @@
-/** `npm run sim`: simulates one or many seeds; see `usage`. Many seeds run in parallel, and those that failed are listed at the end. */
+/**
+ * `npm run sim`: simulates one or many seeds; see `usage`. Many seeds run in parallel, and those that failed
+ * are listed at the end.
+ */
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';

@@ -1,4 +1,7 @@
-/** The simulations whose seeds the tests run. `npm test` runs seed 1 of some, and CI the following seeds of all. */
+/**
+ * The simulations whose seeds the tests run. `npm test` runs seed 1 of some, and CI the following seeds of
+ * all.
+ */
 import { expect } from 'vitest';
 import { repeatCommand, runGossipSeed } from './gossip/run-gossip.ts';
 import { randomHistory } from './histories/random-history.ts';
@@ -18,7 +21,10 @@ export interface Simulation {
   readonly isQuick?: true;
   /** CI runs the seeds up to this one, and further seeds until all `cases` have occurred. */
   readonly lastSeed: number;
-  /** What must happen in at least one seed. A simulation in which nothing happens would violate no rule either. */
+  /**
+   * What must happen in at least one seed. A simulation in which nothing happens would violate no rule
+   * either.
+   */
   readonly cases?: readonly string[];
   /** Rejects if the seed violates a rule. Resolves with the cases that have occurred. */
   run(seed: number): Promise<readonly string[]>;
@@ -29,7 +35,8 @@ export const simulations: readonly Simulation[] = [
   { name: 'servers with a minute of faults', lastSeed: 2, run: servers({ minutes: 1 }) },
   { name: 'servers with many small appends', lastSeed: 2, run: servers({ minutes: 0.2, earlyBatch: 1 }) },
   {
-    // Each change in the journal of an agent must be in the event log once and in order, and every subscriber must receive it.
+    // Each change in the journal of an agent must be in the event log once and in order, and every subscriber
+    // must receive it.
     name: 'servers with ten subscribers',
     lastSeed: 2,
     async run(seed) {

@@ -1,4 +1,6 @@
-/** Scripts that misbehave in different ways. `sleep` is a unique duration, by which their processes are found. */
+/**
+ * Scripts that misbehave in different ways. `sleep` is a unique duration, by which their processes are found.
+ */
 import type { ResultStatus } from '../../checks/status-machine.ts';
 import { inOwnSession } from '../checks/real-host.ts';
 

@@ -1,7 +1,7 @@
 /**
- * Runs checks of misbehaving scripts and servers, with real processes and sockets. After each, there must be no processes or file
- * descriptors left, and other checks must run on time. With `ROLLCALL_TORTURE_MINUTES=10` it repeats this for ten minutes and also
- * checks the memory.
+ * Runs checks of misbehaving scripts and servers, with real processes and sockets. After each, there must be
+ * no processes or file descriptors left, and other checks must run on time. With
+ * `ROLLCALL_TORTURE_MINUTES=10` it repeats this for ten minutes and also checks the memory.
  */
 import { chmodSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import os from 'node:os';

@@ -1,6 +1,7 @@
 /**
- * Resolves ACL tokens to their permissions by asking the servers. An answer is cached for `acl.token_ttl`. While no
- * server can be reached, it is used for longer if `acl.down_policy` allows that, and `SavedRights` keeps it across a restart.
+ * Resolves ACL tokens to their permissions by asking the servers. An answer is cached for `acl.token_ttl`.
+ * While no server can be reached, it is used for longer if `acl.down_policy` allows that, and `SavedRights`
+ * keeps it across a restart.
  */
 
 import { LRUCache } from 'lru-cache';
@@ -31,8 +32,8 @@ export interface AccessControlPorts {
   /** Name of this node, for the recovery token. */
   readonly node: string;
   /**
-   * Whether this agent is a server. A server resolves each token from its own state every time, so that a deleted token
-   * stops working at once.
+   * Whether this agent is a server. A server resolves each token from its own state every time, so that a
+   * deleted token stops working at once.
    */
   readonly isServer: boolean;
   /** Returns the agent's own tokens, which a reload may change. */
@@ -44,8 +45,8 @@ export interface AccessControlPorts {
 export class AccessControl {
   readonly #ports: AccessControlPorts;
   /**
-   * Cached permissions, keyed by the hash of the token's secret. It uses `maxSize` because `max` would allocate memory
-   * for all entries up front.
+   * Cached permissions, keyed by the hash of the token's secret. It uses `maxSize` because `max` would
+   * allocate memory for all entries up front.
    */
   readonly #known = new LRUCache<string, Known>({ maxSize: knownMax, sizeCalculation: () => 1 });
   readonly #asked = new Map<string, Promise<Access>>();
@@ -55,8 +56,8 @@ export class AccessControl {
   }
 
   /**
-   * Returns the permissions of a token, where '' stands for a request without a token. Rejects with TOKEN_UNKNOWN, or
-   * with the servers' error if they cannot answer and no cached answer may be used.
+   * Returns the permissions of a token, where '' stands for a request without a token. Rejects with
+   * TOKEN_UNKNOWN, or with the servers' error if they cannot answer and no cached answer may be used.
    */
   accessOf(given: string): Promise<Access> | Access {
     const { clock, tokens, isServer } = this.#ports;
@@ -76,7 +77,9 @@ export class AccessControl {
     return asked;
   }
 
-  /** Returns the secret to use for a request: the request's own token, or the default token if it has none. */
+  /**
+   * Returns the secret to use for a request: the request's own token, or the default token if it has none.
+   */
   secretFor(given: string): string {
     return given === '' ? this.#ports.tokens().default : given;
   }
@@ -103,8 +106,8 @@ export class AccessControl {
       return access;
     } catch (error) {
       if (isExpected(error, 'TOKEN_UNKNOWN')) this.#drop(key);
-      // `acl.down_policy` only applies when the servers are unavailable, which shows as an error with status 500. Any
-      // other error means that the servers have answered.
+      // `acl.down_policy` only applies when the servers are unavailable, which shows as an error with
+      // status 500. Any other error means that the servers have answered.
       if (!isExpected(error) || error.status !== 500) throw error;
       if (config.downPolicy === 'allow') return fullAccess;
       if (config.downPolicy === 'deny') throw error;

@@ -1,6 +1,7 @@
 /**
- * The ACL tokens that the agent itself uses. They come from its configuration, or are set later through the HTTP API,
- * as `consul acl set-agent-token` does. Tokens from the API are saved on disk if `acl.enable_token_persistence` is set.
+ * The ACL tokens that the agent itself uses. They come from its configuration, or are set later through the
+ * HTTP API, as `consul acl set-agent-token` does. Tokens from the API are saved on disk if
+ * `acl.enable_token_persistence` is set.
  */
 
 import type { StoredValue } from '../../../proto/runtime/host.ts';
@@ -43,7 +44,10 @@ export class AgentTokens {
     return Object.values(this.#set);
   }
 
-  /** Sets the token with this API name, and resolves when it is saved. Resolves with false if the name is unknown. */
+  /**
+   * Sets the token with this API name, and resolves when it is saved. Resolves with false if the name is
+   * unknown.
+   */
   async set(name: string, secret: string): Promise<boolean> {
     const kind = kinds.get(name);
     if (kind === undefined) return false;

@@ -7,7 +7,10 @@ import { Problems } from '../../config/problems.ts';
 import { parseConfigText } from '../../config/sources/parse.ts';
 import { type Place, type SourceNode, type SourceObject, toPlain } from '../../config/sources/source-tree.ts';
 
-/** Resources that later versions of Consul have but rollcall does not. Rules for them are accepted and ignored. */
+/**
+ * Resources that later versions of Consul have but rollcall does not. Rules for them are accepted and
+ * ignored.
+ */
 const ignored = new Set(['identity', 'identity_prefix', 'mesh', 'peering']);
 const keys = resources.flatMap((resource) =>
   unnamedResources.has(resource) ? [resource] : [resource, `${resource}_prefix`],
@@ -22,8 +25,8 @@ const levels: ReadonlyMap<unknown, PolicyRule['access']> = new Map([
 ]);
 
 /**
- * Parses a policy's rules. Throws BAD_REQUEST with the line and column of an error. Unlike Consul, it also rejects an
- * unknown resource, because a rule with a misspelled resource would protect nothing.
+ * Parses a policy's rules. Throws BAD_REQUEST with the line and column of an error. Unlike Consul, it also
+ * rejects an unknown resource, because a rule with a misspelled resource would protect nothing.
  */
 export function parseRules(text: string): PolicyRule[] {
   const problems = new Problems();

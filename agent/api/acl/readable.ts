@@ -1,6 +1,6 @@
 /**
- * Restricts the catalog and the member list to what one token may read. DNS uses this, because its clients send no
- * token. The catalog is filtered by the servers, and the member list is filtered here.
+ * Restricts the catalog and the member list to what one token may read. DNS uses this, because its clients
+ * send no token. The catalog is filtered by the servers, and the member list is filtered here.
  */
 import { Access } from '../../../proto/acl/access.ts';
 import { Authorizer } from '../../../proto/acl/authorizer.ts';
@@ -22,8 +22,8 @@ export function readable(
   secret: () => string,
 ): Readable {
   /**
-   * The token's permissions as of the last RPC call. The member list is read synchronously, so it cannot wait for the
-   * token to be resolved.
+   * The token's permissions as of the last RPC call. The member list is read synchronously, so it cannot wait
+   * for the token to be resolved.
    */
   let access = noAccess;
   const isReadable = ({ name }: { readonly name: string }) => access.allows('node:read', name);

@@ -1,19 +1,26 @@
 /**
- * Keeps the rights of the tokens that may write to this agent on disk, so that `acl.down_policy: extend-cache` also holds
- * after a restart. Otherwise an agent that starts without a server would refuse the updates of a healthy TTL check.
- * Tokens are identified by the hash of their secret. The secrets themselves are never saved.
+ * Keeps the rights of the tokens that may write to this agent on disk, so that
+ * `acl.down_policy: extend-cache` also holds after a restart. Otherwise an agent that starts without a server
+ * would refuse the updates of a healthy TTL check. Tokens are identified by the hash of their secret. The
+ * secrets themselves are never saved.
  */
 
 import type { ResolvedToken } from '../../../proto/rpc/rpc.ts';
 import type { Clock, StoredValue } from '../../../proto/runtime/host.ts';
 import type { PolicyRule } from '../../../proto/schema/acl.ts';
 
-/** Maximum number of saved tokens, besides the host's own. The token that was saved longest ago is dropped first. */
+/**
+ * Maximum number of saved tokens, besides the host's own. The token that was saved longest ago is dropped
+ * first.
+ */
 const tokensMax = 64;
 /** Maximum length of the rights of one token as JSON. */
 const lengthMax = 16_384;
 const dayMs = 86_400_000;
-/** The agent learns that a token was deleted only when the token is used. So the rights of an unused token must end. */
+/**
+ * The agent learns that a token was deleted only when the token is used. So the rights of an unused token
+ * must end.
+ */
 const ageMsMax = 30 * dayMs;
 
 export interface SavedToken {
@@ -46,10 +53,14 @@ export class SavedRights {
     return isTooOld ? null : saved.rights;
   }
 
-  /** Saves the rights that the servers have returned for a token. Unchanged rights are written at most once a day. */
+  /**
+   * Saves the rights that the servers have returned for a token. Unchanged rights are written at most once a
+   * day.
+   */
   save(secretHash: string, rights: ResolvedToken): void {
     const text = JSON.stringify(rights);
-    // After a restart, only the host's clock could tell whether a token has expired, and that clock may be wrong.
+    // After a restart, only the host's clock could tell whether a token has expired, and that clock may be
+    // wrong.
     if (rights.expiresInMs !== null || text.length > lengthMax) {
       this.drop(secretHash);
       return;
@@ -84,7 +95,10 @@ export class SavedRights {
     return secretHash === enrolled?.admin || secretHash === enrolled?.agent;
   }
 
-  /** Returns the rights that enrollment gives every host for its own node. They apply until the servers have answered for the token. */
+  /**
+   * Returns the rights that enrollment gives every host for its own node. They apply until the servers have
+   * answered for the token.
+   */
   #enrolledRights(secretHash: string): ResolvedToken {
     const { node, enrolled } = this.#ports;
     const isAdmin = secretHash === enrolled?.admin;

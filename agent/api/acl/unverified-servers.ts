@@ -1,10 +1,13 @@
 /**
- * Warns when ACLs are enabled but server certificates are not verified. Servers need no token, so any member could then
- * pose as a server.
+ * Warns when ACLs are enabled but server certificates are not verified. Servers need no token, so any member
+ * could then pose as a server.
  */
 import type { AgentConfig } from '../../config/agent-config.ts';
 
-/** Returns the warning that is shown at startup and by `rollcall doctor`, or null if the configuration is safe. */
+/**
+ * Returns the warning that is shown at startup and by `rollcall doctor`, or null if the configuration is
+ * safe.
+ */
 export function unverifiedServers({
   acl,
   tls,

@@ -17,8 +17,8 @@ export interface ConnectOptions {
 }
 
 /**
- * Timeout of a write request. It is long because a server may hold a write for several seconds while there is no
- * leader.
+ * Timeout of a write request. It is long because a server may hold a write for several seconds while there is
+ * no leader.
  */
 const putTimeoutMs = 20_000;
 
@@ -49,8 +49,9 @@ export class AgentList {
   }
 
   /**
-   * Sends a request to the current agent, then to the others until one responds. Throws the last error if all fail,
-   * `RequestError` at once for an invalid request, and `LogChangedError` if no agent has the event log of `query`.
+   * Sends a request to the current agent, then to the others until one responds. Throws the last error if all
+   * fail, `RequestError` at once for an invalid request, and `LogChangedError` if no agent has the event log
+   * of `query`.
    */
   async open(path: string, query: Query, signal: AbortSignal | undefined): Promise<LineResponse> {
     let lastError: unknown;

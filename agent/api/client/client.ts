@@ -9,7 +9,9 @@ import { ReadPosition, type StartPosition } from './position.ts';
 import { type EventSelection, type Query, selectionQuery } from './query.ts';
 import { type GapRecord, isRewind, type LogRecord, parseRecord } from './records.ts';
 
-/** Options for following the event log. Without `after` and `cursor`, reading starts with the next new event. */
+/**
+ * Options for following the event log. Without `after` and `cursor`, reading starts with the next new event.
+ */
 export interface ListenOptions extends StartPosition {
   /** An AbortSignal that stops reading. The `for await` loop then ends without an error. */
   readonly signal?: AbortSignal;
@@ -22,7 +24,10 @@ export interface ReadOptions extends Omit<ListenOptions, 'cursor' | 'warnAfter'>
 
 /** The problems that are open at one offset of the event log. */
 export interface OpenProblems {
-  /** The `problem.opened` event of each problem, oldest first, with its current `To`, `Output` and `Suppressed`. */
+  /**
+   * The `problem.opened` event of each problem, oldest first, with its current `To`, `Output` and
+   * `Suppressed`.
+   */
   readonly events: readonly HealthEvent[];
   /** Pass `after` and `log` to `Client.events` to get every later change. */
   readonly after: number;
@@ -49,14 +54,17 @@ export class Client {
   }
 
   /**
-   * Yields events in order, and a `Gap` record where events are missing. Reconnects until the AbortSignal in the
-   * options aborts. Throws `RequestError` if the request is invalid.
+   * Yields events in order, and a `Gap` record where events are missing. Reconnects until the AbortSignal in
+   * the options aborts. Throws `RequestError` if the request is invalid.
    */
   async *events(options: ListenOptions = {}): AsyncGenerator<HealthEvent | GapRecord, void, undefined> {
     for await (const record of this.records(options)) if (!('Position' in record)) yield record;
   }
 
-  /** Yields the same as `events`, plus `Position` records, which say up to which offset a filtered stream has read. */
+  /**
+   * Yields the same as `events`, plus `Position` records, which say up to which offset a filtered stream has
+   * read.
+   */
   async *records(options: ListenOptions = {}): AsyncGenerator<LogRecord, void, undefined> {
     const { signal } = options;
     const position = new ReadPosition(options, this.#log);
@@ -90,9 +98,9 @@ export class Client {
   }
 
   /**
-   * Yields the events up to the current end of the log. Without `after` and `last`, it starts at the oldest event.
-   * Throws `RequestError` for an invalid request or if the agents reach no server, and `ConnectionError` if no agent
-   * responds.
+   * Yields the events up to the current end of the log. Without `after` and `last`, it starts at the oldest
+   * event. Throws `RequestError` for an invalid request or if the agents reach no server, and
+   * `ConnectionError` if no agent responds.
    */
   async *read(options: ReadOptions = {}): AsyncGenerator<HealthEvent | GapRecord, void, undefined> {
     const { last, signal } = options;
@@ -117,8 +125,9 @@ export class Client {
   }
 
   /**
-   * Returns the open problems that match the selection, and the position from which to follow them. Throws `RequestError` for an invalid
-   * request or if the servers have no leader, and `ConnectionError` if no agent responds.
+   * Returns the open problems that match the selection, and the position from which to follow them. Throws
+   * `RequestError` for an invalid request or if the servers have no leader, and `ConnectionError` if no agent
+   * responds.
    */
   async openProblems(
     options: EventSelection & { readonly signal?: AbortSignal } = {},
@@ -139,7 +148,10 @@ export class Client {
     };
   }
 
-  /** Yields new events that the agent receives by gossip; needs no servers. Yields a gap after a lost connection. */
+  /**
+   * Yields new events that the agent receives by gossip; needs no servers. Yields a gap after a lost
+   * connection.
+   */
   async *localEvents(
     options: EventSelection & { readonly signal?: AbortSignal } = {},
   ): AsyncGenerator<LocalRecord, void, undefined> {
@@ -175,8 +187,8 @@ export class Client {
   }
 
   /**
-   * Fetches one page of `/v1/events`. Its last record is a `Position` record with the offset to continue from. Tries
-   * the next agent if a response is incomplete.
+   * Fetches one page of `/v1/events`. Its last record is a `Position` record with the offset to continue
+   * from. Tries the next agent if a response is incomplete.
    */
   async #page(
     query: Query,
@@ -200,9 +212,9 @@ export class Client {
 }
 
 /**
- * Yields records to the consumer, and acknowledges each record when the consumer asks for the next. It ends early if
- * the process was paused so long that another subscriber may have taken over the cursor. The caller must then request
- * the remaining records again.
+ * Yields records to the consumer, and acknowledges each record when the consumer asks for the next. It ends
+ * early if the process was paused so long that another subscriber may have taken over the cursor. The caller
+ * must then request the remaining records again.
  */
 async function* deliver(
   records: AsyncIterable<LogRecord>,

@@ -1,17 +1,18 @@
 /**
- * Acknowledges events for a cursor, which is a subscriber's position in the event log that the servers store. The
- * servers hand the cursor to another subscriber after 10 s without a request, so this class keeps resending the last
- * offset while the consumer works on an event.
+ * Acknowledges events for a cursor, which is a subscriber's position in the event log that the servers store.
+ * The servers hand the cursor to another subscriber after 10 s without a request, so this class keeps
+ * resending the last offset while the consumer works on an event.
  */
 import { withTimeout } from './lines.ts';
 
 /**
- * Minimum time between two acknowledgements. A new request may start before the previous one is answered, because the
- * servers write offsets only once a second.
+ * Minimum time between two acknowledgements. A new request may start before the previous one is answered,
+ * because the servers write offsets only once a second.
  */
 const sendIntervalMs = 100;
 /**
- * Interval at which the last offset is sent again while the consumer is busy or the servers have not acknowledged it.
+ * Interval at which the last offset is sent again while the consumer is busy or the servers have not
+ * acknowledged it.
  */
 const repeatMs = 2_000;
 /** If this process was paused for this long, the servers may have handed its cursor to another subscriber. */
@@ -35,8 +36,8 @@ export class CursorCommits {
   #wasPaused = false;
   #failure = '';
   /**
-   * Counts how often the servers have replaced their event log with a new one, so that a late response about an earlier
-   * log is ignored.
+   * Counts how often the servers have replaced their event log with a new one, so that a late response about
+   * an earlier log is ignored.
    */
   #log = 0;
   #isNew = true;
@@ -48,8 +49,9 @@ export class CursorCommits {
   }
 
   /**
-   * Call this for each new connection. On the first connection, `offset` is where reading starts. If the consumer has chosen that offset
-   * (`isStored` is false), it is acknowledged, because the servers would otherwise warn that the skipped events still wait.
+   * Call this for each new connection. On the first connection, `offset` is where reading starts. If the
+   * consumer has chosen that offset (`isStored` is false), it is acknowledged, because the servers would
+   * otherwise warn that the skipped events still wait.
    */
   begin(offset: number, isStored = true): void {
     if (this.#isNew) {
@@ -70,17 +72,18 @@ export class CursorCommits {
   }
 
   /**
-   * Whether this process was paused so long that another subscriber may have taken over the cursor and received the
-   * same events.
+   * Whether this process was paused so long that another subscriber may have taken over the cursor and
+   * received the same events.
    */
   get wasPaused(): boolean {
     return this.#wasPaused || Date.now() - this.#repeatedAtMs > pausedMs;
   }
 
   /**
-   * Call this before passing a record to the consumer. While the consumer is busy, its last offset is resent to keep
-   * the cursor. Only a record with a new offset counts as work. A standby subscriber that waits for the cursor receives
-   * only its current position, and resending that offset would keep the cursor away from the active subscriber.
+   * Call this before passing a record to the consumer. While the consumer is busy, its last offset is resent
+   * to keep the cursor. Only a record with a new offset counts as work. A standby subscriber that waits for
+   * the cursor receives only its current position, and resending that offset would keep the cursor away from
+   * the active subscriber.
    */
   deliver(offset: number): void {
     this.#isBusy = offset > this.#handled;

@@ -20,7 +20,10 @@ export class ConnectionError extends Error {
   override readonly name = 'ConnectionError';
 }
 
-/** Returns an error's message, preferring that of its cause. The message of a `fetch` error is only "fetch failed". */
+/**
+ * Returns an error's message, preferring that of its cause. The message of a `fetch` error is only "fetch
+ * failed".
+ */
 export function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return error.cause instanceof Error && error.cause.message !== '' ? error.cause.message : error.message;

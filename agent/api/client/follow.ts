@@ -1,4 +1,6 @@
-/** Reads an endless stream of records and reconnects when it is lost, to the next agent if there are several. */
+/**
+ * Reads an endless stream of records and reconnects when it is lost, to the next agent if there are several.
+ */
 import { type AgentList, LogChangedError } from './agent-list.ts';
 import { RequestError } from './errors.ts';
 import type { Query } from './query.ts';
@@ -16,8 +18,9 @@ export interface FollowOptions {
 }
 
 /**
- * Yields the records of a stream, reconnecting until `signal` aborts. `query` is called for each connection attempt.
- * Throws `LogChangedError` if the event log was replaced, and `RequestError` if the request is invalid.
+ * Yields the records of a stream, reconnecting until `signal` aborts. `query` is called for each connection
+ * attempt. Throws `LogChangedError` if the event log was replaced, and `RequestError` if the request is
+ * invalid.
  */
 export async function* follow<Item extends object>(
   agents: AgentList,

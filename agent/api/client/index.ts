@@ -8,12 +8,13 @@
  *       else await page(record);
  *     }
  *
- * If an agent fails, the client resumes at the next one, after the last received record. Missing events, such as after a restored
- * snapshot, are one gap record; later events follow.
+ * If an agent fails, the client resumes at the next one, after the last received record. Missing events, such
+ * as after a restored snapshot, are one gap record; later events follow.
  *
- * With `cursor` the servers store the acknowledged offset. An event is acknowledged when the loop asks for the next record, so a
- * program that stops or throws gets the same event again: each event is handled **at least once**. If several programs use one
- * cursor, one of them gets the events. The next one takes over when the first has stopped or has not sent a request for 10 s.
+ * With `cursor` the servers store the acknowledged offset. An event is acknowledged when the loop asks for
+ * the next record, so a program that stops or throws gets the same event again: each event is handled **at
+ * least once**. If several programs use one cursor, one of them gets the events. The next one takes over when
+ * the first has stopped or has not sent a request for 10 s.
  */
 
 export type { EventCause, EventKind, HealthEvent, ProblemEvidence } from '../../../proto/schema/event.ts';
@@ -27,7 +28,10 @@ export type { Gap, GapRecord, PositionRecord } from './records.ts';
 import type { ConnectOptions } from './agent-list.ts';
 import { Client } from './client.ts';
 
-/** Creates a client for one or more agents, given as URLs or as `HOST:PORT`. It connects only when reading starts. */
+/**
+ * Creates a client for one or more agents, given as URLs or as `HOST:PORT`. It connects only when reading
+ * starts.
+ */
 export function connect(agents: string | readonly string[], options: ConnectOptions = {}): Client {
   return new Client([agents].flat(), options);
 }

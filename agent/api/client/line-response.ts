@@ -21,8 +21,8 @@ export interface LineResponse {
 }
 
 /**
- * Sends a GET request and returns the response as lines. Rejects with `RequestError` for an error status, and with
- * `ConnectionError` if there is no response.
+ * Sends a GET request and returns the response as lines. Rejects with `RequestError` for an error status, and
+ * with `ConnectionError` if there is no response.
  */
 export async function requestLines(
   url: string,

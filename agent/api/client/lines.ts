@@ -1,5 +1,6 @@
 /**
- * Maximum length of a line in a response. An event is only a few kilobytes, so a longer line cannot come from an agent.
+ * Maximum length of a line in a response. An event is only a few kilobytes, so a longer line cannot come from
+ * an agent.
  */
 const lineLengthMax = 16 * 1024 * 1024;
 

@@ -6,25 +6,27 @@ export interface StartPosition extends EventSelection {
   /** Offset after which reading starts. With 0, it starts at the oldest event. */
   readonly after?: number;
   /**
-   * Id of the event log to which `after` belongs (`client.log`). If the servers have started a new event log since, a
-   * `Gap` record is yielded first.
+   * Id of the event log to which `after` belongs (`client.log`). If the servers have started a new event log
+   * since, a `Gap` record is yielded first.
    */
   readonly log?: string;
   /**
-   * Name of a cursor, under which the servers store the offset that this subscriber has acknowledged. A new cursor
-   * starts at `after`, or with the next event.
+   * Name of a cursor, under which the servers store the offset that this subscriber has acknowledged. A new
+   * cursor starts at `after`, or with the next event.
    */
   readonly cursor?: string;
   /**
-   * How long an event may wait for `cursor` before the servers warn that this subscriber is stuck or gone: a duration such as `26h`, or
-   * `never`. The servers store the value with the cursor. A new cursor has `5m`.
+   * How long an event may wait for `cursor` before the servers warn that this subscriber is stuck or gone: a
+   * duration such as `26h`, or `never`. The servers store the value with the cursor. A new cursor has `5m`.
    */
   readonly warnAfter?: string;
 }
 
 export class ReadPosition {
   readonly #selection: Query;
-  /** Everything up to this offset was delivered; undefined until an agent has sent the current end of the log. */
+  /**
+   * Everything up to this offset was delivered; undefined until an agent has sent the current end of the log.
+   */
   offset: number | undefined;
   /** Id of the event log to which the offset belongs; '' if unknown. */
   log: string;

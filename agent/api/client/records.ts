@@ -29,7 +29,10 @@ export function parseRecord<Item extends object>(line: string): Item {
   return record;
 }
 
-/** The same rule as in `proto/schema/stream-position.ts`, because this library is published without the code of that folder. */
+/**
+ * The same rule as in `proto/schema/stream-position.ts`, because this library is published without the code
+ * of that folder.
+ */
 export function isRewind(record: LogRecord): boolean {
   return 'Gap' in record && record.Gap.To < record.Gap.From;
 }

@@ -31,7 +31,8 @@ export interface CatalogReaderOptions extends ResultCacheOptions {
 }
 
 /**
- * How long to wait before reading the list of all nodes again, after a read failed or the list was too long to cache.
+ * How long to wait before reading the list of all nodes again, after a read failed or the list was too long
+ * to cache.
  */
 const nodeListPauseMs = { failed: 5_000, tooLong: 600_000 };
 
@@ -40,8 +41,8 @@ export class CatalogReader {
   readonly #cache: ResultCache;
   readonly #unknownNodes: QueryRate;
   /**
-   * The lower-case names and the ids of all nodes. The list is loaded when queries for unknown nodes are frequent, so
-   * that those can be answered without asking a server.
+   * The lower-case names and the ids of all nodes. The list is loaded when queries for unknown nodes are
+   * frequent, so that those can be answered without asking a server.
    */
   #nodeList: { readonly keys: ReadonlySet<string>; readonly lease: Lease } | null = null;
   #nodeListPausedUntilMs = 0;
@@ -53,8 +54,8 @@ export class CatalogReader {
   }
 
   /**
-   * Whether a cached DNS answer may be sent again. `lease` says until when the catalog data behind the answer counts as
-   * up to date.
+   * Whether a cached DNS answer may be sent again. `lease` says until when the catalog data behind the answer
+   * counts as up to date.
    */
   reuse(lease: Lease): boolean {
     return this.#cache.reuse(lease);

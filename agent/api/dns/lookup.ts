@@ -5,8 +5,8 @@ export type Lookup =
   /** The instances of a service. `tag` is '' if they are not filtered by tag. */
   | { readonly of: 'service'; readonly service: string; readonly tag: string }
   /**
-   * A name that encodes an IP address in hexadecimal, such as `cb00715c.addr.dc1.consul`. SRV records use such names as
-   * their targets.
+   * A name that encodes an IP address in hexadecimal, such as `cb00715c.addr.dc1.consul`. SRV records use
+   * such names as their targets.
    */
   | { readonly of: 'address'; readonly hex: string }
   /** The domain itself, which has SOA and NS records. */
@@ -20,9 +20,9 @@ const nothing: Lookup = { of: 'nothing' };
 const kinds = new Set(['service', 'node', 'addr', 'query', 'connect', 'ingress', 'virtual']);
 
 /**
- * Parses the labels of a name, which must be in lower case and without the domain. Intermediate names are reported as
- * `nothing` instead of `unknown`, because resolvers with QNAME minimisation first ask for `dc1.consul` and
- * `service.dc1.consul`, and would give up on NXDOMAIN.
+ * Parses the labels of a name, which must be in lower case and without the domain. Intermediate names are
+ * reported as `nothing` instead of `unknown`, because resolvers with QNAME minimisation first ask for
+ * `dc1.consul` and `service.dc1.consul`, and would give up on NXDOMAIN.
  */
 export function parseLookup(labels: readonly string[], datacenter: string): Lookup {
   if (labels.length === 0) return { of: 'domain' };
@@ -41,7 +41,8 @@ function withoutKind(labels: readonly string[], datacenter: string): Lookup {
 }
 
 /**
- * Whether the labels before the domain select the local datacenter: `[]`, `['dc1']`, or the long form `['dc1', 'dc']`.
+ * Whether the labels before the domain select the local datacenter: `[]`, `['dc1']`, or the long form
+ * `['dc1', 'dc']`.
  */
 function isLocal(suffix: readonly string[], datacenter: string): boolean {
   const [name, kind = 'dc'] = suffix;
@@ -56,7 +57,10 @@ function lookupOf(kind: string, parts: readonly string[]): Lookup {
   return isAddress ? { of: 'address', hex: parts[0]! } : unknown;
 }
 
-/** Parses the labels of a service lookup: `web`, `TAG.web`, `_web._tcp` or `_web._TAG`. A tag may contain dots. */
+/**
+ * Parses the labels of a service lookup: `web`, `TAG.web`, `_web._tcp` or `_web._TAG`. A tag may contain
+ * dots.
+ */
 function serviceOf(parts: readonly string[]): Lookup {
   const [first = '', second = ''] = parts;
   if (parts.length === 2 && first.startsWith('_') && second.startsWith('_')) {
@@ -69,8 +73,8 @@ function serviceOf(parts: readonly string[]): Lookup {
 }
 
 /**
- * Returns the IP address that a reverse lookup name in `in-addr.arpa` or `ip6.arpa` stands for, or null for any other
- * name.
+ * Returns the IP address that a reverse lookup name in `in-addr.arpa` or `ip6.arpa` stands for, or null for
+ * any other name.
  */
 export function addressOfPointer(labels: readonly string[]): string | null {
   const digits = labels.slice(0, -2).reverse();

@@ -1,7 +1,7 @@
 /**
- * Reads DNS queries and writes responses (RFC 1035, with EDNS from RFC 6891). `dns-packet` decodes queries and encodes
- * records, but does not compress names. `ResponseWriter` adds compression, so that twice as many records fit into 512
- * bytes.
+ * Reads DNS queries and writes responses (RFC 1035, with EDNS from RFC 6891). `dns-packet` decodes queries
+ * and encodes records, but does not compress names. `ResponseWriter` adds compression, so that twice as many
+ * records fit into 512 bytes.
  */
 import dnsPacket, { type Answer } from 'dns-packet';
 
@@ -25,8 +25,8 @@ export interface DnsQuery {
   /** Opcode and the RD flag, which a response repeats. */
   readonly repeatedFlags: number;
   /**
-   * The question section exactly as it was sent, because resolvers compare it with the response byte by byte. Empty if
-   * it could not be read.
+   * The question section exactly as it was sent, because resolvers compare it with the response byte by byte.
+   * Empty if it could not be read.
    */
   readonly question: Uint8Array;
   /** The labels of the queried name, in lower case and without the root label. */
@@ -52,7 +52,10 @@ const opcodeMask = 0x7800;
 const recursionDesired = 0x0100;
 const noQuestion = new Uint8Array(0);
 
-/** Parses a query. Returns null for packets that must not be answered: responses, and packets shorter than a header. */
+/**
+ * Parses a query. Returns null for packets that must not be answered: responses, and packets shorter than a
+ * header.
+ */
 export function readQuery(bytes: Uint8Array): DnsQuery | null {
   const packet = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (packet.length < headerBytes) return null;
@@ -95,8 +98,8 @@ function isInternet(name: string | undefined): boolean {
 }
 
 /**
- * Returns the position after the question. Throws if its name is compressed, because no earlier name exists that it
- * could point to.
+ * Returns the position after the question. Throws if its name is compressed, because no earlier name exists
+ * that it could point to.
  */
 function endOfQuestion(packet: Buffer): number {
   const end = endOfName(packet, headerBytes) + 4;
@@ -126,7 +129,9 @@ export interface ResponseOptions {
 const optionBytes = 11;
 /** The maximum UDP payload size that this agent announces with EDNS. */
 const ednsBytes = 1_232;
-/** Largest offset that a compression pointer can hold. It can only point into the first 16 KiB of a message. */
+/**
+ * Largest offset that a compression pointer can hold. It can only point into the first 16 KiB of a message.
+ */
 export const pointerMax = 0x3fff;
 
 export function hasAnswers(response: Uint8Array): boolean {
@@ -145,8 +150,8 @@ export function repeatFor(response: Uint8Array, { id, question }: DnsQuery): Buf
 const keyBytes = Buffer.alloc(queryBytesMax + 1);
 
 /**
- * Returns a cache key that is equal for queries that differ only in their id and in the case of their name. The packet
- * does not have to be valid.
+ * Returns a cache key that is equal for queries that differ only in their id and in the case of their name.
+ * The packet does not have to be valid.
  */
 export function queryKey(packet: Uint8Array, transport: Transport): string {
   const length = Math.min(packet.length, keyBytes.length);
@@ -155,8 +160,8 @@ export function queryKey(packet: Uint8Array, transport: Transport): string {
   for (let at = 2; at < length; at++) {
     const byte = packet[at]!;
     const isName: boolean = at >= headerBytes && !isAfterName;
-    // Lower-case the name. The length bytes of labels are unaffected, because they are below 64 and so never look like
-    // letters.
+    // Lower-case the name. The length bytes of labels are unaffected, because they are below 64 and so never
+    // look like letters.
     keyBytes[at] = isName && byte >= 0x41 && byte <= 0x5a ? byte + 0x20 : byte;
     if (isName && byte === 0) isAfterName = true;
   }
@@ -171,7 +176,8 @@ export class ResponseWriter {
   /** The offset in the response of each name that later records can point to. */
   readonly #offsets = new Map<string, number>();
   /**
-   * The records that are already in the response, used to skip duplicates. Several instances may have the same address.
+   * The records that are already in the response, used to skip duplicates. Several instances may have the
+   * same address.
    */
   readonly #present = new Set<string>();
   #answerEnd: number;
@@ -186,20 +192,21 @@ export class ResponseWriter {
   }
 
   /**
-   * Adds an answer together with its additional records. If they do not all fit, it adds nothing and returns false. An
-   * answer is skipped if the name that it points to, such as an SRV target, is not a valid DNS name, or if its port is out of range.
+   * Adds an answer together with its additional records. If they do not all fit, it adds nothing and returns
+   * false. An answer is skipped if the name that it points to, such as an SRV target, is not a valid DNS
+   * name, or if its port is out of range.
    */
   addAnswer(answer: DnsRecord, additionals: readonly DnsRecord[] = []): boolean {
-    // API clients can register names that are invalid in DNS. A record that points to such a name would make the whole
-    // response unreadable.
+    // API clients can register names that are invalid in DNS. A record that points to such a name would make
+    // the whole response unreadable.
     if (!hasValidTarget(answer)) return true;
     const key = keyOf(answer);
     if (this.#present.has(key)) return true;
     const encoded = this.#encode(answer);
     const target = targetOf(answer);
     const targetKey = target?.toLowerCase();
-    // The target name is at the end of the encoded record. Remember its offset, so that additional records can point to
-    // it.
+    // The target name is at the end of the encoded record. Remember its offset, so that additional records
+    // can point to it.
     const targetAt = this.#answerEnd + encoded.length - nameBytes(target);
     const isNewTarget = targetKey !== undefined && !this.#offsets.has(targetKey) && targetAt <= pointerMax;
     if (isNewTarget) this.#offsets.set(targetKey, targetAt);
@@ -259,7 +266,8 @@ export class ResponseWriter {
     const offset = this.#offsets.get(record.name.toLowerCase());
     if (offset === undefined) return encoded;
     const compressed = encoded.subarray(endOfName(encoded, 0) - 2);
-    // Copy before writing the pointer, because the cached encoding with the full name is reused for other responses.
+    // Copy before writing the pointer, because the cached encoding with the full name is reused for other
+    // responses.
     const result = Buffer.from(compressed);
     result.writeUInt16BE(0xc000 | offset);
     return result;
@@ -269,7 +277,8 @@ export class ResponseWriter {
 const encodedRecords = new WeakMap<DnsRecord, Buffer>();
 
 /**
- * Encodes a DNS record and caches the bytes, because the same record is needed several times while a response is built.
+ * Encodes a DNS record and caches the bytes, because the same record is needed several times while a response
+ * is built.
  */
 function encodeRecord(record: DnsRecord): Buffer {
   const known = encodedRecords.get(record);

@@ -1,4 +1,7 @@
-/** A response that is sent many times, each time with its answers in a new random order, without encoding them again. */
+/**
+ * A response that is sent many times, each time with its answers in a new random order, without encoding them
+ * again.
+ */
 import type { Random } from '../../../proto/runtime/host.ts';
 import { endOfName, headerBytes, pointerMax } from './message.ts';
 import { shuffled } from './selection.ts';
@@ -7,8 +10,8 @@ interface AnswerBytes {
   readonly start: number;
   readonly end: number;
   /**
-   * Byte offsets of the DNS compression pointers that refer to a name inside this answer, such as its SRV target. They
-   * must be updated when the answer moves.
+   * Byte offsets of the DNS compression pointers that refer to a name inside this answer, such as its SRV
+   * target. They must be updated when the answer moves.
    */
   readonly pointers: number[];
 }
@@ -19,8 +22,8 @@ export class PreparedResponse {
   readonly #answers: AnswerBytes[] = [];
 
   /**
-   * Prepares a response that `ResponseWriter` has built. Returns null if its answers cannot be reordered, for example
-   * because they have different names after a CNAME.
+   * Prepares a response that `ResponseWriter` has built. Returns null if its answers cannot be reordered, for
+   * example because they have different names after a CNAME.
    */
   static from(response: Uint8Array): PreparedResponse | null {
     const prepared = new PreparedResponse(response);
@@ -28,14 +31,15 @@ export class PreparedResponse {
   }
 
   private constructor(response: Uint8Array) {
-    // Allocate outside Node's shared buffer pool. A pooled buffer would keep 8 KiB alive for each cached response.
+    // Allocate outside Node's shared buffer pool. A pooled buffer would keep 8 KiB alive for each cached
+    // response.
     this.#bytes = Buffer.alloc(response.length, response);
     this.#questionEnd = endOfName(response, headerBytes) + 4;
   }
 
   /**
-   * Returns the response for `query`, with that query's id and question, and with the answers shuffled. `query` must
-   * have the same `queryKey` as the original query.
+   * Returns the response for `query`, with that query's id and question, and with the answers shuffled.
+   * `query` must have the same `queryKey` as the original query.
    */
   for(query: Uint8Array, random: Random): Buffer {
     const bytes = this.#bytes;

@@ -1,8 +1,8 @@
 import type { Clock } from '../../../proto/runtime/host.ts';
 
 /**
- * Number of DNS queries per second at which the agent starts answering from its cache. At this rate, keeping the cached
- * results up to date is cheaper than asking a server for each query.
+ * Number of DNS queries per second at which the agent starts answering from its cache. At this rate, keeping
+ * the cached results up to date is cheaper than asking a server for each query.
  */
 export const frequentMin = 100;
 
@@ -18,8 +18,8 @@ export class QueryRate {
   }
 
   /**
-   * Counts a query and returns whether queries are frequent. They count as frequent for one second after `frequentMin`
-   * queries have arrived within a second.
+   * Counts a query and returns whether queries are frequent. They count as frequent for one second after
+   * `frequentMin` queries have arrived within a second.
    */
   add(): boolean {
     const nowMs = this.#clock.nowMs();

@@ -18,12 +18,14 @@ export interface RecordOptions {
   readonly ttl: number;
 }
 
-/** Matches the zone of an IPv6 address, such as `%eth0` in `fe80::1%eth0`, which means nothing to other hosts. */
+/**
+ * Matches the zone of an IPv6 address, such as `%eth0` in `fe80::1%eth0`, which means nothing to other hosts.
+ */
 const zone = /%.*/;
 
 /**
- * Returns an A or AAAA record for an IP address, or a CNAME for a host name. Returns no record if the client asked for
- * another type.
+ * Returns an A or AAAA record for an IP address, or a CNAME for a host name. Returns no record if the client
+ * asked for another type.
  */
 export function addressRecords(address: string, { name, type, ttl }: RecordOptions): DnsRecord[] {
   const own = isIPv4(address) ? 'A' : isIPv6(address) ? 'AAAA' : 'CNAME';
@@ -36,8 +38,8 @@ export function addressRecords(address: string, { name, type, ttl }: RecordOptio
 const textBytesMax = 255;
 
 /**
- * Returns one TXT record `KEY=VALUE` for each entry of the node's metadata. As in Consul, keys that start with
- * `rfc1035-` yield only the value.
+ * Returns one TXT record `KEY=VALUE` for each entry of the node's metadata. As in Consul, keys that start
+ * with `rfc1035-` yield only the value.
  */
 export function metaRecords({ meta }: NodeRecord, { name, ttl }: RecordOptions): DnsRecord[] {
   return Object.entries(meta).map(([key, value]) => {
@@ -58,8 +60,8 @@ export interface SrvOptions extends RecordOptions {
 const weightMax = 65_535;
 
 /**
- * Builds the SRV record of an instance, and the address record of its target. The target is the node's name or, if the
- * service has its own IP address, a name that encodes that address (see `Lookup`).
+ * Builds the SRV record of an instance, and the address record of its target. The target is the node's name
+ * or, if the service has its own IP address, a name that encodes that address (see `Lookup`).
  */
 export function srvRecords(instance: Instance, options: SrvOptions): AnswerRecords {
   const { name, ttl, suffix, weightFactor } = options;
@@ -77,8 +79,8 @@ export function srvRecords(instance: Instance, options: SrvOptions): AnswerRecor
 }
 
 /**
- * Returns the factor by which SRV weights are multiplied. HAProxy divides weights by 256 and rounds up, so it would
- * treat all weights from 1 to 256 as equal. For other clients, multiplying keeps the proportions.
+ * Returns the factor by which SRV weights are multiplied. HAProxy divides weights by 256 and rounds up, so it
+ * would treat all weights from 1 to 256 as equal. For other clients, multiplying keeps the proportions.
  */
 export function weightFactorOf(instances: readonly Instance[]): number {
   return instances.every(({ weight }) => weight < 256) ? 256 : 1;

@@ -27,8 +27,9 @@ export class Recursor {
   }
 
   /**
-   * Forwards a query and returns the response of the first name server that answers. The response has a random id, not
-   * the id of `packet`. Returns null if no server answers, or if too many queries are in progress.
+   * Forwards a query and returns the response of the first name server that answers. The response has a
+   * random id, not the id of `packet`. Returns null if no server answers, or if too many queries are in
+   * progress.
    */
   async forward(packet: Uint8Array, transport: Transport): Promise<Uint8Array | null> {
     const { recursors, dns } = this.#config();
@@ -51,8 +52,8 @@ export class Recursor {
   }
 
   /**
-   * Resolves a name through the recursors, and returns its A, AAAA and CNAME records. Returns no records if no name
-   * server answers.
+   * Resolves a name through the recursors, and returns its A, AAAA and CNAME records. Returns no records if
+   * no name server answers.
    */
   async resolve(name: string, type: string): Promise<DnsRecord[]> {
     if (!this.isUsed) return [];

@@ -1,4 +1,6 @@
-/** Answers DNS queries from the catalog. `dns/server.ts` only loads this module when the first query arrives. */
+/**
+ * Answers DNS queries from the catalog. `dns/server.ts` only loads this module when the first query arrives.
+ */
 import { LRUCache } from 'lru-cache';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
@@ -46,21 +48,24 @@ export interface DnsContext {
 /** Maximum size of a message over TCP. */
 const tcpBytesMax = 65_535;
 /**
- * Maximum number of queries that wait for servers or recursors. Further queries get SERVFAIL, so that a flood cannot
- * use up memory.
+ * Maximum number of queries that wait for servers or recursors. Further queries get SERVFAIL, so that a flood
+ * cannot use up memory.
  */
 const pendingMax = 1_000;
 /**
- * Number of service instances from which building an answer counts as slow. Such an answer is queued and built in a
- * later time slice of the event loop, so that many of them together do not block the agent.
+ * Number of service instances from which building an answer counts as slow. Such an answer is queued and
+ * built in a later time slice of the event loop, so that many of them together do not block the agent.
  */
 const manyInstances = 100;
 const nameServersMax = 3;
-/** Maximum number of CNAME records in a row that are followed within the catalog, because they may form a loop. */
+/**
+ * Maximum number of CNAME records in a row that are followed within the catalog, because they may form a
+ * loop.
+ */
 const aliasesMax = 3;
 /**
- * Factor for how long an answer is reused for equal queries: this many times as long as it took to build, but at most
- * `reuseMsMax`. An answer that took 10 ms is reused for 40 ms.
+ * Factor for how long an answer is reused for equal queries: this many times as long as it took to build, but
+ * at most `reuseMsMax`. An answer that took 10 ms is reused for 40 ms.
  */
 const reuseFactor = 4;
 const reuseMsMax = 250;
@@ -85,8 +90,8 @@ interface Reply {
   /** Additional records that are only sent if there is room. */
   readonly optional: readonly DnsRecord[];
   /**
-   * Says until when the catalog data behind this reply counts as up to date, which allows caching the reply. It is
-   * absent if the reply also depends on anything else.
+   * Says until when the catalog data behind this reply counts as up to date, which allows caching the reply.
+   * It is absent if the reply also depends on anything else.
    */
   readonly lease?: Lease | undefined;
 }
@@ -98,7 +103,10 @@ export class Responder {
   readonly #context: DnsContext;
   readonly #catalog: CatalogReader;
   readonly #recursor: Recursor;
-  /** Answers that are being built or were just sent, keyed by `queryKey`, so that equal queries can share them. */
+  /**
+   * Answers that are being built or were just sent, keyed by `queryKey`, so that equal queries can share
+   * them.
+   */
   readonly #answers = new Map<string, Promise<Uint8Array>>();
   readonly #prepared = new LRUCache<string, Prepared>({ maxSize: preparedBytesMax });
   #lastSoa: { readonly record: DnsRecord; readonly serial: number; readonly soa: object } | null = null;
@@ -142,8 +150,8 @@ export class Responder {
   }
 
   /**
-   * Builds the answer to a query, and shares it with equal queries that arrive at the same time or in the next
-   * milliseconds. This keeps a flood of queries for a large service from using the whole CPU.
+   * Builds the answer to a query, and shares it with equal queries that arrive at the same time or in the
+   * next milliseconds. This keeps a flood of queries for a large service from using the whole CPU.
    */
   #answerOnce(key: string, query: DnsQuery, packet: Uint8Array, transport: Transport): Promise<Uint8Array> {
     const { clock } = this.#context;
@@ -178,14 +186,14 @@ export class Responder {
       try {
         reply = await this.#pointers(address, name);
       } catch (error) {
-        // The servers are unavailable, but a recursor can still resolve public addresses. Only its positive answers are
-        // used, because only the catalog can tell that an address has no name.
+        // The servers are unavailable, but a recursor can still resolve public addresses. Only its positive
+        // answers are used, because only the catalog can tell that an address has no name.
         const recursive = isExpected(error) ? await this.#recursor.forward(packet, transport) : null;
         if (recursive === null || !hasAnswers(recursive)) throw error;
         return recursive;
       }
-      // Without recursors, answer NXDOMAIN instead of REFUSED. REFUSED would cost a musl client five seconds if its
-      // resolver forwards reverse lookups to the agent.
+      // Without recursors, answer NXDOMAIN instead of REFUSED. REFUSED would cost a musl client five seconds
+      // if its resolver forwards reverse lookups to the agent.
       const isFinal = reply !== nameError || !this.#recursor.isUsed;
       const zone = labels.slice(1).join('.');
       if (isFinal) return this.#prepare(packet, transport, reply, this.#write(query, transport, zone, reply));
@@ -196,8 +204,8 @@ export class Responder {
   }
 
   /**
-   * Caches the encoded response for equal queries, if the reply has a `lease` that says how long its catalog data stays
-   * valid. Returns `bytes` unchanged.
+   * Caches the encoded response for equal queries, if the reply has a `lease` that says how long its catalog
+   * data stays valid. Returns `bytes` unchanged.
    */
   #prepare(
     packet: Uint8Array,
@@ -258,9 +266,9 @@ export class Responder {
   }
 
   /**
-   * Calls the function `work` at once for few items. For many items, queues it for a later time slice of the event
-   * loop. Otherwise hundreds of DNS queries that waited for the same catalog read would all continue in one turn of the
-   * event loop. Rejects with TOO_MANY_READS.
+   * Calls the function `work` at once for few items. For many items, queues it for a later time slice of the
+   * event loop. Otherwise hundreds of DNS queries that waited for the same catalog read would all continue in
+   * one turn of the event loop. Rejects with TOO_MANY_READS.
    */
   #inSlice<Result>(items: readonly unknown[], work: () => Result): Result | Promise<Awaited<Result>> {
     return items.length < manyInstances ? work() : startRead(this.#context.clock, work);
@@ -274,8 +282,8 @@ export class Responder {
   ): Promise<Reply> {
     const { dns, datacenter } = this.#context.config();
     const { lease } = read;
-    // As in Consul, an instance whose address is the queried name itself uses its node's address instead, which avoids
-    // a CNAME loop.
+    // As in Consul, an instance whose address is the queried name itself uses its node's address instead,
+    // which avoids a CNAME loop.
     // A remote host has no address, so its instances appear only if they have their own.
     const instances = this.#instances(read, tag)
       .map((instance) => (instance.address === options.name ? { ...instance, address: '' } : instance))
@@ -303,9 +311,9 @@ export class Responder {
   }
 
   /**
-   * Decides what to answer for a name whose records may include CNAMEs. If the records include IP addresses, only those
-   * are returned. Otherwise it returns the first CNAME, because a name can have only one, along with the addresses that
-   * the CNAME leads to, which stub resolvers need.
+   * Decides what to answer for a name whose records may include CNAMEs. If the records include IP addresses,
+   * only those are returned. Otherwise it returns the first CNAME, because a name can have only one, along
+   * with the addresses that the CNAME leads to, which stub resolvers need.
    */
   async #resolved(records: readonly DnsRecord[], options: LookupOptions): Promise<DnsRecord[]> {
     const alias = records.find((record) => record.type === 'CNAME');
@@ -317,8 +325,8 @@ export class Responder {
   }
 
   /**
-   * Returns the records of a CNAME's target. A name in the agent's domain is looked up in the catalog, because the
-   * recursors do not know it.
+   * Returns the records of a CNAME's target. A name in the agent's domain is looked up in the catalog,
+   * because the recursors do not know it.
    */
   async #follow(target: string, { type, aliases }: LookupOptions): Promise<readonly DnsRecord[]> {
     const name = target.toLowerCase();
@@ -341,8 +349,8 @@ export class Responder {
   }
 
   /**
-   * Selects the instances for an answer. Their order is the same in every answer of this agent, but differs between
-   * agents.
+   * Selects the instances for an answer. Their order is the same in every answer of this agent, but differs
+   * between agents.
    */
   #instances(read: Read<Instance>, tag: string): readonly Instance[] {
     const { dns, nodeName } = this.#context.config();
@@ -353,8 +361,9 @@ export class Responder {
   }
 
   /**
-   * Removes instances whose node has failed or left according to gossip. Used when the catalog data may be outdated. If
-   * that would remove all instances, all are kept, because then this agent is probably the one that is cut off.
+   * Removes instances whose node has failed or left according to gossip. Used when the catalog data may be
+   * outdated. If that would remove all instances, all are kept, because then this agent is probably the one
+   * that is cut off.
    */
   #withoutFailedNodes(instances: readonly Instance[]): readonly Instance[] {
     const { membership } = this.#context;
@@ -379,8 +388,8 @@ export class Responder {
   }
 
   /**
-   * Looks up the names of an address in the catalog, or in gossip if no server answers. Gossip lacks services and
-   * external nodes, so if it has no match, the error is rethrown instead of reporting no name.
+   * Looks up the names of an address in the catalog, or in gossip if no server answers. Gossip lacks services
+   * and external nodes, so if it has no match, the error is rethrown instead of reporting no name.
    */
   async #namesOf(address: string): Promise<Read<string>> {
     const { datacenter } = this.#context.config();
@@ -413,15 +422,15 @@ export class Responder {
   }
 
   /**
-   * Returns the SOA record. It is also sent with empty answers, because its `min_ttl` limits how long resolvers cache
-   * them.
+   * Returns the SOA record. It is also sent with empty answers, because its `min_ttl` limits how long
+   * resolvers cache them.
    */
   #soa(domain: string): DnsRecord {
     const { soa } = this.#context.config().dns;
     const serial = Math.floor(this.#context.clock.wallMs() / 1000);
     const last = this.#lastSoa;
-    // Reuse the same SOA record object while it is current, because the encoded bytes of a record are cached per
-    // object.
+    // Reuse the same SOA record object while it is current, because the encoded bytes of a record are cached
+    // per object.
     if (last?.serial === serial && last.soa === soa && last.record.name === domain) return last.record;
     const { refresh, retry, expire, minTtl } = soa;
     const data = {
@@ -446,8 +455,8 @@ export class Responder {
     const trial = new ResponseWriter(query, bytesMax);
     const firstLeftOut = most.findIndex(({ answer, additionals }) => !trial.addAnswer(answer, additionals));
     const sent = firstLeftOut === -1 ? most : most.slice(0, firstLeftOut);
-    // The same answers are selected every time, but they are sent in random order, because many clients just use the
-    // first address.
+    // The same answers are selected every time, but they are sent in random order, because many clients just
+    // use the first address.
     const writer = new ResponseWriter(query, bytesMax);
     // glibc ignores addresses that come before their CNAME.
     const isAlias = ({ answer }: AnswerRecords) => answer.type === 'CNAME';
@@ -480,8 +489,8 @@ function replyWith(records: readonly DnsRecord[], lease?: Lease): Reply {
 }
 
 /**
- * Returns the TTL for a service: the entry for its exact name, else the entry with the longest matching prefix such as
- * `web*`, else 0.
+ * Returns the TTL for a service: the entry for its exact name, else the entry with the longest matching
+ * prefix such as `web*`, else 0.
  */
 function serviceTtl(ttls: Readonly<Record<string, number>>, service: string): number {
   if (Object.hasOwn(ttls, service)) return ttls[service]!;

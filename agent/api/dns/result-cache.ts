@@ -1,8 +1,8 @@
 /**
- * Caches the results of catalog queries for DNS. Normally every DNS query asks a server. While DNS queries are
- * frequent, they are answered from the cache instead, and one periodic call to a server confirms that all cached
- * results in use are unchanged. A result that has not been confirmed recently is never treated as current, so that no
- * error in that call can leave outdated results in use unnoticed.
+ * Caches the results of catalog queries for DNS. Normally every DNS query asks a server. While DNS queries
+ * are frequent, they are answered from the cache instead, and one periodic call to a server confirms that all
+ * cached results in use are unchanged. A result that has not been confirmed recently is never treated as
+ * current, so that no error in that call can leave outdated results in use unnoticed.
  */
 
 import { LRUCache } from 'lru-cache';
@@ -25,27 +25,30 @@ export interface ResultCacheOptions {
 export interface Read<Item> {
   readonly items: readonly Item[];
   /**
-   * Whether the items are up to date. False if the server has no leader, or if no server answered and the items come
-   * from an earlier read.
+   * Whether the items are up to date. False if the server has no leader, or if no server answered and the
+   * items come from an earlier read.
    */
   readonly current: boolean;
   /** Set if no server answered. Something that is missing from the items may then still exist. */
   readonly isUnconfirmed?: boolean;
   /**
-   * Says until when the items count as up to date; pass it to `reuse`. It is only set while DNS queries are frequent.
+   * Says until when the items count as up to date; pass it to `reuse`. It is only set while DNS queries are
+   * frequent.
    */
   readonly lease?: Lease;
 }
 
 /**
- * Permission to answer DNS queries from one cached version of a catalog result, without asking a server, until
- * `untilMs`.
+ * Permission to answer DNS queries from one cached version of a catalog result, without asking a server,
+ * until `untilMs`.
  */
 export interface Lease extends Pick<CatalogAnswer, 'epoch' | 'index' | 'rights'> {
   readonly query: CatalogQuery;
   untilMs: number;
   usedMs: number;
-  /** When the agent sent the last call in which a server confirmed that this version of the result is current. */
+  /**
+   * When the agent sent the last call in which a server confirmed that this version of the result is current.
+   */
   confirmedMs: number;
 }
 
@@ -58,28 +61,28 @@ const callTimeoutMs = 2_000;
 /** How long to wait for a server before answering from the cache, if the cache has a result. */
 const cachedAfterMs = 250;
 /**
- * Maximum number of this agent's catalog queries in progress. A server handles all queries that arrive together in one
- * turn of its event loop.
+ * Maximum number of this agent's catalog queries in progress. A server handles all queries that arrive
+ * together in one turn of its event loop.
  */
 const callsMax = 64;
 /**
- * Maximum number of catalog queries that wait for their turn; a starting proxy asks for hundreds of names at once.
- * Further queries are answered from the cache, or fail.
+ * Maximum number of catalog queries that wait for their turn; a starting proxy asks for hundreds of names at
+ * once. Further queries are answered from the cache, or fail.
  */
 const waitingMax = 512;
 /** Maximum number of cached nodes and instances. Each takes a few hundred bytes. */
 export const itemsMax = 50_000;
 const emptyResultsMax = 2_000;
 /**
- * How often the agent asks a server to confirm the cached results that were used within the last `inUseMs`. Confirming
- * fifty results costs about as much as reading one.
+ * How often the agent asks a server to confirm the cached results that were used within the last `inUseMs`.
+ * Confirming fifty results costs about as much as reading one.
  */
 const renewMs = 200;
 const inUseMs = 10_000;
 const renewedMax = 10_000;
 /**
- * How long a cached result may be used after a server has confirmed it. The time counts from when the call was sent, so
- * that a delayed answer cannot extend it.
+ * How long a cached result may be used after a server has confirmed it. The time counts from when the call
+ * was sent, so that a delayed answer cannot extend it.
  */
 const leaseMs = 500;
 
@@ -91,13 +94,13 @@ export class ResultCache {
   readonly #calls = new Map<string, Promise<Read<unknown>>>();
   readonly #results = new LRUCache<string, Entry>({
     maxSize: itemsMax,
-    // Cap the counted size, so that an oversized result evicts all other results instead of being rejected. Keeping it
-    // is worth that, because it is the most expensive result to read again.
+    // Cap the counted size, so that an oversized result evicts all other results instead of being rejected.
+    // Keeping it is worth that, because it is the most expensive result to read again.
     sizeCalculation: ({ items }) => Math.min(itemsMax, items.length),
   });
   /**
-   * Empty results have their own cache, so that queries for random names do not evict the results that the agent needs
-   * when no server is available.
+   * Empty results have their own cache, so that queries for random names do not evict the results that the
+   * agent needs when no server is available.
    */
   readonly #emptyResults = new LRUCache<string, Entry>({ max: emptyResultsMax });
   readonly #inUse = new Set<Lease>();
@@ -111,8 +114,9 @@ export class ResultCache {
   }
 
   /**
-   * Returns the result of a catalog query, from a server or from the cache. `key` must identify the combination of
-   * `query` and `select`. Rejects with TOO_MANY_READS or the servers' error if no cached result may be used.
+   * Returns the result of a catalog query, from a server or from the cache. `key` must identify the
+   * combination of `query` and `select`. Rejects with TOO_MANY_READS or the servers' error if no cached
+   * result may be used.
    */
   async read<Item>(
     key: string,
@@ -138,8 +142,8 @@ export class ResultCache {
   }
 
   /**
-   * Counts a DNS query, and returns whether it may be answered from the cache. That is the case while queries are
-   * frequent and the cached result's `lease` has not expired.
+   * Counts a DNS query, and returns whether it may be answered from the cache. That is the case while queries
+   * are frequent and the cached result's `lease` has not expired.
    */
   reuse(lease: Lease): boolean {
     const nowMs = this.#options.clock.nowMs();
@@ -187,8 +191,8 @@ export class ResultCache {
     const { knownLeader: current, logId, offset, epoch, index, rights } = answer;
     const cached = this.#entry<Item>(key);
     if (cached !== undefined) cached.lease.untilMs = 0;
-    // Keep the cached result if it is newer. A server that is cut off may know less than the server that this agent
-    // used before.
+    // Keep the cached result if it is newer. A server that is cut off may know less than the server that this
+    // agent used before.
     if (!current && cached?.logId === logId && cached.offset > offset)
       return { items: cached.items, current };
     const isSame = cached !== undefined && isSameVersion(cached.lease, answer);
@@ -199,9 +203,9 @@ export class ResultCache {
     const mayRepeat =
       items.length > 0 || (cached !== undefined && sentMs - cached.lease.confirmedMs <= inUseMs);
     this.#confirm(lease, sentMs, answer);
-    // Have the periodic call confirm this result from now on. With thousands of names, the result could otherwise
-    // expire before the next query for this name. An empty result is left out unless its name was queried before,
-    // because queries for random names are never repeated.
+    // Have the periodic call confirm this result from now on. With thousands of names, the result could
+    // otherwise expire before the next query for this name. An empty result is left out unless its name was
+    // queried before, because queries for random names are never repeated.
     if (mayRepeat && this.#rate.isFrequent && this.#options.settings().allowStale && lease.untilMs > sentMs)
       this.#keepRenewing(lease, sentMs);
     this.#results.delete(key);

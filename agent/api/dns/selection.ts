@@ -7,9 +7,10 @@ import type { Read } from './result-cache.ts';
 const ordered = new WeakMap<readonly Instance[], { seed: string; result: readonly Instance[] }>();
 
 /**
- * Sorts instances by rendezvous hashing, with the agent's node name as `seed`. If only some instances fit into an
- * answer, each agent then picks the same instances every time, while different agents pick different instances. With a
- * random choice, HAProxy would replace its servers every second. A new instance displaces at most one other.
+ * Sorts instances by rendezvous hashing, with the agent's node name as `seed`. If only some instances fit
+ * into an answer, each agent then picks the same instances every time, while different agents pick different
+ * instances. With a random choice, HAProxy would replace its servers every second. A new instance displaces
+ * at most one other.
  */
 export function stableOrder({ items }: Read<Instance>, seed: string): readonly Instance[] {
   const known = ordered.get(items);

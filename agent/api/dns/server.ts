@@ -1,6 +1,6 @@
 /**
- * The DNS server (port 8600 by default), over UDP and TCP. The code that answers queries is only loaded when the first
- * query arrives.
+ * The DNS server (port 8600 by default), over UDP and TCP. The code that answers queries is only loaded when
+ * the first query arrives.
  */
 import type { Socket as UdpSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -27,7 +27,10 @@ const queryOverheadBytes = 128;
 /** Maximum size of the UDP send queue. While it is this full, further answers are dropped. */
 const unsentBytesMax = 1024 * 1024;
 const idleTimeoutMs = 10_000;
-/** With port 0, the system chooses a port that is free for UDP, but may be in use for TCP. This many ports are tried. */
+/**
+ * With port 0, the system chooses a port that is free for UDP, but may be in use for TCP. This many ports are
+ * tried.
+ */
 const portAttemptsMax = 10;
 /** Maximum size of a query over TCP. A longer query closes the connection. */
 const queryBytesMax = 4_096;
@@ -39,8 +42,8 @@ export interface RunningDns {
 }
 
 /**
- * Starts the DNS server. Rejects with the Node.js error (`EADDRINUSE`, `EADDRNOTAVAIL` …) if it cannot listen on the
- * address.
+ * Starts the DNS server. Rejects with the Node.js error (`EADDRINUSE`, `EADDRNOTAVAIL` …) if it cannot listen
+ * on the address.
  */
 export async function startDns(
   context: DnsContext,
@@ -134,7 +137,10 @@ async function listenTcp(
   };
 }
 
-/** Answers the queries of a connection one after the other, so that a client cannot fill the memory with answers. */
+/**
+ * Answers the queries of a connection one after the other, so that a client cannot fill the memory with
+ * answers.
+ */
 async function answerAll(socket: Socket, budgeted: BudgetedConnection, answer: Answer): Promise<void> {
   const reader = new MessageReader(queryBytesMax);
   try {
@@ -145,8 +151,8 @@ async function answerAll(socket: Socket, budgeted: BudgetedConnection, answer: A
       for (const query of queries) {
         const response = socket.destroyed ? null : await answer(query, 'tcp');
         if (response === null) return;
-        // Also count the bytes that the socket has read ahead, because they stay in memory for as long as the client
-        // does not read the response.
+        // Also count the bytes that the socket has read ahead, because they stay in memory for as long as the
+        // client does not read the response.
         const waitingBytes = response.length + socket.readableLength;
         budgeted.hold(waitingBytes);
         await new Promise((resolve) => socket.write(withLength(response), resolve));

@@ -18,8 +18,8 @@ export class MessageReader {
   }
 
   /**
-   * Adds a chunk of the stream and returns the messages that are now complete. Throws if a message is longer than the
-   * maximum.
+   * Adds a chunk of the stream and returns the messages that are now complete. Throws if a message is longer
+   * than the maximum.
    */
   add(chunk: Buffer): Buffer[] {
     const messages: Buffer[] = [];

@@ -1,19 +1,19 @@
 /**
- * Tracks the requests whose response is not complete, so that the agent can end blocking queries and streams when it
- * stops.
+ * Tracks the requests whose response is not complete, so that the agent can end blocking queries and streams
+ * when it stops.
  */
 import type { ServerResponse } from 'node:http';
 
 /**
- * Shared abort reason. By default `abort()` creates a new exception, and its stack trace costs more CPU than answering
- * a blocking query.
+ * Shared abort reason. By default `abort()` creates a new exception, and its stack trace costs more CPU than
+ * answering a blocking query.
  */
 const closed = new DOMException('the response is closed', 'AbortError');
 
 export class ActiveRequests {
   /**
-   * Number of unfinished responses. They are only counted, because keeping them in a collection would make garbage
-   * collection expensive under load.
+   * Number of unfinished responses. They are only counted, because keeping them in a collection would make
+   * garbage collection expensive under load.
    */
   #count = 0;
   /** Controllers of the requests whose route asked for an abort signal. */

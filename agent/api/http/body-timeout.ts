@@ -1,6 +1,7 @@
 /**
- * Limits the time that a client may take to send the body of a request. The limit of Node.js (`requestTimeout`) is the same for all
- * requests of a server and would cut off the upload of a large snapshot.
+ * Limits the time that a client may take to send the body of a request. The limit of Node.js
+ * (`requestTimeout`) is the same for all requests of a server and would cut off the upload of a large
+ * snapshot.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -8,8 +9,8 @@ import { announcedBytes, hasBody } from './body.ts';
 import { rejectRequest } from './response.ts';
 
 /**
- * Time in which a client must send the whole body. For a streamed body, it is the longest allowed time without
- * progress.
+ * Time in which a client must send the whole body. For a streamed body, it is the longest allowed time
+ * without progress.
  */
 export const bodyTimeoutMs = 60_000;
 
@@ -21,7 +22,8 @@ export function monitorBody(
 ): void {
   if (!hasBody(request)) return;
   const { socket } = request;
-  // Most bodies arrive together with their headers and need no timer. Node.js has buffered such a body by the next tick.
+  // Most bodies arrive together with their headers and need no timer. Node.js has buffered such a body by the
+  // next tick.
   process.nextTick(() => {
     const hasArrived = request.complete || request.readableLength >= announcedBytes(request);
     if (!hasArrived && !socket.destroyed) startTimer(request, socket, response, streams);
@@ -36,7 +38,8 @@ function startTimer(
 ): void {
   let bytesBefore = socket.bytesRead;
   const timer = setTimeout(() => {
-    // Unread bytes in the buffer count as progress, because they mean that this agent is slow, not the client.
+    // Unread bytes in the buffer count as progress, because they mean that this agent is slow, not the
+    // client.
     const hasProgress = streams && (socket.bytesRead > bytesBefore || request.readableLength > 0);
     bytesBefore = socket.bytesRead;
     if (hasProgress) {
@@ -50,8 +53,8 @@ function startTimer(
     clearTimeout(timer);
     socket.off('close', stop);
   };
-  // Listen on the socket too: a request that was answered before its body ended emits no event when the connection
-  // closes.
+  // Listen on the socket too: a request that was answered before its body ended emits no event when the
+  // connection closes.
   socket.once('close', stop);
   request.once('end', stop);
   request.once('close', stop);

@@ -1,5 +1,6 @@
 /**
- * Reads and parses request bodies. As in Consul, the content type is ignored, and error messages use Consul's wording.
+ * Reads and parses request bodies. As in Consul, the content type is ignored, and error messages use Consul's
+ * wording.
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -17,13 +18,13 @@ import { type ApiRequest, noBody } from './request.ts';
 /** Maximum size of a request body. Larger bodies are rejected with status 413. */
 export const bodyBytesMax = 1024 * 1024;
 /**
- * Maximum length of a list in a body, such as the checks or tags of one service. Each check costs a catalog row and a
- * timer.
+ * Maximum length of a list in a body, such as the checks or tags of one service. Each check costs a catalog
+ * row and a timer.
  */
 const listLengthMax = 2_000;
 /**
- * Estimated memory that each received chunk of a body needs in addition to its bytes. This overhead is counted because
- * a client could send a body in chunks of one byte.
+ * Estimated memory that each received chunk of a body needs in addition to its bytes. This overhead is
+ * counted because a client could send a body in chunks of one byte.
  */
 const chunkOverheadBytes = 256;
 
@@ -43,8 +44,8 @@ export function checkAnnouncedBytes(request: IncomingMessage, bytesMax: number):
 }
 
 /**
- * Reads the whole request body. While the body arrives, its bytes count toward the memory budget of the connection, if
- * `budgeted` is given. Rejects with TOO_LARGE or CONNECTION_LOST.
+ * Reads the whole request body. While the body arrives, its bytes count toward the memory budget of the
+ * connection, if `budgeted` is given. Rejects with TOO_LARGE or CONNECTION_LOST.
  */
 export function readBody(
   request: IncomingMessage,
@@ -81,21 +82,22 @@ export function readBody(
 }
 
 /**
- * Reads and discards the rest of an unneeded request body. Many clients read the response only after they have sent the
- * whole body, and closing the connection earlier would give them a connection reset instead of the response.
+ * Reads and discards the rest of an unneeded request body. Many clients read the response only after they
+ * have sent the whole body, and closing the connection earlier would give them a connection reset instead of
+ * the response.
  */
 export function discardBody(request: IncomingMessage, response: ServerResponse): void {
   if (request.readableEnded || !hasBody(request)) return;
   // Free the chunks only if no handler reads the body as a stream, because such a handler may still use them.
   if (request.listenerCount('data') + request.listenerCount('readable') === 0)
     request.on('data', paced(request, freeBuffer));
-  // Without the call of `read`, Node.js would discard the body itself. The chunks would then stay in memory until the
-  // next garbage collection instead of being freed at once.
+  // Without the call of `read`, Node.js would discard the body itself. The chunks would then stay in memory
+  // until the next garbage collection instead of being freed at once.
   request.resume().read(0);
   if (request.complete || response.shouldKeepAlive) return;
-  // After the last response of a connection, Node.js closes the socket with `destroySoon`, which would reset the
-  // connection of a client that is still sending. Until the body has arrived, close only the agent's sending side
-  // instead.
+  // After the last response of a connection, Node.js closes the socket with `destroySoon`, which would reset
+  // the connection of a client that is still sending. Until the body has arrived, close only the agent's
+  // sending side instead.
   const { socket } = request;
   socket.destroySoon = () => socket.end();
   request.once('end', () => {
@@ -108,8 +110,8 @@ export function discardBody(request: IncomingMessage, response: ServerResponse):
 const chunksPerTurn = 256;
 
 /**
- * Wraps a listener for the chunks of a body, so that the request pauses for one turn of the event loop after every
- * `chunksPerTurn` chunks. Otherwise a body in very small chunks would delay all other work.
+ * Wraps a listener for the chunks of a body, so that the request pauses for one turn of the event loop after
+ * every `chunksPerTurn` chunks. Otherwise a body in very small chunks would delay all other work.
  */
 export function paced(request: Readable, onChunk: (chunk: Buffer) => void): (chunk: Buffer) => void {
   let chunks = 0;
@@ -128,8 +130,8 @@ function tooLarge(size: string, bytesMax: number): ExpectedError {
 const decoder = lazyImport(() => import('./decode-body.ts'));
 
 /**
- * Parses the JSON body and converts it with `schema`. Keys may have any spelling that Consul accepts. Rejects with
- * BAD_REQUEST.
+ * Parses the JSON body and converts it with `schema`. Keys may have any spelling that Consul accepts. Rejects
+ * with BAD_REQUEST.
  */
 export async function parseBody<Schema extends z.ZodType>(
   request: ApiRequest,
@@ -149,8 +151,8 @@ export function parseDefinition<Definition>(
 }
 
 /**
- * Parses the body as a JSON object. Throws BAD_REQUEST if it is not one, or if a top-level list is longer than
- * `listLengthMax`.
+ * Parses the body as a JSON object. Throws BAD_REQUEST if it is not one, or if a top-level list is longer
+ * than `listLengthMax`.
  */
 export function parseJsonBody({ body }: ApiRequest): Record<string, unknown> {
   const value = decodeJsonBody(body);
@@ -171,8 +173,8 @@ export function checkJsonValues(body: Buffer, valuesMax: number = inputLimits.us
 }
 
 /**
- * Parses a body as a JSON object. `null` counts as an empty object. Throws BAD_REQUEST for anything else, and TOO_LARGE
- * like `checkJsonValues`.
+ * Parses a body as a JSON object. `null` counts as an empty object. Throws BAD_REQUEST for anything else, and
+ * TOO_LARGE like `checkJsonValues`.
  */
 export function decodeJsonBody(body: Buffer, valuesMax?: number): Record<string, unknown> {
   checkJsonValues(body, valuesMax);

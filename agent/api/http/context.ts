@@ -40,15 +40,15 @@ export interface HttpGossip {
   /** Returns counts of the events about check status changes that this agent has sent by gossip. */
   checkEventCounts: CheckEventSender['counts'];
   /**
-   * Runs one operation on the keyrings of all gossip members. `key` is base64, or `''` to list the keys. In a cluster
-   * whose hosts were enrolled with join tokens, the leader runs the operation, with the rights of the ACL token
-   * `token`.
+   * Runs one operation on the keyrings of all gossip members. `key` is base64, or `''` to list the keys. In a
+   * cluster whose hosts were enrolled with join tokens, the leader runs the operation, with the rights of the
+   * ACL token `token`.
    */
   keys(operation: KeyringOperation, key: string, token?: string): Promise<KeyReport>;
   readonly keyRotation: Pick<KeyRotation, 'status' | 'start' | 'resume' | 'abort'>;
   /**
-   * Returns the source addresses that other members see on this agent's gossip packets, where these differ from its
-   * advertised address.
+   * Returns the source addresses that other members see on this agent's gossip packets, where these differ
+   * from its advertised address.
    */
   observedAddresses(): readonly ObservedAddress[];
 }
@@ -62,8 +62,8 @@ export interface HttpContext {
   /** Returns the secrets that this agent knows, so that `redactor` can hide them. */
   secrets(): readonly string[];
   /**
-   * Returns the certificates of the HTTPS listener, or null if there is no such listener. Each reload creates a new
-   * object.
+   * Returns the certificates of the HTTPS listener, or null if there is no such listener. Each reload creates
+   * a new object.
    */
   httpsCertificates(): HttpsCertificates | null;
   /** On a server, returns `notify.page_url` of the rules from `rollcall apply`. Otherwise it returns ''. */
@@ -75,8 +75,8 @@ export interface HttpContext {
   /** Null if this agent does not gossip; see `requireGossip`. */
   readonly gossip: HttpGossip | null;
   /**
-   * Sends RPC calls to the servers. A client agent uses its connections to the servers, and a server calls its own RPC
-   * handlers.
+   * Sends RPC calls to the servers. A client agent uses its connections to the servers, and a server calls
+   * its own RPC handlers.
    */
   readonly rpc: Rpc;
   readonly local: LocalServices;
@@ -94,8 +94,8 @@ export interface HttpContext {
   /** Returns this server's Raft role, term and indexes, or null on a client agent. */
   raftStatus(): Readonly<Record<string, unknown>> | null;
   /**
-   * Returns how many connections the agent has refused since its start, by port name such as `dns`. Gossip has its own
-   * counters.
+   * Returns how many connections the agent has refused since its start, by port name such as `dns`. Gossip
+   * has its own counters.
    */
   refusedConnections(): Readonly<Record<string, number>>;
   /** Returns how many processes the agent has killed because a script check had left them running. */

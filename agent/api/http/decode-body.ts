@@ -1,14 +1,14 @@
 /**
- * Validates a request body with a schema. This module imports zod, so only modules that are loaded on demand may import
- * it. All other modules use `parseBody`.
+ * Validates a request body with a schema. This module imports zod, so only modules that are loaded on demand
+ * may import it. All other modules use `parseBody`.
  */
 import type { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { type DecodeOptions, decode } from '../../../proto/schema/definitions/decode.ts';
 
 /**
- * Validates and converts `body` with `schema`. Keys may have any spelling that Consul accepts. Throws the first error,
- * in Consul's wording.
+ * Validates and converts `body` with `schema`. Keys may have any spelling that Consul accepts. Throws the
+ * first error, in Consul's wording.
  */
 export function decodeBody<Schema extends z.ZodType>(
   schema: Schema,

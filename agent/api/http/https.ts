@@ -1,4 +1,7 @@
-/** The HTTP API over TLS. A renewed certificate is used from the next connection on; open connections continue. */
+/**
+ * The HTTP API over TLS. A renewed certificate is used from the next connection on; open connections
+ * continue.
+ */
 import type { Server, ServerOptions } from 'node:http';
 import { createServer } from 'node:https';
 import type { Socket } from 'node:net';
@@ -7,7 +10,9 @@ import { freeBuffer } from '../../../proto/runtime/listeners/free-buffer.ts';
 import type { HttpsCertificates } from '../../config/https-certificates.ts';
 
 export interface HttpsOptions {
-  /** Returns the current certificates. The result is a new object each time the files have been read again. */
+  /**
+   * Returns the current certificates. The result is a new object each time the files have been read again.
+   */
   readonly certificates: () => HttpsCertificates | null;
   /** If true, only clients with a certificate signed by the CA are accepted. */
   readonly verifyIncoming: boolean;
@@ -31,8 +36,8 @@ export function createHttpsServer(
     rejectUnauthorized: verifyIncoming,
     handshakeTimeout: handshakeTimeoutMs,
   });
-  // Node.js starts the TLS handshake in its own `connection` listeners. Remove them and call them later, so that a
-  // handshake can wait until the memory budget for unauthenticated connections has room.
+  // Node.js starts the TLS handshake in its own `connection` listeners. Remove them and call them later, so
+  // that a handshake can wait until the memory budget for unauthenticated connections has room.
   const startHandshake = server.listeners('connection');
   server.removeAllListeners('connection');
   server.on('connection', (socket: Socket) => {
@@ -51,8 +56,8 @@ export function createHttpsServer(
       });
     });
   });
-  // A verified client certificate counts as authentication, so the connection leaves the budget for unauthenticated
-  // connections.
+  // A verified client certificate counts as authentication, so the connection leaves the budget for
+  // unauthenticated connections.
   if (verifyIncoming) server.on('secureConnection', (secured) => budget.find(secured)?.release());
   return server;
 }

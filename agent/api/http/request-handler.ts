@@ -1,6 +1,6 @@
 /**
- * Applies the rules that all HTTP routes share: access checks, allowed methods, body limits and error responses. Each
- * route then contains only its own logic.
+ * Applies the rules that all HTTP routes share: access checks, allowed methods, body limits and error
+ * responses. Each route then contains only its own logic.
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -58,8 +58,8 @@ interface Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   /**
-   * The connection's entry in the memory budget for unauthenticated connections. Undefined if the connection has
-   * already authenticated.
+   * The connection's entry in the memory budget for unauthenticated connections. Undefined if the connection
+   * has already authenticated.
    */
   readonly budgeted: BudgetedConnection | undefined;
   /** The client has sent `Expect: 100-continue`, and waits for permission to send the body. */
@@ -71,27 +71,32 @@ const requestBytes = 12 * 1024;
 /** Approximate number of body bytes that Node.js buffers before a handler asks for them. */
 const readAheadBytes = 64 * 1024;
 /**
- * Maximum size of a body that is read although the token has no write permission at all. Reading the body lets the
- * permission error name the service or node, as in Consul. With a larger body, the request is refused unread.
+ * Maximum size of a body that is read although the token has no write permission at all. Reading the body
+ * lets the permission error name the service or node, as in Consul. With a larger body, the request is
+ * refused unread.
  */
 const smallBodyBytesMax = 16 * 1024;
 
 /**
- * Maximum number of headers in a request. A request with more must be refused, because Node.js drops the extra headers
- * but still obeys a `Content-Length` among them.
+ * Maximum number of headers in a request. A request with more must be refused, because Node.js drops the
+ * extra headers but still obeys a `Content-Length` among them.
  */
 export const headersMax = 100;
 /**
  * Maximum body size for routes that need no token. Such bodies normally count toward the memory budget for
- * unauthenticated connections, but not if an earlier request has authenticated the connection, so the limit is small.
+ * unauthenticated connections, but not if an earlier request has authenticated the connection, so the limit
+ * is small.
  */
 const publicBodyBytesMax = 32 * 1024;
-/** Maximum number of JSON values in the body of a caller without credentials. A login with 64 metadata keys has 135. */
+/**
+ * Maximum number of JSON values in the body of a caller without credentials. A login with 64 metadata keys
+ * has 135.
+ */
 export const publicValuesMax = 160;
 
 /**
- * How long the agent delays a rate limit error. A client that ignores `Retry-After` then retries only four times a
- * second.
+ * How long the agent delays a rate limit error. A client that ignores `Retry-After` then retries only four
+ * times a second.
  */
 const rateLimitedDelayMs = 250;
 
@@ -138,13 +143,13 @@ export class RequestHandler {
     else {
       const headerBytes = request.rawHeaders.reduce((sum, part) => sum + part.length, request.url!.length);
       holdUntilSent(budgeted, response, requestBytes + headerBytes);
-      // A response without a socket belongs to a pipelined request. It gets the socket after the earlier responses have
-      // been sent.
+      // A response without a socket belongs to a pipelined request. It gets the socket after the earlier
+      // responses have been sent.
       if (response.socket === null) this.#pipelined.add(request, response, budgeted, handle);
       else handle();
     }
-    // When the memory budget evicts an HTTPS connection, it closes only the underlying TCP socket. Close the TLS socket
-    // too.
+    // When the memory budget evicts an HTTPS connection, it closes only the underlying TCP socket. Close the
+    // TLS socket too.
     if (budgeted?.isEvicted) socket.destroy();
     if (socket.destroyed) stopParsing(socket);
   }
@@ -190,7 +195,8 @@ export class RequestHandler {
   }
 
   /**
-   * Finds the request's route, checks access, and then calls `#serve`. The body is not read until access is granted.
+   * Finds the request's route, checks access, and then calls `#serve`. The body is not read until access is
+   * granted.
    */
   #run(target: RequestTarget, exchange: Exchange): Promise<ApiResponse<unknown>> | ApiResponse {
     const { request, response } = exchange;
@@ -267,8 +273,9 @@ export class RequestHandler {
       else if (!route.streams) discardBody(request, response);
       if (isPublic) checkPublicBody(route, apiRequest);
       if (budgeted !== undefined && isTrusted(route.access, apiRequest)) budgeted.release();
-      // While many clients connect at once, handlers wait so that Node.js can accept the connections first. Handlers
-      // that stream the body do not wait, because their unread bytes would use memory that no budget counts.
+      // While many clients connect at once, handlers wait so that Node.js can accept the connections first.
+      // Handlers that stream the body do not wait, because their unread bytes would use memory that no budget
+      // counts.
       if (this.burst.ended !== null && !route.streams) await this.burst.ended;
       return await route.handler(apiRequest, context);
     };
@@ -276,7 +283,10 @@ export class RequestHandler {
   }
 }
 
-/** Throws if the body has too many values for a caller without credentials. A missing right is the more useful error. */
+/**
+ * Throws if the body has too many values for a caller without credentials. A missing right is the more useful
+ * error.
+ */
 function checkPublicBody({ access }: Route, request: ApiRequest): void {
   if (countJson(request.body, publicValuesMax) <= publicValuesMax) return;
   authorizeForAnyName(access, request);
@@ -293,7 +303,10 @@ function holdUntilSent(budgeted: BudgetedConnection, response: ServerResponse, b
   response.once('finish', () => budgeted.hold(-bytes));
 }
 
-/** Normalizes a path as Consul's router does: repeated slashes, including percent-encoded ones, become one slash. */
+/**
+ * Normalizes a path as Consul's router does: repeated slashes, including percent-encoded ones, become one
+ * slash.
+ */
 function cleaned(rawPath: string): string {
   return rawPath === '/v1/kv' ? '/v1/kv/' : rawPath.replace(/(?:\/|%2F){2,}/gi, '/');
 }

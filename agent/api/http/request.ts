@@ -1,6 +1,6 @@
 /**
- * A request as route handlers receive it. The methods that parse parameters throw BAD_REQUEST with Consul's error
- * messages.
+ * A request as route handlers receive it. The methods that parse parameters throw BAD_REQUEST with Consul's
+ * error messages.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Readable } from 'node:stream';
@@ -55,8 +55,8 @@ export interface RequestParts {
   readonly stream?: Readable | null;
   readonly makeSignal: () => AbortSignal;
   /**
-   * Looks up the current rights of the request's token. It is called again after a long wait. By default a request has
-   * all rights.
+   * Looks up the current rights of the request's token. It is called again after a long wait. By default a
+   * request has all rights.
    */
   readonly findAccess?: () => Promise<Access>;
   readonly access?: Access;
@@ -75,11 +75,14 @@ export class ApiRequest extends QueryParameters {
   readonly headers: IncomingHttpHeaders;
   /** The request body. It stays empty until access is granted, because it is read only then. */
   body: Buffer;
-  /** The body as a stream, for a route that sets `streams`. `body` is empty in that case. Null for other routes. */
+  /**
+   * The body as a stream, for a route that sets `streams`. `body` is empty in that case. Null for other
+   * routes.
+   */
   readonly stream: Readable | null;
   /**
-   * The secret of the client's token, or of the default token if the client sent none. It is '' for the anonymous
-   * token, and undefined if ACLs are off.
+   * The secret of the client's token, or of the default token if the client sent none. It is '' for the
+   * anonymous token, and undefined if ACLs are off.
    */
   readonly token: string | undefined;
   readonly #makeSignal: () => AbortSignal;
@@ -122,7 +125,8 @@ export class ApiRequest extends QueryParameters {
   }
 
   /**
-   * Looks up the token's rights again. Call this after a long wait, because the token may have been changed or deleted.
+   * Looks up the token's rights again. Call this after a long wait, because the token may have been changed
+   * or deleted.
    */
   async renewAccess(): Promise<void> {
     if (this.#findAccess !== undefined) this.#access = await this.#findAccess();
@@ -133,7 +137,9 @@ export class ApiRequest extends QueryParameters {
     return Array.isArray(value) ? value.join(', ') : (value ?? '');
   }
 
-  /** Returns the path parameter. If it is empty, throws an error with `message` and the HTTP status `status`. */
+  /**
+   * Returns the path parameter. If it is empty, throws an error with `message` and the HTTP status `status`.
+   */
   required(message: string, status = 400): string {
     if (this.param === '') throw new ExpectedError('BAD_REQUEST', message, { status });
     return this.param;

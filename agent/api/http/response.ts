@@ -10,8 +10,8 @@ import { compress, gzipBytesMin, JsonBody } from './json/json-body.ts';
 export type Headers = Readonly<Record<string, string>>;
 
 /**
- * The response that a route returns. Its body is one of `json`, `text`, `constant` and `write`, or is empty if none
- * is set. `Body` is the type of the JSON.
+ * The response that a route returns. Its body is one of `json`, `text`, `constant` and `write`, or is empty
+ * if none is set. `Body` is the type of the JSON.
  */
 export interface ApiResponse<Body = never> {
   readonly status: number;
@@ -35,12 +35,16 @@ export function json<Body = never>(
   return { status, headers, json: value };
 }
 
-/** Builds a response with status 200 and without a body or content type. Consul answers most writes that way. */
+/**
+ * Builds a response with status 200 and without a body or content type. Consul answers most writes that way.
+ */
 export function empty(headers: Headers = {}, onSent: () => void = () => {}): ApiResponse {
   return { status: 200, headers, onSent };
 }
 
-/** Builds a plain text response. Errors are sent this way, with only the message as the body, as in Consul. */
+/**
+ * Builds a plain text response. Errors are sent this way, with only the message as the body, as in Consul.
+ */
 export function text(status: number, message: string, headers: Headers = {}): ApiResponse {
   return { status, headers: { 'Content-Type': 'text/plain; charset=utf-8', ...headers }, text: message };
 }
@@ -50,9 +54,9 @@ export function stream(headers: Headers, write: (response: ServerResponse) => Pr
 }
 
 /**
- * Builds a response that stays open, and whose parts must reach the client at once. Without `X-Accel-Buffering`, nginx
- * holds back even the headers until it has 4 KB. `write` must send something at least every 45 s, because HAProxy on
- * Debian closes a silent connection after 50 s, and nginx after 60 s.
+ * Builds a response that stays open, and whose parts must reach the client at once. Without
+ * `X-Accel-Buffering`, nginx holds back even the headers until it has 4 KB. `write` must send something at
+ * least every 45 s, because HAProxy on Debian closes a silent connection after 50 s, and nginx after 60 s.
  */
 export function liveStream(
   headers: Headers,
@@ -64,8 +68,8 @@ export function liveStream(
 const varyHeader = { Vary: 'Accept-Encoding' };
 
 /**
- * Sends a route's response to the client. See `encodeJson` for `pretty`. Can reject with TOO_MANY_READS before it has
- * sent anything.
+ * Sends a route's response to the client. See `encodeJson` for `pretty`. Can reject with TOO_MANY_READS
+ * before it has sent anything.
  */
 export async function sendResponse(
   request: IncomingMessage,
@@ -75,7 +79,8 @@ export async function sendResponse(
   pretty: boolean,
   clock: Clock,
 ): Promise<void> {
-  // Use `Object.assign`, because Node.js 20 is slow at adding keys to an object literal that begins with a spread.
+  // Use `Object.assign`, because Node.js 20 is slow at adding keys to an object literal that begins with a
+  // spread.
   const headers: Record<string, string> = Object.assign({}, commonHeaders, varyHeader, ownHeaders);
   if (onSent !== undefined) response.once('close', onSent);
   if (write !== undefined) {

@@ -13,8 +13,9 @@ const contentTypes: Readonly<Record<string, string>> = {
 };
 
 /**
- * Response headers of the web page. The Content Security Policy allows only this agent's files, so a script in a
- * check's output cannot run. `data:` images are allowed for the tab icon that shows the number of failures.
+ * Response headers of the web page. The Content Security Policy allows only this agent's files, so a script
+ * in a check's output cannot run. `data:` images are allowed for the tab icon that shows the number of
+ * failures.
  */
 const pageHeaders: Headers = {
   'Content-Type': 'text/html; charset=utf-8',
@@ -72,9 +73,9 @@ function bannerOrRedirect(request: ApiRequest): ApiResponse {
 }
 
 /**
- * Serves an asset if the path ends in `/ui/assets/FILE`, and otherwise the page, which does its own routing. Assets can
- * appear below any path because the page refers to them by relative URLs, so that a proxy can serve it under any
- * prefix.
+ * Serves an asset if the path ends in `/ui/assets/FILE`, and otherwise the page, which does its own routing.
+ * Assets can appear below any path because the page refers to them by relative URLs, so that a proxy can
+ * serve it under any prefix.
  */
 function pageOrAsset({ path }: ApiRequest): Promise<ApiResponse> {
   const file = /\/ui\/assets\/([^/]+)$/.exec(path)?.[1];
@@ -89,8 +90,8 @@ export async function page(file: 'index.html' | 'status.html'): Promise<ApiRespo
 }
 
 /**
- * Serves a script or style sheet of the web page. Browsers may cache it forever, because its name contains a hash of
- * its content.
+ * Serves a script or style sheet of the web page. Browsers may cache it forever, because its name contains a
+ * hash of its content.
  */
 async function asset(file: string): Promise<ApiResponse> {
   const type = /^[\w-]{1,100}\.([a-z]+)$/.exec(file)?.[1] ?? '';

@@ -14,7 +14,8 @@ import type { ApiRequest } from './request.ts';
 import type { ApiResponse } from './response.ts';
 
 /**
- * The context that route handlers receive: access to the agent, plus the readers and caches that all requests share.
+ * The context that route handlers receive: access to the agent, plus the readers and caches that all requests
+ * share.
  */
 export interface RouteContext extends HttpContext {
   readonly catalog: CatalogReader;
@@ -41,16 +42,19 @@ export interface Route<Body = unknown> {
   /** If true, a request with a large body waits in a queue before its body is read. See `uploads.ts`. */
   readonly queuesUploads?: boolean;
   /**
-   * If true, a path that contains `//` is redirected to the cleaned path, as in Consul. By default the path parameter
-   * may contain `//`.
+   * If true, a path that contains `//` is redirected to the cleaned path, as in Consul. By default the path
+   * parameter may contain `//`.
    */
   readonly cleansPath?: boolean;
   /**
-   * If true, the request's `Origin` is not checked. That is safe because the handler verifies a signature or secret in
-   * the URL, which a page of another site cannot produce.
+   * If true, the request's `Origin` is not checked. That is safe because the handler verifies a signature or
+   * secret in the URL, which a page of another site cannot produce.
    */
   readonly signed?: boolean;
-  /** If true, the `Host` header is not checked. That is safe for a route that is public or has a secret in its path. */
+  /**
+   * If true, the `Host` header is not checked. That is safe for a route that is public or has a secret in its
+   * path.
+   */
   readonly anyHost?: boolean;
   /** True if the route changes state even when its method is `GET` or `HEAD`. */
   readonly writes?: boolean;
@@ -59,9 +63,9 @@ export interface Route<Body = unknown> {
 type Method = 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
 
 /**
- * A route table, with entries such as `'GET /v1/agent/service/{id}': { access, handler }`. A parameter in braces
- * matches the rest of the path (`ApiRequest.param`). It may contain slashes. It may also be empty, so that the handler
- * can reject it with Consul's message.
+ * A route table, with entries such as `'GET /v1/agent/service/{id}': { access, handler }`. A parameter in
+ * braces matches the rest of the path (`ApiRequest.param`). It may contain slashes. It may also be empty, so
+ * that the handler can reject it with Consul's message.
  */
 export type Routes = Readonly<Record<`${Method} /${string}`, Route>>;
 
@@ -79,8 +83,9 @@ type Declaration<Schemas> = Operation<Schemas> &
   );
 
 /**
- * Declares a group of routes. `loadSchemas` imports the module whose schemas the routes name in `body` and `answer`.
- * TypeScript reports an error if the module lacks such a name, or if a handler's JSON does not match its schema.
+ * Declares a group of routes. `loadSchemas` imports the module whose schemas the routes name in `body` and
+ * `answer`. TypeScript reports an error if the module lacks such a name, or if a handler's JSON does not
+ * match its schema.
  */
 export function defineRoutes<Schemas extends object, Declared extends Record<string, Declaration<Schemas>>>(
   loadSchemas: () => Promise<Schemas> | Schemas,
@@ -116,8 +121,8 @@ export class Router {
   }
 
   /**
-   * Finds the routes for a decoded path, keyed by method. Returns undefined if there are none. The longest matching
-   * prefix wins.
+   * Finds the routes for a decoded path, keyed by method. Returns undefined if there are none. The longest
+   * matching prefix wins.
    */
   find(path: string): { readonly methods: Methods; readonly param: string } | undefined {
     let methods = this.#fixed.get(path);

@@ -42,8 +42,8 @@ import { nodeActionRoutes } from './ui/node-actions.ts';
 import { statusPageRoutes } from './ui/status-page.ts';
 
 /**
- * The route table. The router, the OpenAPI document and the response types that the CLI commands use (`Api.json`) are
- * all derived from it.
+ * The route table. The router, the OpenAPI document and the response types that the CLI commands use
+ * (`Api.json`) are all derived from it.
  */
 export const allRoutes = {
   ...rootRoutes,

@@ -25,19 +25,24 @@ import { rejectRequest } from './response.ts';
 
 const headerBytesMax = 16 * 1024;
 /**
- * Maximum number of unauthenticated connections per listener. Up to three quarters of them (1,152) may come from one
- * address, such as a reverse proxy.
+ * Maximum number of unauthenticated connections per listener. Up to three quarters of them (1,152) may come
+ * from one address, such as a reverse proxy.
  */
 const unauthenticatedMax = Math.min(1_536, connectionLimit.max('http') / 2);
 const unauthenticatedBytesMax = 16 * 1024 * 1024;
-/** Time in which a client must send the headers of a request. `body-timeout.ts` limits the time for the body. */
+/**
+ * Time in which a client must send the headers of a request. `body-timeout.ts` limits the time for the body.
+ */
 const headersTimeoutMs = 15_000;
 const keepAliveTimeoutMs = 120_000;
 /** How long a stopping agent waits for unfinished responses before it closes their connections. */
 const drainMs = 1_000;
 
 export interface RunningHttp {
-  /** The address that the listener is bound to. If port 0 was requested, it has the port that the system chose. */
+  /**
+   * The address that the listener is bound to. If port 0 was requested, it has the port that the system
+   * chose.
+   */
   readonly address: Endpoint;
   /** Ends streams and blocking queries, waits for short requests, and closes the port. */
   stop(): Promise<void>;
@@ -51,8 +56,8 @@ export interface ListenerOptions extends Restrictions {
 }
 
 /**
- * Starts an HTTP listener. Rejects with the error of Node.js (`EADDRINUSE`, `EADDRNOTAVAIL` …) if it cannot listen on
- * the address.
+ * Starts an HTTP listener. Rejects with the error of Node.js (`EADDRINUSE`, `EADDRNOTAVAIL` …) if it cannot
+ * listen on the address.
  */
 export async function startHttp(
   httpContext: HttpContext,
@@ -77,8 +82,9 @@ export async function startHttp(
   };
   const report = reportTo(onRefused, `the HTTP port ${port}`);
   const budget = new ConnectionBudget(() => {
-    // One IP address may use only 75% of the budget for unauthenticated connections. Enlarge the budget if needed, so
-    // that one client can still open as many connections at once as `limits.http_max_conns_per_client` allows.
+    // One IP address may use only 75% of the budget for unauthenticated connections. Enlarge the budget if
+    // needed, so that one client can still open as many connections at once as
+    // `limits.http_max_conns_per_client` allows.
     const configured = Math.ceil(context.config().httpConnectionsPerClientMax / 0.75);
     return { connectionsMax: Math.max(unauthenticatedMax, configured), bytesMax: unauthenticatedBytesMax };
   }, report);
@@ -87,8 +93,8 @@ export async function startHttp(
     https === undefined
       ? nodeHttp.createServer(options)
       : (await import('./https.ts')).createHttpsServer(options, https, budget);
-  // Limit the number of headers, because each needs more memory than its bytes. Keeping one extra header lets the
-  // handler see that a request has too many.
+  // Limit the number of headers, because each needs more memory than its bytes. Keeping one extra header lets
+  // the handler see that a request has too many.
   server.maxHeadersCount = headersMax + 1;
   limitConnections(server, () => context.config(), report);
   server.prependListener('connection', (socket: Socket) => {
@@ -100,7 +106,8 @@ export async function startHttp(
   const handler = new RequestHandler(context, active, budget, restrictions);
   server.on('connection', () => handler.burst.accepted());
   server.on('request', (request, response) => handler.accept(request, response, false));
-  // Without this listener, Node.js would answer every `Expect: 100-continue` itself, before access is checked.
+  // Without this listener, Node.js would answer every `Expect: 100-continue` itself, before access is
+  // checked.
   server.on('checkContinue', (request, response) => handler.accept(request, response, true));
   server.on('clientError', (error: NodeJS.ErrnoException, socket) => rejectRequest(error, socket as Socket));
   const endWebSockets = restrictions.statusPage

@@ -1,7 +1,7 @@
 /**
- * Limits how many large request bodies are read or handled at a time, so that uploads do not slow down Raft or the
- * checks, which run in the same thread. The bodies that must wait stay unread in their sockets, where they cost this
- * process no memory and no CPU time.
+ * Limits how many large request bodies are read or handled at a time, so that uploads do not slow down Raft
+ * or the checks, which run in the same thread. The bodies that must wait stay unread in their sockets, where
+ * they cost this process no memory and no CPU time.
  */
 import type { IncomingMessage } from 'node:http';
 import { ExpectedError } from '../../../proto/errors.ts';
@@ -12,8 +12,8 @@ import { hasBody } from './body.ts';
 
 const uploadsBytesMax = 4 * 1024 * 1024;
 /**
- * An upload that has not fully arrived after this time stops counting toward the limit on concurrent uploads, so that
- * slow clients cannot block other clients.
+ * An upload that has not fully arrived after this time stops counting toward the limit on concurrent uploads,
+ * so that slow clients cannot block other clients.
  */
 export const slowUploadMs = 500;
 
@@ -27,8 +27,8 @@ export class Uploads {
   }
 
   /**
-   * Calls `handle`, which reads a body of at most `bytesMax`, as soon as the limit allows it. Small bodies do not wait.
-   * Rejects with BUSY, or with the error of `handle`.
+   * Calls `handle`, which reads a body of at most `bytesMax`, as soon as the limit allows it. Small bodies do
+   * not wait. Rejects with BUSY, or with the error of `handle`.
    */
   run<Result>(request: IncomingMessage, bytesMax: number, handle: () => Promise<Result>): Promise<Result> {
     const bytes = Math.min(bytesMax, Number(request.headers['content-length'] ?? bytesMax));

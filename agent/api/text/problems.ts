@@ -3,7 +3,10 @@
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import type { ListedNode, ProblemCounts } from '../../../proto/schema/lists.ts';
 
-/** Formats a whole number such as `5,000`. The first call of `toLocaleString` would take a tenth of a command's time. */
+/**
+ * Formats a whole number such as `5,000`. The first call of `toLocaleString` would take a tenth of a
+ * command's time.
+ */
 function withCommas(count: number): string {
   return String(count).replace(/\B(?=(\d{3})+$)/g, ',');
 }
@@ -14,8 +17,8 @@ export function countText(count: number, noun: string): string {
 }
 
 /**
- * Returns the one-line summary of the cluster's problems. It says "Everything is passing" only if there are no problems
- * and also no absent nodes or unhealthy instances.
+ * Returns the one-line summary of the cluster's problems. It says "Everything is passing" only if there are
+ * no problems and also no absent nodes or unhealthy instances.
  */
 export function headlineOf({ Open, Expected, UnhealthyInstances, Nodes }: ProblemCounts): string {
   if (Open > 0) return countText(Open, 'problem');
@@ -29,8 +32,8 @@ export function nodesText({ Nodes }: ProblemCounts): string {
 }
 
 /**
- * Returns the text that counts the problems that need no action, such as silenced ones or those in maintenance. Returns
- * '' if there are none.
+ * Returns the text that counts the problems that need no action, such as silenced ones or those in
+ * maintenance. Returns '' if there are none.
  */
 export function expectedText({ Expected }: ProblemCounts): string {
   return Expected === 0 ? '' : `${Expected} silenced, in maintenance, starting or stopping`;
@@ -57,11 +60,16 @@ export function remoteTrouble({ Error: error }: { readonly Error: string }): str
     : 'This remote agent reaches no server: its changes are recorded later';
 }
 
-/** Keeps a summary such as "Everything is passing" on a remote host from being taken for that of the cluster. */
+/**
+ * Keeps a summary such as "Everything is passing" on a remote host from being taken for that of the cluster.
+ */
 export const remoteViewNote =
   'This is a remote host, whose own token reads only this host. Run the command on a server to see the whole cluster.';
 
-/** Whether the servers have a node's agent as alive. A node without an agent is always alive, but has no `Since`. */
+/**
+ * Whether the servers have a node's agent as alive. A node without an agent is always alive, but has no
+ * `Since`.
+ */
 export function isLiveAgent({ State, Since }: ListedNode): boolean {
   return State === 'alive' && Since !== '';
 }

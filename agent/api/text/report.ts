@@ -13,8 +13,8 @@ export const kindTitles: Readonly<Record<ReportKind, string>> = {
 };
 
 /**
- * The report's columns on the web page and in `rollcall report`. Each heading maps to the function that formats its
- * cells.
+ * The report's columns on the web page and in `rollcall report`. Each heading maps to the function that
+ * formats its cells.
  */
 export const figureColumns: Readonly<Record<string, (figures: Figures) => string>> = {
   Uptime: ({ Uptime, Estimated }) => `${Estimated ? '~' : ''}${formatUptime(Uptime)}`,
@@ -77,7 +77,10 @@ const csvColumns: Readonly<Record<string, (figures: Figures) => number | boolean
   estimated: ({ Estimated }) => Estimated,
 };
 
-/** Formats a report as CSV, with one line per service or node. With `isDaily`, each of them has one line per day. */
+/**
+ * Formats a report as CSV, with one line per service or node. With `isDaily`, each of them has one line per
+ * day.
+ */
 export function reportCsv({ Rows }: Report, isDaily = false): string {
   const cellsOf = (figures: Figures) => Object.values(csvColumns).map((cell) => cell(figures) ?? '');
   const lines = Rows.flatMap((row) => {
@@ -91,8 +94,8 @@ export function reportCsv({ Rows }: Report, isDaily = false): string {
 }
 
 /**
- * Escapes a text for CSV. A text that looks like a formula gets a leading apostrophe, because a spreadsheet would run
- * it, and anyone who may register a service can choose its name.
+ * Escapes a text for CSV. A text that looks like a formula gets a leading apostrophe, because a spreadsheet
+ * would run it, and anyone who may register a service can choose its name.
  */
 function csvText(text: string): string {
   const safe = /^[=+\-@\t\r]/.test(text) ? `'${text}` : text;

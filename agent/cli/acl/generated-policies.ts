@@ -1,6 +1,7 @@
 /**
- * The policies behind `--viewer`, `--subscriber` and `--allow` of `rollcall acl token`. They are ordinary policies, which
- * the command creates when a token first needs them, so that nobody has to write rules for the common cases.
+ * The policies behind `--viewer`, `--subscriber` and `--allow` of `rollcall acl token`. They are ordinary
+ * policies, which the command creates when a token first needs them, so that nobody has to write rules for
+ * the common cases.
  */
 import { createHash } from 'node:crypto';
 import { type Resource, resources, unnamedResources } from '../../../proto/acl/permission.ts';
@@ -53,8 +54,8 @@ export function generatePolicies({
 }
 
 /**
- * Creates those of the policies that do not exist yet. Rejects with `Exit` if one exists with other rules, because a
- * token would then get other rights than its option promises.
+ * Creates those of the policies that do not exist yet. Rejects with `Exit` if one exists with other rules,
+ * because a token would then get other rights than its option promises.
  */
 export async function ensurePolicies(api: Api, policies: readonly GeneratedPolicy[]): Promise<void> {
   for (const wanted of policies) {
@@ -72,8 +73,9 @@ export async function ensurePolicies(api: Api, policies: readonly GeneratedPolic
 }
 
 /**
- * Names a policy after its option: `subscriber pager` becomes `subscriber-pager`. If the option has characters that
- * the name of a policy may not have, a hash keeps the names apart, for example those for the cursors `a.b` and `a/b`.
+ * Names a policy after its option: `subscriber pager` becomes `subscriber-pager`. If the option has
+ * characters that the name of a policy may not have, a hash keeps the names apart, for example those for the
+ * cursors `a.b` and `a/b`.
  */
 function policy(option: string, rules: readonly string[]): GeneratedPolicy {
   const name = option.replace(' ', '-');

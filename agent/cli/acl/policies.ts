@@ -88,7 +88,8 @@ async function bodyOf({ name, description, rules, validDatacenter }: PolicyOptio
 }
 
 /**
- * Returns the text of `--rules`. As in Consul, the value is `@FILE`, `-` for standard input, or the rules themselves.
+ * Returns the text of `--rules`. As in Consul, the value is `@FILE`, `-` for standard input, or the rules
+ * themselves.
  */
 async function readRules(text: string): Promise<string> {
   if (text !== '-' && !text.startsWith('@')) return text;

@@ -1,4 +1,7 @@
-/** `--secret-file` of `rollcall acl token create`: keeps a new secret out of the terminal and the shell's history. */
+/**
+ * `--secret-file` of `rollcall acl token create`: keeps a new secret out of the terminal and the shell's
+ * history.
+ */
 import { chmod, type FileHandle, mkdir, open, rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { messageOf } from '../../../proto/errors.ts';
@@ -6,8 +9,9 @@ import type { Token } from '../../api/http/consul/acl-schemas.ts';
 import { Exit, exitFailed } from '../terminal.ts';
 
 /**
- * Calls `create` and writes the secret of its token to a new file with mode 0600. The file is opened first, so that no
- * token is created whose secret cannot be saved. Rejects with `Exit` if the file exists or cannot be created.
+ * Calls `create` and writes the secret of its token to a new file with mode 0600. The file is opened first,
+ * so that no token is created whose secret cannot be saved. Rejects with `Exit` if the file exists or cannot
+ * be created.
  */
 export async function createWithSecretFile(path: string, create: () => Promise<Token>): Promise<Token> {
   const file = await openNew(path).catch((error: NodeJS.ErrnoException) => {
@@ -33,7 +37,8 @@ export async function createWithSecretFile(path: string, create: () => Promise<T
 async function openNew(path: string): Promise<FileHandle> {
   const folder = dirname(resolve(path));
   const firstCreated = await mkdir(folder, { recursive: true });
-  // Whatever the umask is, other users must be able to enter new folders: a subscriber's script is next to its token.
+  // Whatever the umask is, other users must be able to enter new folders: a subscriber's script is next to
+  // its token.
   for (let each = folder; firstCreated !== undefined && each.startsWith(firstCreated); each = dirname(each))
     await chmod(each, 0o755);
   return open(path, 'wx', 0o600);

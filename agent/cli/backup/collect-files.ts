@@ -1,4 +1,7 @@
-/** Finds and reads the files of a server that go into a backup: its configuration, the files that the configuration refers to, and its subscribers. */
+/**
+ * Finds and reads the files of a server that go into a backup: its configuration, the files that the
+ * configuration refers to, and its subscribers.
+ */
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { dirname, isAbsolute, join, normalize } from 'node:path';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
@@ -32,11 +35,17 @@ export interface ServerConfiguration {
   readonly errors: readonly string[];
   /** The files of the `${file:…}` references. */
   readonly references: readonly string[];
-  /** A `notify` block that is in force in place of the one in `settings`, with only the receivers that this server allows. */
+  /**
+   * A `notify` block that is in force in place of the one in `settings`, with only the receivers that this
+   * server allows.
+   */
   readonly notify?: unknown;
 }
 
-/** Reads a configuration directory with the environment and the credentials of the systemd service, if the directory belongs to it. */
+/**
+ * Reads a configuration directory with the environment and the credentials of the systemd service, if the
+ * directory belongs to it.
+ */
 export async function readConfiguration(configDir: string, io: Io): Promise<ServerConfiguration> {
   const host = await hostForFiles([configDir], io);
   const references: string[] = [];
@@ -59,8 +68,8 @@ export interface CollectedFiles
 }
 
 /**
- * Reads the files for a backup, with the folders above them. The keys and tokens that identify this server are left out, because a
- * restored server gets its own.
+ * Reads the files for a backup, with the folders above them. The keys and tokens that identify this server
+ * are left out, because a restored server gets its own.
  */
 export async function collectFiles(
   { configDir, dataDir }: { readonly configDir: string; readonly dataDir: string },
@@ -69,7 +78,8 @@ export async function collectFiles(
 ): Promise<CollectedFiles> {
   const service = await serviceWith([configDir], io);
   const env = service?.unit.env ?? io.env;
-  // The subscribers of this host belong to the agent of the systemd service, and not to an agent that a user has started.
+  // The subscribers of this host belong to the agent of the systemd service, and not to an agent that a user
+  // has started.
   const own = service === null ? { subscribers: [], files: [], uses: [] } : await findSubscribers(io);
   const uses = [
     ...(await usesOfNotify(notify === undefined ? settings.notify : null, env)),
@@ -110,7 +120,8 @@ export async function collectFiles(
     else await add(path).catch((error: unknown) => leftOut.push(`${path}: ${messageOf(error)}`));
   };
   for (const path of found) await collect(path);
-  // The author of an applied block may have no rights on this host, and must not make root read a file such as /etc/shadow.
+  // The author of an applied block may have no rights on this host, and must not make root read a file such
+  // as /etc/shadow.
   if (notify !== undefined) {
     await asAgentUser(service, dataDir, async () => {
       const applied = await usesOfNotify(notify, env);
@@ -132,7 +143,10 @@ export async function collectFiles(
   };
 }
 
-/** Adds those receivers and the heartbeat of the applied `notify` block (JSON, or '' for none) that this server allows. */
+/**
+ * Adds those receivers and the heartbeat of the applied `notify` block (JSON, or '' for none) that this
+ * server allows.
+ */
 export function withAppliedFiles(
   configuration: ServerConfiguration,
   appliedNotify: string,
@@ -166,7 +180,10 @@ async function filesOf(uses: readonly Use[]): Promise<string[]> {
   return [...paths];
 }
 
-/** Returns the paths in the settings: certificates and keys, and the programs of receivers, checks and watches. */
+/**
+ * Returns the paths in the settings: certificates and keys, and the programs of receivers, checks and
+ * watches.
+ */
 function pathsIn(value: unknown, key = ''): string[] {
   if (typeof value === 'string') return certificateKey.test(key) ? [value] : [];
   if (!Array.isArray(value))
@@ -177,8 +194,9 @@ function pathsIn(value: unknown, key = ''): string[] {
 }
 
 /**
- * Returns the regular file at `path`, or all files below a folder, except in hidden folders such as `.git`. A path that cannot be
- * examined is returned too, so that reading it reports the reason. A path that does not exist has no files.
+ * Returns the regular file at `path`, or all files below a folder, except in hidden folders such as `.git`. A
+ * path that cannot be examined is returned too, so that reading it reports the reason. A path that does not
+ * exist has no files.
  */
 async function filesAt(path: string): Promise<string[]> {
   try {

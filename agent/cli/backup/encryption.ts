@@ -1,8 +1,9 @@
 /**
  * Encrypts and decrypts backups in memory, in the format of age (https://age-encryption.org/v1).
  *
- * Encryption does not prove who wrote a backup, because it needs only a public key.
- * No error repeats a recipient or a line of an identity file: either can be a secret key, and the output of a nightly job is stored.
+ * Encryption does not prove who wrote a backup, because it needs only a public key. No error repeats a
+ * recipient or a line of an identity file: either can be a secret key, and the output of a nightly job is
+ * stored.
  */
 import { readFile } from 'node:fs/promises';
 import { messageOf } from '../../../proto/errors.ts';
@@ -19,7 +20,10 @@ export function isEncrypted(bytes: Buffer): boolean {
   return startsWith(bytes, binaryStart) || startsWith(bytes, armorStart);
 }
 
-/** Returns a function that encrypts so that each recipient alone can decrypt. Throws `Exit` unless all are X25519 public keys. */
+/**
+ * Returns a function that encrypts so that each recipient alone can decrypt. Throws `Exit` unless all are
+ * X25519 public keys.
+ */
 export async function encryptionTo(
   recipients: readonly string[],
 ): Promise<(bytes: Uint8Array) => Promise<Uint8Array>> {
@@ -47,7 +51,10 @@ export async function encryptionTo(
   return (bytes) => encrypter.encrypt(bytes);
 }
 
-/** Decrypts with any secret key in the identity files. Rejects with a reason for the operator if none fits or the file is damaged. */
+/**
+ * Decrypts with any secret key in the identity files. Rejects with a reason for the operator if none fits or
+ * the file is damaged.
+ */
 export async function decrypt(bytes: Buffer, identityFiles: readonly string[]): Promise<Uint8Array> {
   if (identityFiles.length === 0)
     throw new Error('the file is encrypted: name the file with its secret key in --identity');

@@ -1,6 +1,7 @@
 /**
- * Decides what a restore on a new host does with each file of a backup, and writes nothing. The question to the operator and the writes
- * use the same plan, so that the restore touches no path that the question has not considered.
+ * Decides what a restore on a new host does with each file of a backup, and writes nothing. The question to
+ * the operator and the writes use the same plan, so that the restore touches no path that the question has
+ * not considered.
  */
 import type { Stats } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
@@ -36,7 +37,10 @@ export interface FilePlanRequest {
   readonly keepsConfig: boolean;
 }
 
-/** Returns where an absolute path of the old server is on this host, which may have another configuration directory. */
+/**
+ * Returns where an absolute path of the old server is on this host, which may have another configuration
+ * directory.
+ */
 export function restoredPath(path: string, oldConfigDir: string, configDir: string): string {
   return isInside(path, oldConfigDir) ? join(configDir, relative(oldConfigDir, path)) : path;
 }
@@ -55,7 +59,10 @@ export class FilePlan {
     this.#saved = new Map(request.backup.files.map((file) => [file.path, file]));
   }
 
-  /** Places the files of the old configuration directory in the new one, and all others at their old paths. Rejects with CANNOT_WRITE. */
+  /**
+   * Places the files of the old configuration directory in the new one, and all others at their old paths.
+   * Rejects with CANNOT_WRITE.
+   */
   static async of(request: FilePlanRequest): Promise<FilePlan> {
     const plan = new FilePlan(request);
     for (const file of plan.#saved.values()) {
@@ -93,8 +100,8 @@ export class FilePlan {
     if (this.changes.has(path)) return;
     const { configDir, keepsConfig } = this.#request;
     const found = await stat(path).catch(() => null);
-    // The package has made the configuration directory readable for everybody. On the old server, the mode of that directory may have
-    // been all that protected the passwords in its files.
+    // The package has made the configuration directory readable for everybody. On the old server, the mode of
+    // that directory may have been all that protected the passwords in its files.
     if (found !== null && (keepsConfig || saved === undefined || !isInside(path, configDir))) return;
     const parent = saved && dirname(saved.path);
     const hasSameParent = parent !== undefined && this.#targetOf(parent) === dirname(path);
@@ -122,7 +129,8 @@ export class FilePlan {
       .toString()
       .replaceAll(`${backup.configDir}/`, () => `${dirname(path)}/`);
     const { text, removed } = withoutHostSettings({ path, text: moved }, flags, thisHost());
-    // `enrollment.yaml` always has the name and the data directory, and the restore writes the new ones into it.
+    // `enrollment.yaml` always has the name and the data directory, and the restore writes the new ones into
+    // it.
     const named = removed.filter((line) => basename(path) !== enrollmentFileName || /^\w+_addr:/.test(line));
     if (named.length > 0)
       this.notes.push(`Settings of the old server were removed from ${path}: ${named.join(', ')}.`);

@@ -1,9 +1,11 @@
 /**
- * Sets up this host as the only server of the cluster in a backup, like `rollcall init` does for a new cluster.
+ * Sets up this host as the only server of the cluster in a backup, like `rollcall init` does for a new
+ * cluster.
  *
  *     check the host, and ask ──▶ write the configuration, and test it ──▶ note "restoring" in meta.json ──▶ write keys and state ──▶ done
  *
- * An error before the note leaves the host as it was. After the note, the server refuses to start until the restore has been repeated.
+ * An error before the note leaves the host as it was. After the note, the server refuses to start until the
+ * restore has been repeated.
  */
 
 import { fingerprintOf } from '../../../proto/enrollment/join-token.ts';
@@ -106,7 +108,9 @@ async function requireNewHost(files: HostFiles): Promise<void> {
     throw refusal(`an agent uses ${dataDir}: stop it with \`sudo systemctl stop rollcall\``);
 }
 
-/** Throws if a server of the backup still runs. The restored server would take the client agents away from it. */
+/**
+ * Throws if a server of the backup still runs. The restored server would take the client agents away from it.
+ */
 async function requireServersDown({ backup, saved }: NewHostRestore): Promise<void> {
   const addresses = Object.values(saved.header.meta.membership.addresses);
   const greetings = await Promise.all(addresses.map((address) => readGreeting(address).catch(() => null)));
@@ -169,7 +173,10 @@ async function writeServer(files: HostFiles, plan: EnrollmentPlan, request: NewH
   }
 }
 
-/** Returns the enrolled client agents with their gossip addresses. Gossip no longer lists a host that has been down for days. */
+/**
+ * Returns the enrolled client agents with their gossip addresses. Gossip no longer lists a host that has been
+ * down for days.
+ */
 function clientsOf({ backup, saved: { state } }: NewHostRestore): InvitationList['clients'] {
   const members = new Map(backup.members.map((member) => [member.name, member]));
   return [...state.enrolledNodes.values()].flatMap(({ node: name, role }) => {

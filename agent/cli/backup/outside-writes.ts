@@ -1,8 +1,10 @@
 /**
- * Finds the writes of a restore that can reach beyond rollcall's own folders, and asks the operator about them.
+ * Finds the writes of a restore that can reach beyond rollcall's own folders, and asks the operator about
+ * them.
  *
- * A restore runs as root, and somebody else may have changed the backup. So the own folders come only from the command line and its
- * defaults. What the backup calls its data directory or a file of the service gives no permission.
+ * A restore runs as root, and somebody else may have changed the backup. So the own folders come only from
+ * the command line and its defaults. What the backup calls its data directory or a file of the service gives
+ * no permission.
  */
 import { lstat, readlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
@@ -50,7 +52,10 @@ export function outsideWritesText(lines: readonly string[]): string {
   return `These changes can reach outside of rollcall's own folders, and need your permission:\n\n${lines.map((line) => `  ${line}\n`).join('')}\n`;
 }
 
-/** Lists the writes and asks. Throws `Exit` if the operator says no or cannot be asked. Does nothing for an empty list. */
+/**
+ * Lists the writes and asks. Throws `Exit` if the operator says no or cannot be asked. Does nothing for an
+ * empty list.
+ */
 export async function confirmOutsideWrites(lines: readonly string[], format: string, io: Io): Promise<void> {
   if (lines.length === 0) return;
   if (!canAsk(format, io)) {
@@ -67,14 +72,20 @@ function describe({ action, path, content, access }: FileChange): string {
   return `${action} ${path}${content === null ? '/' : ''}${details ?? ''}`;
 }
 
-/** Returns the first symbolic link on the way from `folder` down to `path`, or null. `folder` itself may be a link. */
+/**
+ * Returns the first symbolic link on the way from `folder` down to `path`, or null. `folder` itself may be a
+ * link.
+ */
 async function firstLink(path: string, folder: string): Promise<string | null> {
   if (isInside(folder, path)) return null;
   const isLink = (await lstat(path).catch(() => null))?.isSymbolicLink();
   return (await firstLink(dirname(path), folder)) ?? (isLink ? path : null);
 }
 
-/** Whether anybody but root, the user of this command and the service could write to a folder with this owner and mode. */
+/**
+ * Whether anybody but root, the user of this command and the service could write to a folder with this owner
+ * and mode.
+ */
 function letsOthersWrite({ mode, user, group }: FileAccess, accounts: Accounts): boolean {
   if ((mode & 0o002) !== 0) return true;
   // Only root restores owners, and root takes the place of an account that this host lacks.

@@ -1,4 +1,7 @@
-/** Says what an operator must still do after a restore, so that the same people are told of failures as before. */
+/**
+ * Says what an operator must still do after a restore, so that the same people are told of failures as
+ * before.
+ */
 import { existsSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
 import type { Backup } from '../../../proto/runtime/store/backup-file.ts';
@@ -25,7 +28,10 @@ export interface RemainingSteps {
   readonly FilesNotRestored: readonly string[];
 }
 
-/** Compares the backup with this host. `unwritten` has the paths that a dry run would write, which count as present. */
+/**
+ * Compares the backup with this host. `unwritten` has the paths that a dry run would write, which count as
+ * present.
+ */
 export async function remainingSteps(
   backup: Backup,
   { cursors }: Pick<State, 'cursors'>,

@@ -1,6 +1,6 @@
 /**
- * Finds what receivers, watches and subscribers use on their server, so that `rollcall backup` can save it, and `rollcall restore` can
- * name the rest if the new host lacks it.
+ * Finds what receivers, watches and subscribers use on their server, so that `rollcall backup` can save it,
+ * and `rollcall restore` can name the rest if the new host lacks it.
  */
 import { open, stat } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
@@ -18,13 +18,19 @@ export const certificateKey = /(^|_)(ca|cert|key)_(file|path)$/;
 export const scriptName = /\.(sh|bash|py|pl|rb|[cm]?js)$/;
 
 export interface Use extends Requirement {
-  /** Set for a file that is named but not saved, because it may be large or unrelated to rollcall, such as a log. */
+  /**
+   * Set for a file that is named but not saved, because it may be large or unrelated to rollcall, such as a
+   * log.
+   */
   readonly isOnlyNamed?: boolean;
 }
 
 type Found = Omit<Use, 'usedBy'>;
 
-/** Returns what the value of the key `notify` uses, whether its references are resolved or not. `env` is the agent's environment. */
+/**
+ * Returns what the value of the key `notify` uses, whether its references are resolved or not. `env` is the
+ * agent's environment.
+ */
 export function usesOfNotify(notify: unknown, env: Io['env']): Promise<Use[]> {
   if (!isRecord(notify)) return Promise.resolve([]);
   const { receivers, heartbeat, ...rest } = notify;
@@ -53,13 +59,17 @@ async function usesOfParts(parts: ReadonlyArray<readonly [string, unknown]>, env
   return uses;
 }
 
-/** Returns all texts with their keys. The first of `args` gets the key `args[0]`, and the values of `env` count as arguments. */
+/**
+ * Returns all texts with their keys. The first of `args` gets the key `args[0]`, and the values of `env`
+ * count as arguments.
+ */
 function textsIn(value: unknown, key: string): Array<readonly [string, string]> {
   if (typeof value === 'string') return [[key, value]];
   if (Array.isArray(value))
     return value.flatMap((item, at) => textsIn(item, key === 'args' && at === 0 ? 'args[0]' : key));
   if (!isRecord(value)) return [];
-  // Users choose the keys of these maps without needing a right, so a key such as `ca_file` there must not name a file.
+  // Users choose the keys of these maps without needing a right, so a key such as `ca_file` there must not
+  // name a file.
   const isUserMap = ['body', 'headers', 'labels'].includes(key);
   return Object.entries(value).flatMap(([name, inner]) =>
     textsIn(inner, key === 'env' ? 'args' : isUserMap ? key : name),
@@ -82,7 +92,9 @@ async function usesOfText(key: string, text: string, env: Io['env']): Promise<Fo
   return localServer(host, protocol === 'https:' ? 443 : 80);
 }
 
-/** Returns the program, with its path if PATH has the program, and the interpreter that its first line names. */
+/**
+ * Returns the program, with its path if PATH has the program, and the interpreter that its first line names.
+ */
 export async function usesOfProgram(program: string, env: Io['env']): Promise<Found[]> {
   const path = await findProgram(program, env);
   const [, interpreter] = /^#! *(?:\S*\/env +(?:-\S+ +)*)?(\S+)/.exec(await startOf(path ?? '')) ?? [];
@@ -132,7 +144,9 @@ async function startOf(path: string): Promise<string> {
   return buffer.toString('utf8', 0, bytesRead);
 }
 
-/** Returns a line for each requirement that this host lacks. `env` is the environment that the agent has here. */
+/**
+ * Returns a line for each requirement that this host lacks. `env` is the environment that the agent has here.
+ */
 export async function missingRequirements(
   requirements: readonly Requirement[],
   env: Io['env'],

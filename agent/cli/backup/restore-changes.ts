@@ -1,6 +1,6 @@
 /**
- * Works out what restoring a snapshot into a running cluster would change. The comparison runs the servers' own code on a copy of the
- * current state, so it cannot disagree with the real restore about what is kept.
+ * Works out what restoring a snapshot into a running cluster would change. The comparison runs the servers'
+ * own code on a copy of the current state, so it cannot disagree with the real restore about what is kept.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { AclToken } from '../../../proto/schema/acl.ts';
@@ -12,7 +12,10 @@ import { lastEnd } from '../../../server/state/fsm/silences/table.ts';
 import type { State } from '../../../server/state/fsm/state.ts';
 
 export interface RestoreChange {
-  /** `returns`: only the snapshot has it. `disappears`: the restore deletes it. `changes`: it gets its content from the snapshot. */
+  /**
+   * `returns`: only the snapshot has it. `disappears`: the restore deletes it. `changes`: it gets its content
+   * from the snapshot.
+   */
   readonly Effect: 'returns' | 'disappears' | 'changes';
   readonly Kind: string;
   readonly Name: string;
@@ -34,7 +37,10 @@ const fleetItems = (kind: keyof State['fleet']) => (state: State) =>
     content: [source, kind === 'cron_jobs' && state.cronRuns.get(name)?.secret],
   }));
 
-/** What is compared. Tokens, join tokens and silences that have ended are left out, because they have no effect. */
+/**
+ * What is compared. Tokens, join tokens and silences that have ended are left out, because they have no
+ * effect.
+ */
 const kinds: Readonly<Record<string, (state: State, wallMs: number) => Item[]>> = {
   token: (state, wallMs) =>
     [...state.acl.tokens.values()]

@@ -1,4 +1,7 @@
-/** Puts the files of a backup on a new host, and can take that back if the configuration turns out not to work there. */
+/**
+ * Puts the files of a backup on a new host, and can take that back if the configuration turns out not to work
+ * there.
+ */
 import { chmod, chown, mkdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
 import { writeFileAtomically } from '../../../proto/runtime/store/atomic-file.ts';
@@ -72,7 +75,8 @@ export class RestoredFiles {
         this.#accounts.idOf('passwd', saved.user),
         this.#accounts.idOf('group', saved.group),
       ];
-      // With root in place of a missing account, nobody can read a secret who could not read it on the old server.
+      // With root in place of a missing account, nobody can read a secret who could not read it on the old
+      // server.
       await chown(path, uid ?? 0, gid ?? 0);
       const owner = [saved.user, saved.group].map((name) => name || '(an id without a name)').join(':');
       const note = `${path} belonged to ${owner}, but this host lacks that user or group, so root takes its place. If the agent cannot read it, change its owner with chown.`;
@@ -82,7 +86,10 @@ export class RestoredFiles {
   }
 }
 
-/** Returns `PATH.orig`, or `PATH.2.orig` and so on if that exists or is in the plan. The agent reads no files with such names. */
+/**
+ * Returns `PATH.orig`, or `PATH.2.orig` and so on if that exists or is in the plan. The agent reads no files
+ * with such names.
+ */
 async function unusedName(path: string, plan: FilePlan): Promise<string> {
   for (let number = 1; ; number++) {
     const name = `${path}${number === 1 ? '' : `.${number}`}.orig`;

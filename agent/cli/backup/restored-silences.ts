@@ -1,8 +1,14 @@
-/** Lists the silences that a restore on a new host brings back. A silence that was removed after the backup would hide real failures. */
+/**
+ * Lists the silences that a restore on a new host brings back. A silence that was removed after the backup
+ * would hide real failures.
+ */
 import { statusOf } from '../../../server/state/fsm/silences/match.ts';
 import type { State } from '../../../server/state/fsm/state.ts';
 
-/** Returns the silences that are active at `wallMs` or begin later. `ActiveUntil` and `Next` are RFC 3339 times, or ''. */
+/**
+ * Returns the silences that are active at `wallMs` or begin later. `ActiveUntil` and `Next` are RFC 3339
+ * times, or ''.
+ */
 export function restoredSilences({ silences }: Readonly<State>, wallMs: number) {
   const timeOf = (atWallMs: number | null) =>
     atWallMs === null ? '' : `${new Date(atWallMs).toISOString().slice(0, 19)}Z`;

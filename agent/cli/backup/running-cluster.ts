@@ -32,7 +32,10 @@ export interface RunningRestore {
   archive(): Promise<Readable | Buffer>;
   /** What the snapshot of a backup does not bring back. */
   readonly steps?: RemainingSteps | null;
-  /** Whether the restore needs `--yes` where nobody can be asked. Scripts that were written for Consul pass no such option. */
+  /**
+   * Whether the restore needs `--yes` where nobody can be asked. Scripts that were written for Consul pass no
+   * such option.
+   */
   readonly needsYes: boolean;
 }
 

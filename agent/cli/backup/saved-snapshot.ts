@@ -9,8 +9,8 @@ import type { Api } from '../http-api.ts';
 import { Exit, exitFailed } from '../terminal.ts';
 
 /**
- * How long a snapshot download may receive no data before it fails. The servers need some time before they send the
- * first bytes.
+ * How long a snapshot download may receive no data before it fails. The servers need some time before they
+ * send the first bytes.
  */
 const idleTimeoutMs = 60_000;
 
@@ -19,12 +19,18 @@ export interface LoadedSnapshot extends SavedCluster {
   readonly size: number;
 }
 
-/** Returns the archive with the current state of the servers. With `stale`, any server answers, also without a leader. */
+/**
+ * Returns the archive with the current state of the servers. With `stale`, any server answers, also without a
+ * leader.
+ */
 export function downloadSnapshot(api: Api, stale = false): Promise<Readable> {
   return api.download('/v1/snapshot', stale ? { stale: '' } : {}, idleTimeoutMs);
 }
 
-/** Builds the state from what `read` passes to its handler. Throws `Exit` with `name` and the reason if the snapshot is damaged. */
+/**
+ * Builds the state from what `read` passes to its handler. Throws `Exit` with `name` and the reason if the
+ * snapshot is damaged.
+ */
 export async function loadSnapshot(
   name: string,
   read: (handler: ArchiveHandler) => Promise<void>,

@@ -14,11 +14,15 @@ export interface FoundSubscribers {
   readonly uses: Use[];
 }
 
-/** Returns the instances that are enabled or have a token, with their files. Returns none if the unit is not installed. */
+/**
+ * Returns the instances that are enabled or have a token, with their files. Returns none if the unit is not
+ * installed.
+ */
 export async function findSubscribers({ env }: Pick<Io, 'env'>): Promise<FoundSubscribers> {
   const template = await readSubscriber('name', env);
   const folder = template?.script && dirname(template.script);
-  // Scripts keep their own files there too. An operator may have changed the unit to a shared folder, such as /usr/local/bin.
+  // Scripts keep their own files there too. An operator may have changed the unit to a shared folder, such as
+  // /usr/local/bin.
   const folders = folder?.endsWith('/subscribers') ? [folder] : [];
   const found: FoundSubscribers = { subscribers: [], files: [...folders], uses: [] };
   const enabled = await matchesIn(await wantsFolders(env), /^rollcall-subscriber@(.+)\.service$/);

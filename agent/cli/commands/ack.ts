@@ -13,8 +13,8 @@ interface Options extends SharedOptions {
 
 const pageRows = 1_000;
 /**
- * Matches an incident id. It consists of the first 8 hex digits of the event log's id, the offset of the incident's
- * first event, and sometimes a suffix for the check.
+ * Matches an incident id. It consists of the first 8 hex digits of the event log's id, the offset of the
+ * incident's first event, and sometimes a suffix for the check.
  */
 const incidentForm = /^[0-9a-f]{8}-\d+(-|$)/;
 
@@ -38,8 +38,8 @@ export function command(io: Io): Command {
 
 async function targetsOf(api: Api, failure: string): Promise<Array<Record<string, string>>> {
   if (incidentForm.test(failure)) return [{ Incident: failure }];
-  // Look for the name in the servers' list of open problems before the catalog, because a failing node or check may
-  // have been removed from the catalog.
+  // Look for the name in the servers' list of open problems before the catalog, because a failing node or
+  // check may have been removed from the catalog.
   const problems = await openProblems(api, failure);
   const problem = problems.find(
     ({ ID, Node, CheckID }) => failure === ID || failure === (CheckID === '' ? Node : `${Node}/${CheckID}`),
@@ -47,8 +47,8 @@ async function targetsOf(api: Api, failure: string): Promise<Array<Record<string
   if (problem?.ID === failure) return [{ Incident: failure }];
   const service = problems.find(({ Kind, ServiceName }) => Kind === 'service' && ServiceName === failure);
   if (problem === undefined && service !== undefined) {
-    // Acknowledge the failures of the service's checks too. Most receivers were notified about the individual checks,
-    // and those notifications would keep escalating.
+    // Acknowledge the failures of the service's checks too. Most receivers were notified about the individual
+    // checks, and those notifications would keep escalating.
     return problems.filter(({ ServiceName }) => ServiceName === failure).map(({ ID }) => ({ Incident: ID }));
   }
   const named: CheckNames[] = problem === undefined ? await findTargets(api, failure) : [problem];
@@ -60,8 +60,8 @@ async function targetsOf(api: Api, failure: string): Promise<Array<Record<string
 }
 
 /**
- * Returns the open problems that `name` may refer to. The list is empty if the token may acknowledge problems but not
- * read them.
+ * Returns the open problems that `name` may refer to. The list is empty if the token may acknowledge problems
+ * but not read them.
  */
 async function openProblems(api: Api, name: string): Promise<readonly ApiProblem[]> {
   const [node = '', ...check] = name.split('/');

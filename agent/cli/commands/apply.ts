@@ -1,6 +1,6 @@
 /**
- * `rollcall apply PATH…`: stores definitions on the servers. These are fleet checks (checks for many hosts), targets
- * (nodes without an agent, which other agents check), cron jobs and the rules for notifications.
+ * `rollcall apply PATH…`: stores definitions on the servers. These are fleet checks (checks for many hosts),
+ * targets (nodes without an agent, which other agents check), cron jobs and the rules for notifications.
  */
 
 import { Command } from 'commander';
@@ -96,7 +96,10 @@ function reroutedLines(
 
 type AffectedHosts = NonNullable<Change['Hosts']>;
 
-/** For example `on 1 host: web-1`, or `stays on 1 host; removed from 1 host: db-1` if a change selects other hosts. */
+/**
+ * For example `on 1 host: web-1`, or `stays on 1 host; removed from 1 host: db-1` if a change selects other
+ * hosts.
+ */
 function affectedText(action: Change['Action'], hosts: AffectedHosts): string {
   const { Count, Gaining, Losing } = hosts;
   const staying = Count - Gaining.Count - Losing.Count;

@@ -1,4 +1,7 @@
-/** `rollcall backup FILE`: writes everything that `rollcall restore` needs to bring the cluster back on a new host. */
+/**
+ * `rollcall backup FILE`: writes everything that `rollcall restore` needs to bring the cluster back on a new
+ * host.
+ */
 import { access, constants, readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -105,7 +108,8 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
     snapshot,
     ...collected,
   });
-  // An older backup is replaced only with an archive that can be read again. After encryption, this host could not check that.
+  // An older backup is replaced only with an archive that can be read again. After encryption, this host
+  // could not check that.
   await unpackBackup(archive);
   await writeBackup(file, encrypt ? await encrypt(archive) : archive);
   const facts = factsOf(saved);
@@ -135,7 +139,10 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
     );
 }
 
-/** Throws `Exit` unless the directory is the configuration of an enrolled server whose keys this user may read. */
+/**
+ * Throws `Exit` unless the directory is the configuration of an enrolled server whose keys this user may
+ * read.
+ */
 async function openServer(
   configDir: string,
   io: Io,
@@ -162,7 +169,10 @@ async function openServer(
   return { configuration, host };
 }
 
-/** Returns the name of the agent. Throws `Exit` if it is not the agent of this data directory, whose keys go into the backup. */
+/**
+ * Returns the name of the agent. Throws `Exit` if it is not the agent of this data directory, whose keys go
+ * into the backup.
+ */
 async function requireOwnAgent(api: Api, host: HostFiles): Promise<string> {
   const { NodeID, NodeName } = (await api.json('/v1/agent/self')).Config;
   if (NodeID === (await host.nodeId())) return String(NodeName);

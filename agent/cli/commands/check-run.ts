@@ -1,6 +1,6 @@
 /**
- * `rollcall check run ID`: makes an agent run a check now. The result affects the check's status like the result of a
- * scheduled run.
+ * `rollcall check run ID`: makes an agent run a check now. The result affects the check's status like the
+ * result of a scheduled run.
  */
 import { Command } from 'commander';
 import type { ApiCheckRun } from '../../api/http/consul/agent-checks-schemas.ts';
@@ -11,7 +11,9 @@ import { list, unknownName } from '../names.ts';
 import { checkResultLines, isAllPassing, type ShownResult } from '../output/format-check-result.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
-/** The request needs no timeout: the agent responds when the run has ended, and the check has its own timeout. */
+/**
+ * The request needs no timeout: the agent responds when the run has ended, and the check has its own timeout.
+ */
 const noTimeout = 0;
 const otherNodesAdvice =
   'Only the checks in `rollcall checks --local` can be run here. For another host, run the command there. For a target, `rollcall targets NAME` shows the newest results.';
@@ -48,8 +50,8 @@ async function* runAll(api: Api, name: string): AsyncGenerator<ApiCheckRun> {
 }
 
 /**
- * Returns the ids of the service's checks, except TTL checks, which cannot be run. Rethrows `unknownCheck` if the agent
- * lists no checks at all.
+ * Returns the ids of the service's checks, except TTL checks, which cannot be run. Rethrows `unknownCheck` if
+ * the agent lists no checks at all.
  */
 async function checksOfService(api: Api, name: string, unknownCheck: HttpError): Promise<string[]> {
   const checks = (await list<ApiLocalCheck>(api, '/v1/agent/checks')) ?? [];

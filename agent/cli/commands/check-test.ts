@@ -79,7 +79,8 @@ function onlyCheck(service: string, checks: readonly CheckDefinition[]): CheckDe
 }
 
 /**
- * Finds the check to test. `id` is a check id, or a service that has one check, or '' if the file has only one check.
+ * Finds the check to test. `id` is a check id, or a service that has one check, or '' if the file has only
+ * one check.
  */
 function findCheck(loaded: LoadResult, id: string): CheckDefinition {
   const checks = allChecks(loaded.definitions);
@@ -110,8 +111,8 @@ function findCheck(loaded: LoadResult, id: string): CheckDefinition {
 }
 
 /**
- * Stand-ins for the data that alias checks and clock checks normally get from a running agent, because `check test`
- * runs without one.
+ * Stand-ins for the data that alias checks and clock checks normally get from a running agent, because
+ * `check test` runs without one.
  */
 const withoutAgent = {
   aliases: {

@@ -26,8 +26,8 @@ import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
 type AddedKeys = 'RollcallStatus' | 'LastChange' | Exclude<keyof ApiLocalCheck, keyof CatalogCheck>;
 /**
- * A check as this command receives it from the API. Some keys are optional: Consul agents do not send the keys that
- * rollcall adds, and keys such as `Interval` are sent only with `--local`.
+ * A check as this command receives it from the API. Some keys are optional: Consul agents do not send the
+ * keys that rollcall adds, and keys such as `Interval` are sent only with `--local`.
  */
 type ApiCheck = Omit<ApiLocalCheck, AddedKeys> &
   Partial<Pick<ApiLocalCheck, AddedKeys> & Pick<CatalogCheck, 'OutputLive' | 'OutputTime'>>;
@@ -137,7 +137,10 @@ async function printOutput(check: ApiCheck, io: Io): Promise<void> {
   await io.print(`\n${stripControlChars(`${check.Node}/${shownCheckId(check.CheckID)}`)}\n${lines.join('')}`);
 }
 
-/** Throws `Exit` if none of the agent's own checks matches an option, because an empty list would look healthy. */
+/**
+ * Throws `Exit` if none of the agent's own checks matches an option, because an empty list would look
+ * healthy.
+ */
 function requireLocalNames(own: readonly ApiCheck[], options: Selection): void {
   for (const key of ['node', 'service', 'check'] as const) {
     const name = options[key];
@@ -155,8 +158,8 @@ function namesOf(check: ApiCheck): string[] {
 }
 
 /**
- * Fetches the checks of the agent. Without a server, the agent may be unable to verify the token, as with `acl.down_policy: deny`.
- * It always accepts its recovery token, which may not read services.
+ * Fetches the checks of the agent. Without a server, the agent may be unable to verify the token, as with
+ * `acl.down_policy: deny`. It always accepts its recovery token, which may not read services.
  */
 async function readLocal(api: Api, options: Options, io: Io): Promise<readonly ApiCheck[]> {
   const readWith = async (reader: Api) => Object.values(await reader.json('/v1/agent/checks'));
@@ -171,8 +174,9 @@ async function readLocal(api: Api, options: Options, io: Io): Promise<readonly A
 }
 
 /**
- * Fetches the checks, filtered by the servers as far as possible. The caller must filter by status again, because the
- * API uses Consul's statuses: a request for `critical` also returns checks that are stale or in maintenance.
+ * Fetches the checks, filtered by the servers as far as possible. The caller must filter by status again,
+ * because the API uses Consul's statuses: a request for `critical` also returns checks that are stale or in
+ * maintenance.
  */
 async function read(name: string | undefined, options: Options, api: Api): Promise<readonly ApiCheck[]> {
   const { node, service, status = 'any' } = options;
@@ -196,7 +200,10 @@ function byWorst(a: ApiCheck, b: ApiCheck): number {
   );
 }
 
-/** Orders names without regard to case. The first call of `localeCompare` would take a tenth of this command's time. */
+/**
+ * Orders names without regard to case. The first call of `localeCompare` would take a tenth of this command's
+ * time.
+ */
 function compareNames(a: string, b: string): number {
   const [first, second] = [a.toLowerCase(), b.toLowerCase()];
   if (first !== second) return first < second ? -1 : 1;
@@ -208,7 +215,10 @@ function statusOf(check: ApiCheck): string {
   return check.RollcallStatus ?? check.Status;
 }
 
-/** Returns a suffix such as " (5m old)" if the status was restored from before the agent's start, otherwise ''. */
+/**
+ * Returns a suffix such as " (5m old)" if the status was restored from before the agent's start, otherwise
+ * ''.
+ */
 function ageOf({ Restored = false, LastResult = '' }: ApiCheck): string {
   if (!Restored) return '';
   const seconds = Math.max(0, Math.round((Date.now() - Date.parse(LastResult)) / 1_000));
@@ -216,8 +226,9 @@ function ageOf({ Restored = false, LastResult = '' }: ApiCheck): string {
 }
 
 /**
- * Returns a prefix such as "(11m old) " for an output that is not fresh, otherwise ''. If the agent of the check could
- * not be asked, the output is from the last change of status or later, so the prefix is "(up to 11m old) ".
+ * Returns a prefix such as "(11m old) " for an output that is not fresh, otherwise ''. If the agent of the
+ * check could not be asked, the output is from the last change of status or later, so the prefix is "(up to
+ * 11m old) ".
  */
 function outputAgeOf(check: ApiCheck): string {
   const ageMs = Date.now() - Date.parse(check.OutputTime ?? '');

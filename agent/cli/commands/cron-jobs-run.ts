@@ -1,4 +1,6 @@
-/** `rollcall cron-jobs run NAME -- COMMAND`: runs a job and reports the run. The job never waits for rollcall. */
+/**
+ * `rollcall cron-jobs run NAME -- COMMAND`: runs a job and reports the run. The job never waits for rollcall.
+ */
 import { constants } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command, Option } from 'commander';
@@ -18,7 +20,10 @@ interface Options extends ReportOptions {
 
 /** How long the report waits for a slow reader of the job's output. */
 const slowReaderMs = 5_000;
-/** After SIGINT or SIGTERM, how long this command still waits for the agent and the reader once the job has ended. */
+/**
+ * After SIGINT or SIGTERM, how long this command still waits for the agent and the reader once the job has
+ * ended.
+ */
 const stopMs = 4_000;
 
 const help = `
@@ -42,7 +47,8 @@ export function runCommand(io: Io): Command {
     .addOption(
       new Option('--report-timeout <time>', 'how long to try to report after the job has ended')
         .argParser(durationMs)
-        // Long enough for a slow restart of the agent. Less than a minute, because the next run of the job may wait for this command.
+        // Long enough for a slow restart of the agent. Less than a minute, because the next run of the job
+        // may wait for this command.
         .default(45_000, '45s'),
     )
     .addHelpText('after', help);

@@ -63,7 +63,9 @@ async function readUrls(api: Api): Promise<Map<string, string>> {
   return new Map(Object.entries(paths).map(([name, path]) => [name, api.base + path]));
 }
 
-/** Formats a time like `in 3h` on a terminal, otherwise like `2026-12-24 22:00Z`, and as `-` if there is none. */
+/**
+ * Formats a time like `in 3h` on a terminal, otherwise like `2026-12-24 22:00Z`, and as `-` if there is none.
+ */
 function timeText(iso: string, { display }: Io): string {
   if (iso === '') return '-';
   return isTerminal(display) ? relativeTime(iso) : `${iso.slice(0, 16).replace('T', ' ')}Z`;

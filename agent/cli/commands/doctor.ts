@@ -58,9 +58,9 @@ async function askAgent(options: SharedOptions, io: Io): Promise<Diagnosis> {
   } catch (error) {
     if (!(error instanceof Exit) || error.code !== exitFailed) throw error;
     const configDir = error instanceof HttpError ? undefined : findEnrolledConfig(api.base, io);
-    // The agent did not answer. If this host was enrolled with a join token, its configuration folder is known, so
-    // examine the host without the agent. The agent may be unable to start, for example because the host was removed
-    // from the cluster.
+    // The agent did not answer. If this host was enrolled with a join token, its configuration folder is
+    // known, so examine the host without the agent. The agent may be unable to start, for example because the
+    // host was removed from the cluster.
     if (configDir !== undefined) {
       const { Node, Findings } = await examineHost({ config: [configDir] }, io);
       return { Node, Findings: [{ Subject: 'agent', ...critical(error.message, '') }, ...Findings] };
@@ -96,10 +96,10 @@ async function examineHost(flags: Parameters<typeof requestOf>[0], io: Io): Prom
 }
 
 /**
- * Loads the configuration as the agent's user. If the command runs as root, it first switches to that user permanently,
- * so that the findings reflect that user's permissions. The switch also protects root. The agent's user controls the
- * data directory, and could replace the token file with a symlink to a file that only root may read. Root would then
- * send that file's content as the token.
+ * Loads the configuration as the agent's user. If the command runs as root, it first switches to that user
+ * permanently, so that the findings reflect that user's permissions. The switch also protects root. The
+ * agent's user controls the data directory, and could replace the token file with a symlink to a file that
+ * only root may read. Root would then send that file's content as the token.
  */
 async function loadAsAgent(request: LoadRequest, io: Io): Promise<LoadResult & { unit?: ServiceUnit }> {
   const service = await serviceWith(request.paths, io);
@@ -125,8 +125,8 @@ function formatDiagnosis({ Node, Findings }: Diagnosis, display: Display): strin
 }
 
 /**
- * Formats one finding, wrapping long text instead of cutting it. A command in backticks stays on one line, so that it
- * can be copied.
+ * Formats one finding, wrapping long text instead of cutting it. A command in backticks stays on one line, so
+ * that it can be copied.
  */
 function formatFinding({ Status, Subject, Message, Advice }: Finding, { columns, colors }: Display): string {
   const [status, subject] = [stripControlChars(Status).padEnd(10), stripControlChars(Subject).padEnd(14)];

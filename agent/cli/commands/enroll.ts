@@ -1,4 +1,7 @@
-/** `rollcall enroll TOKEN`: gets the certificate, keys and tokens of this host from a server, and writes its configuration. */
+/**
+ * `rollcall enroll TOKEN`: gets the certificate, keys and tokens of this host from a server, and writes its
+ * configuration.
+ */
 import { readFile } from 'node:fs/promises';
 import { Command } from 'commander';
 import type { Grant, RunningMember, ServerAddresses } from '../../../proto/enrollment/exchange.ts';
@@ -233,17 +236,18 @@ async function install(attempt: Attempt, grant: Grant): Promise<void> {
   else await files.write(paths.caKey, grant.caKey);
   const formerRole: Role = role === 'server' ? 'client' : 'server';
   await files.remove(files.adminTokenPath(formerRole));
-  // Do not overwrite an existing gossip key file. If the cluster's key has been rotated since, the agent fetches the
-  // new key from the servers and stores it in its own keyring.
+  // Do not overwrite an existing gossip key file. If the cluster's key has been rotated since, the agent
+  // fetches the new key from the servers and stores it in its own keyring.
   await files.readOrCreate(paths.gossipKey, () => grant.gossipKey);
-  // A keyring file overrides the configured key. If there is no `enrollment.yaml` yet, that keyring is left over from a
-  // cluster that was set up by hand. On a remote agent, it is from the host's time as a client agent.
+  // A keyring file overrides the configured key. If there is no `enrollment.yaml` yet, that keyring is left
+  // over from a cluster that was set up by hand. On a remote agent, it is from the host's time as a client
+  // agent.
   if (!plan.exists || plan.wasRemote) await files.remove(files.keyringPath);
 }
 
 /**
- * Writes the list of servers and then `enrollment.yaml`. That file is written last, so that an agent cannot start
- * before all the files that it refers to exist. A running agent picks up the new server list by itself.
+ * Writes the list of servers and then `enrollment.yaml`. That file is written last, so that an agent cannot
+ * start before all the files that it refers to exist. A running agent picks up the new server list by itself.
  */
 async function storeServers(
   { plan, files }: Attempt,
@@ -252,8 +256,8 @@ async function storeServers(
 ): Promise<void> {
   const stored = (await files.read(files.paths.servers))?.split('\n') ?? [];
   const addresses = servers.map(({ rpc }) => rpc);
-  // Rewrite the server list only if an address is missing from it. Ignore the order, because the agent also writes this
-  // file and orders it differently.
+  // Rewrite the server list only if an address is missing from it. Ignore the order, because the agent also
+  // writes this file and orders it differently.
   if (!addresses.every((address) => stored.includes(address)))
     await files.write(files.paths.servers, formatServerList(addresses));
   // Write no addresses to join if this host is the only server of its cluster. Its configuration then keeps
@@ -263,8 +267,8 @@ async function storeServers(
 }
 
 /**
- * Tests whether other hosts can reach this host. Returns a warning if they cannot or if the test was not possible, and
- * otherwise ''.
+ * Tests whether other hosts can reach this host. Returns a warning if they cannot or if the test was not
+ * possible, and otherwise ''.
  */
 async function testReachability({ plan, files }: Attempt, outcome: Outcome): Promise<string> {
   if (outcome.servers.length === 0) return '';
@@ -272,8 +276,8 @@ async function testReachability({ plan, files }: Attempt, outcome: Outcome): Pro
   const isAgentRunning = (await lockOwner(files.dataDir)) !== null;
   const later =
     'Run `rollcall doctor` when the agent has joined, to test whether other hosts can reach this one.';
-  // Skip the test while an agent is running with the configuration from before this enrollment. That agent occupies the
-  // ports, and may use a different gossip key or address than the server would test.
+  // Skip the test while an agent is running with the configuration from before this enrollment. That agent
+  // occupies the ports, and may use a different gossip key or address than the server would test.
   if (isAgentRunning && (outcome.needsRestart || outcome.member === null)) return later;
   // Load the configuration again, because `plan.config` was built without the certificate files.
   const { config } = await loadConfig({ paths: [files.configDir], flags: {} });

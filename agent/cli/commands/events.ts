@@ -153,12 +153,12 @@ async function showEvents(name: string | undefined, given: Options, io: Io): Pro
     if ('Kind' in record && hasPeriod(options) && !isInPeriod(record.Time, options)) continue;
     isEmpty = false;
     await print(record, options, io);
-    // If the `--exec` command was interrupted, leave the loop. The event then stays unacknowledged, so a cursor
-    // delivers it again.
+    // If the `--exec` command was interrupted, leave the loop. The event then stays unacknowledged, so a
+    // cursor delivers it again.
     if (command !== null && 'Kind' in record && !(await command.run(record))) break;
   }
-  // Report unknown node or service names only if no event was found, because a node that was removed from the catalog
-  // may still have events.
+  // Report unknown node or service names only if no event was found, because a node that was removed from the
+  // catalog may still have events.
   if (isEmpty && !follow) await explainNoEvents(api, options, io);
   if (signal.aborted && !follow) throw new Exit(exitFailed, 'stopped before the end');
   if (command !== null && command.skipped > 0) throw new Exit(exitFailed);
@@ -168,7 +168,10 @@ function hasPeriod({ since, until }: Period): boolean {
   return (since ?? until) !== undefined;
 }
 
-/** Adds the argument to `--node`, `--service` or `--check`. A name that the catalog lacks may be a removed node. */
+/**
+ * Adds the argument to `--node`, `--service` or `--check`. A name that the catalog lacks may be a removed
+ * node.
+ */
 async function withName(api: Api, name: string | undefined, options: Options): Promise<Options> {
   if (name === undefined) return options;
   const add = (key: 'node' | 'service' | 'check', value: string) => ({ [key]: collect(value, options[key]) });
@@ -182,7 +185,10 @@ async function withName(api: Api, name: string | undefined, options: Options): P
   return { ...options, ...add('node', node), ...(check !== '' && add('check', known?.check ?? check)) };
 }
 
-/** Turns `--check _agent_alive` into `--kind 'node.*'`, because the changes of that check are logged as node events. */
+/**
+ * Turns `--check _agent_alive` into `--kind 'node.*'`, because the changes of that check are logged as node
+ * events.
+ */
 function withAliveCheck(options: Options): Options {
   const { check = [], ...others } = options;
   if (!check.map(storedCheckId).includes(serfHealth)) return options;
@@ -195,9 +201,10 @@ function withAliveCheck(options: Options): Options {
 }
 
 /**
- * Chooses which kinds of events to show if the user gave no `--kind`. The log has each failure twice, for example as
- * `check.changed` and as `problem.opened`. So output for a person leaves out `problem.*`, and `--open` shows only
- * `problem.*`. With JSON output, `--exec`, `--filter` or `--local`, all kinds are included.
+ * Chooses which kinds of events to show if the user gave no `--kind`. The log has each failure twice, for
+ * example as `check.changed` and as `problem.opened`. So output for a person leaves out `problem.*`, and
+ * `--open` shows only `problem.*`. With JSON output, `--exec`, `--filter` or `--local`, all kinds are
+ * included.
  */
 function withDefaultKinds(options: Options): Options {
   const { kind, open, format, exec, status, filter, local } = options;
@@ -209,8 +216,8 @@ function withDefaultKinds(options: Options): Options {
 }
 
 /**
- * Expands `--check SERVICE` to the ids of that service's current checks. This is skipped with `--local`, which must
- * work without servers.
+ * Expands `--check SERVICE` to the ids of that service's current checks. This is skipped with `--local`,
+ * which must work without servers.
  */
 async function withChecksOfServices(api: Api, options: Options): Promise<Options> {
   if (options.check === undefined || options.local) return options;
@@ -224,7 +231,10 @@ async function withChecksOfServices(api: Api, options: Options): Promise<Options
   return { ...options, check: [...ids] };
 }
 
-/** A check such as `host-disks` keeps passing while its items fail. Says so if the recent events have such an item. */
+/**
+ * A check such as `host-disks` keeps passing while its items fail. Says so if the recent events have such an
+ * item.
+ */
 async function warnOfItems(api: Api, { check = [], node, local, cursor }: Options, io: Io): Promise<void> {
   if (check.length === 0 || local || cursor !== undefined) return;
   const filter = check.map((id) => itemsFilter('Check', id)).join(' or ');
@@ -253,7 +263,10 @@ async function warnOfUnknownServices(api: Api, options: Options, io: Io): Promis
   }
 }
 
-/** Warns about unknown nodes, services and checks. They are no error with `--follow`, because they may be added later. */
+/**
+ * Warns about unknown nodes, services and checks. They are no error with `--follow`, because they may be
+ * added later.
+ */
 async function warnOfUnknownNames(api: Api, options: Options, io: Io): Promise<void> {
   for (const name of options.node ?? []) {
     await requireNode(api, name).catch((error) => io.printError(`rollcall: ${messageOf(error)}\n`));
@@ -280,8 +293,8 @@ async function* fromLog(api: Api, options: Options, signal: AbortSignal, io: Io)
   if (options.open && follow) yield* followOpenProblems(api, start, cursorOptionsOf(options), io);
   else if (options.open) yield* (await makeClient(api).openProblems(start)).events;
   else if (follow) {
-    // Make one plain request first, so that the command fails at once if the agent is unreachable. The client for
-    // `--follow` would keep reconnecting instead.
+    // Make one plain request first, so that the command fails at once if the agent is unreachable. The client
+    // for `--follow` would keep reconnecting instead.
     await api.get('/v1/events', { limit: '1' });
     yield* makeFollowingClient(api, io).records({ ...start, ...cursorOptionsOf(options) });
   } else if (after !== undefined) yield* makeClient(api).read(start);
@@ -313,8 +326,8 @@ function requireValidOptions({ local, follow, last, warnAfter, since = 0, until 
 }
 
 /**
- * Returns the newest events that match the filters, oldest first. The result also has a record for each gap (a range of
- * offsets that is missing from the event log) between or after those events.
+ * Returns the newest events that match the filters, oldest first. The result also has a record for each gap
+ * (a range of offsets that is missing from the event log) between or after those events.
  */
 async function newestMatching(
   api: Api,
@@ -340,8 +353,8 @@ async function* fromGossip(api: Api, options: Options, signal: AbortSignal, io: 
 
 async function print(record: Shown, options: Options, io: Io): Promise<void> {
   if (options.format === 'json') return io.print(`${JSON.stringify(record)}\n`);
-  // A `Position` record only reports how far the stream has read. That is useful only to programs, so the text output
-  // omits it.
+  // A `Position` record only reports how far the stream has read. That is useful only to programs, so the
+  // text output omits it.
   if (!('Position' in record))
     await io.print(`${formatRecord(record, { display: io.display, isLive: options.follow === true })}\n`);
 }

@@ -1,6 +1,6 @@
 /**
- * `rollcall force-leave NODE`: tells the cluster to stop expecting a failed or stopped node back, and sets its state to
- * "left". `--prune` also removes it from the member list.
+ * `rollcall force-leave NODE`: tells the cluster to stop expecting a failed or stopped node back, and sets
+ * its state to "left". `--prune` also removes it from the member list.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
@@ -76,8 +76,8 @@ export function command(io: Io): Command {
 }
 
 /**
- * Whether gossip lists the host as failed although the servers hear it, as behind NAT. The agent would remove such a
- * host. The servers record a real failure a few seconds after gossip, so this waits for them.
+ * Whether gossip lists the host as failed although the servers hear it, as behind NAT. The agent would remove
+ * such a host. The servers record a real failure a few seconds after gossip, so this waits for them.
  */
 async function runsUnreachable(api: Api, node: string): Promise<boolean> {
   const member = await findMember(api, node);

@@ -60,8 +60,8 @@ async function showAll(name: string, options: Options, io: Io): Promise<void> {
       for (const subject of wanted) shown.push(await readHistory(api, subject, options));
     },
   );
-  // If the name is not in the catalog, it was looked up in the event log as a removed node. Drop that history if it is
-  // empty.
+  // If the name is not in the catalog, it was looked up in the event log as a removed node. Drop that history
+  // if it is empty.
   const all = [...service, ...shown.filter(({ Spans }) => count > 0 || Spans.length > 0)];
   if (all.every(({ Spans }) => Spans.length === 0)) {
     if (count === 0) throw await unknown(api, name, io);
@@ -94,8 +94,8 @@ async function show([first, ...others]: readonly ShownHistory[], { last }: Optio
 async function serviceHistory(api: Api, name: string, { since }: Options): Promise<ShownHistory[]> {
   const path = `/v1/events/history/service/${encodeURIComponent(name)}` as const;
   const found = await api.json(path, { since, timezone: localTimezone() }).catch((error) => {
-    // Ignore 403 and 404: the name may belong to a check and not to a service, and the token may lack `service:read`
-    // for that name.
+    // Ignore 403 and 404: the name may belong to a check and not to a service, and the token may lack
+    // `service:read` for that name.
     if (error instanceof HttpError && [403, 404].includes(error.status)) return null;
     throw error;
   });
@@ -120,11 +120,11 @@ function readHistory(api: Api, { node, check }: Subject, { since }: Options): Pr
 }
 
 /**
- * Resolves `name` to the nodes and checks whose history is shown. `name` may be a node (shown with its checks), a
- * service (all its checks), a check id (with its items, such as `disks:/var`), or NODE/CHECK.
- * `count` is the number of matches in the catalog. If there are
- * too many, `subjects` contains only those with the worst status. A name that is not in the catalog is still returned,
- * because a removed node or check may be in the event log.
+ * Resolves `name` to the nodes and checks whose history is shown. `name` may be a node (shown with its
+ * checks), a service (all its checks), a check id (with its items, such as `disks:/var`), or NODE/CHECK.
+ * `count` is the number of matches in the catalog. If there are too many, `subjects` contains only those with
+ * the worst status. A name that is not in the catalog is still returned, because a removed node or check may
+ * be in the event log.
  */
 async function find(
   api: Api,
@@ -156,8 +156,8 @@ async function findChecks(api: Api, query: Query) {
 }
 
 /**
- * Returns the checks of a node, except `serfHealth` and the maintenance checks. Their changes are logged as node and
- * maintenance events, not as check events.
+ * Returns the checks of a node, except `serfHealth` and the maintenance checks. Their changes are logged as
+ * node and maintenance events, not as check events.
  */
 async function checksWithEvents(api: Api, node: string) {
   const checks = await checksOfNode(api, node);

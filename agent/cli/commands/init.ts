@@ -1,4 +1,7 @@
-/** `rollcall init`: prepares the first server of a secure cluster, and prints the commands for the other hosts. */
+/**
+ * `rollcall init`: prepares the first server of a secure cluster, and prints the commands for the other
+ * hosts.
+ */
 import { randomBytes } from 'node:crypto';
 import { Command } from 'commander';
 import { fingerprintOf, formatJoinToken, makeJoinSecret } from '../../../proto/enrollment/join-token.ts';
@@ -76,8 +79,8 @@ export function command(io: Io): Command {
 }
 
 /**
- * Throws unless this host is new, or was set up by an earlier `rollcall init` and still has all its files. Running the
- * command again must not create a second cluster or a second CA.
+ * Throws unless this host is new, or was set up by an earlier `rollcall init` and still has all its files.
+ * Running the command again must not create a second cluster or a second CA.
  */
 async function requireFirstServer(files: HostFiles, { config, exists }: EnrollmentPlan): Promise<void> {
   const { paths, dataDir } = files;
@@ -145,8 +148,8 @@ async function writeFiles(
   } as const;
   const { datacenter } = plan.config;
   let init = await readInit(files);
-  // The init file tells the first server which join tokens to create. Write it only before that server's first start:
-  // afterwards the tokens are stored in Raft, and changing the file has no effect.
+  // The init file tells the first server which join tokens to create. Write it only before that server's
+  // first start: afterwards the tokens are stored in Raft, and changing the file has no effect.
   if (init === null || (await files.clusterId()) === '') {
     const random = hostRandom();
     const joinSecrets = { server: makeJoinSecret(random), client: makeJoinSecret(random) };
@@ -172,8 +175,8 @@ async function writeFiles(
     const authority = await loadAuthority({ ...plan.config, enrollment });
     await files.write(paths.certificate, await authority.issue(host));
   }
-  // Save the chosen IP address, because the join tokens contain it. The agent must advertise the same address, even if
-  // a VPN comes up before its first start.
+  // Save the chosen IP address, because the join tokens contain it. The agent must advertise the same
+  // address, even if a VPN comes up before its first start.
   const address = plan.config.addressChoice && addressToSave(plan.config.addressChoice);
   if (address !== null)
     await files.readOrCreate(savedAddressPath(files.dataDir), () => JSON.stringify(address, null, 2));
@@ -209,8 +212,9 @@ async function printResult(
       Expires: expires,
     });
   }
-  // Print no join tokens if this server has run before but is stopped. The tokens contain only this server's address,
-  // and it may have been removed from the cluster in the meantime, which only the other servers know.
+  // Print no join tokens if this server has run before but is stopped. The tokens contain only this server's
+  // address, and it may have been removed from the cluster in the meantime, which only the other servers
+  // know.
   if ((await files.clusterId()) !== '' && (await lockOwner(files.dataDir)) === null) {
     const paragraphs = [
       `${config.nodeName} was set up as the first server, and its agent is not running. ${files.hasChanged ? 'Its files were updated' : 'Nothing was changed'}.\n`,

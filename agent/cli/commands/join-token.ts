@@ -1,6 +1,6 @@
 /**
- * `rollcall join-token …`: manages the secrets with which new hosts enroll, that is, obtain their certificate, keys and
- * ACL tokens.
+ * `rollcall join-token …`: manages the secrets with which new hosts enroll, that is, obtain their
+ * certificate, keys and ACL tokens.
  */
 import { Command, Option } from 'commander';
 import { hashSecret } from '../../../proto/acl/secret.ts';
@@ -144,7 +144,9 @@ function namesText(names: readonly string[], count: number): string {
   return names.join(', ') + (count > names.length ? ` and ${count - names.length} more` : '');
 }
 
-/** Converts days to hours (`7d` to `168h`), because the API uses Go's durations, which have no unit for days. */
+/**
+ * Converts days to hours (`7d` to `168h`), because the API uses Go's durations, which have no unit for days.
+ */
 function inHours(text: string): string {
   const converted = text.replace(/^(\d{1,6})d$/, (_, days) => `${days * 24}h`);
   durationMs(converted);

@@ -95,7 +95,9 @@ function withCas(subcommand: Command, more: string): Command {
   return withConnection(subcommand);
 }
 
-/** Reads keys, and warns if ACLs hid some of them, so that nobody mistakes an incomplete export for a backup. */
+/**
+ * Reads keys, and warns if ACLs hid some of them, so that nobody mistakes an incomplete export for a backup.
+ */
 async function read<Row = Pair>(key: string, query: Query, options: AgentOptions, io: Io): Promise<Row[]> {
   const api = apiOf(options, io);
   const rows = await readKeys<Row>(api, key, query);
@@ -129,8 +131,8 @@ async function get(key: string, options: GetOptions, io: Io): Promise<void> {
 }
 
 /**
- * Formats a key's metadata for `--detailed`. The text ends with the `Value` label, after which the caller prints the
- * value.
+ * Formats a key's metadata for `--detailed`. The text ends with the `Value` label, after which the caller
+ * prints the value.
  */
 function details({ CreateIndex, Flags, Key, LockIndex, ModifyIndex, Session = '-' }: Pair): string {
   const fields = Object.entries({ CreateIndex, Flags, Key, LockIndex, ModifyIndex, Session, Value: '' });
@@ -172,8 +174,8 @@ async function remove(written: string, options: WriteOptions, io: Io): Promise<v
   if ((recurse ? written : key) === '')
     throw new Exit(exitUsage, 'the key must not be empty; `--recurse /` deletes all keys');
   const api = apiOf(options, io);
-  // Check first whether the key exists, because the API reports success either way. Otherwise `delete dir` would seem
-  // to have deleted `dir/`.
+  // Check first whether the key exists, because the API reports success either way. Otherwise `delete dir`
+  // would seem to have deleted `dir/`.
   if (!recurse && (await readKeys(api, key, {})).length === 0)
     return io.print(`There is no key ${key}. --recurse deletes the keys with a prefix.\n`);
   const answer = await api.delete(keyPath(key), { cas, recurse: recurse ? '' : undefined });

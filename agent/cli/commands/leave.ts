@@ -1,4 +1,7 @@
-/** `rollcall leave`: the agent leaves the cluster and stops. A server leaves Raft first, unless that would lose the quorum. */
+/**
+ * `rollcall leave`: the agent leaves the cluster and stops. A server leaves Raft first, unless that would
+ * lose the quorum.
+ */
 import { Command } from 'commander';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Io } from '../terminal.ts';

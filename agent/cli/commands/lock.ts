@@ -28,7 +28,10 @@ interface LockOptions extends AgentOptions {
 
 const exitTimeout = 124;
 const exitLost = 125;
-/** Unix signals that abort the wait for the lock. Once the user's command runs, they are forwarded to that command. */
+/**
+ * Unix signals that abort the wait for the lock. Once the user's command runs, they are forwarded to that
+ * command.
+ */
 const endingSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'];
 const passedSignals: readonly NodeJS.Signals[] = [...endingSignals, 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'];
 
@@ -79,8 +82,8 @@ function problemOf(
 }
 
 /**
- * Rethrows an error. If it is a refusal for lack of rights, it is printed here with advice for both rights that a lock
- * needs, because the refusal names only the first one that is missing.
+ * Rethrows an error. If it is a refusal for lack of rights, it is printed here with advice for both rights
+ * that a lock needs, because the refusal names only the first one that is missing.
  */
 async function explainRefusal(error: unknown, key: string, api: Api, io: Io): Promise<never> {
   const message = messageOf(error);
@@ -100,8 +103,8 @@ async function runWithLock(key: string, argv: string[], options: LockOptions, io
     if (message !== lastMessage) void io.printError(`rollcall: ${message}\n`);
     lastMessage = message;
   };
-  // The session name has only the program, because its arguments may contain secrets and other clients can read the
-  // name.
+  // The session name has only the program, because its arguments may contain secrets and other clients can
+  // read the name.
   const name = options.name ?? `rollcall lock ${basename(argv[0]!)}`;
   const lock = new Lock(
     { key, name, ttlMs, lockDelayMs },

@@ -72,8 +72,9 @@ async function set(options: Options, io: Io): Promise<void> {
 }
 
 /**
- * Tries Consul's route first, which accepts the token of a service. rollcall's route also lets root on this host change a service,
- * and its refusal names the right for on-call work, instead of a right that also allows registrations.
+ * Tries Consul's route first, which accepts the token of a service. rollcall's route also lets root on this
+ * host change a service, and its refusal names the right for on-call work, instead of a right that also
+ * allows registrations.
  */
 async function setOnThisNode(
   api: Api,

@@ -77,7 +77,10 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
   for (const { Message, Advice } of versionWarnings(versions, upgrade)) await note(`${Message} ${Advice}`);
 }
 
-/** The columns of remote hosts come last, and only if there are such hosts, so that the other columns keep their places. */
+/**
+ * The columns of remote hosts come last, and only if there are such hosts, so that the other columns keep
+ * their places.
+ */
 function printMembers(members: readonly ListedMember[], io: Io): Promise<void> {
   const hasRemote = members.some(({ Remote }) => Remote !== undefined);
   const rows = members.map((member) => [
@@ -121,8 +124,8 @@ async function notesOn(members: readonly ListedMember[], api: Api): Promise<stri
 }
 
 /**
- * Returns the version of a remote host, or the last part of a member's `build` tag. In rollcall the tag is the
- * compatible Consul version followed by the rollcall version. In Consul the last part is the revision.
+ * Returns the version of a remote host, or the last part of a member's `build` tag. In rollcall the tag is
+ * the compatible Consul version followed by the rollcall version. In Consul the last part is the revision.
  */
 function buildOf({ Remote, Tags: { build = '' } }: ListedMember): string {
   if (Remote?.Version) return `rollcall-${Remote.Version}`;

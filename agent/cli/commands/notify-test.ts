@@ -1,6 +1,6 @@
 /**
- * `rollcall notify test RECEIVER`: sends a sample notification to a receiver. The leader sends it to an applied receiver.
- * For a receiver in configuration files, this command sends it, and needs no agent.
+ * `rollcall notify test RECEIVER`: sends a sample notification to a receiver. The leader sends it to an
+ * applied receiver. For a receiver in configuration files, this command sends it, and needs no agent.
  */
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
@@ -36,8 +36,8 @@ interface NotifySettings {
 }
 
 /**
- * Receiver types that accept a message before they know whether they can deliver it, each with an explanation for the
- * user.
+ * Receiver types that accept a message before they know whether they can deliver it, each with an explanation
+ * for the user.
  */
 const laterFailures: Readonly<Record<string, string>> = {
   email: 'a mail server can accept a mail and bounce it later, as Exim does without a smarthost',
@@ -120,8 +120,8 @@ async function sendFromFiles(
 }
 
 /**
- * Finds the notification receiver `name` in the configuration. Throws `Exit` if it does not exist, or if its settings
- * have errors or warnings.
+ * Finds the notification receiver `name` in the configuration. Throws `Exit` if it does not exist, or if its
+ * settings have errors or warnings.
  */
 async function findReceiver(
   name: string,
@@ -151,8 +151,8 @@ async function findReceiver(
         : receiverHint(name, receivers);
     throw new Exit(exitUsage, `no receiver "${name}" in the configuration: ${hint}`);
   }
-  // Even a warning about a key of this receiver, such as an unset environment variable, stops the test. Warnings about
-  // other receivers do not matter.
+  // Even a warning about a key of this receiver, such as an unset environment variable, stops the test.
+  // Warnings about other receivers do not matter.
   const own = `notify.receivers[${index}]`;
   await printAll(problems.filter(({ key }) => key.startsWith(`${own}.`)));
   // A receiver that no route names yet can be tested, so that warning is only printed.

@@ -1,4 +1,6 @@
-/** `rollcall operator recover`: recovers from quorum loss. Changes the data directory of one stopped server. */
+/**
+ * `rollcall operator recover`: recovers from quorum loss. Changes the data directory of one stopped server.
+ */
 import { readFile } from 'node:fs/promises';
 import { Command } from 'commander';
 import { z } from 'zod';
@@ -85,9 +87,9 @@ const peers = z
   .min(1);
 
 /**
- * Reads a `peers.json` file in Consul's format. Unlike in Consul, only this server may be listed as a voter. In Consul
- * all listed voters keep their Raft logs, which may differ. In rollcall only this server keeps its log, and the other
- * servers copy that log before they vote.
+ * Reads a `peers.json` file in Consul's format. Unlike in Consul, only this server may be listed as a voter.
+ * In Consul all listed voters keep their Raft logs, which may differ. In rollcall only this server keeps its
+ * log, and the other servers copy that log before they vote.
  */
 async function readPeers(file: string | undefined, nodeId: string): Promise<RemainingServers> {
   if (file === undefined) return { address: '', learners: {} };
@@ -124,8 +126,8 @@ async function readPeers(file: string | undefined, nodeId: string): Promise<Rema
 }
 
 /**
- * Copies the folders to an in-memory disk for inspection. Opening the real Raft log could change it, because opening
- * truncates an incomplete last entry.
+ * Copies the folders to an in-memory disk for inspection. Opening the real Raft log could change it, because
+ * opening truncates an incomplete last entry.
  */
 async function copyOf(disk: Disk, folders: readonly string[]): Promise<Disk> {
   const copy = new MemoryDisk();

@@ -1,4 +1,6 @@
-/** `rollcall operator skip-entry`: lets a stopped server start without the Raft entry that it cannot apply. */
+/**
+ * `rollcall operator skip-entry`: lets a stopped server start without the Raft entry that it cannot apply.
+ */
 import { Command } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
 import { SkippedEntries } from '../../../server/raft/consensus/skipped-entries.ts';

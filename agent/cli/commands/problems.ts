@@ -27,8 +27,8 @@ import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
 const indent = ' '.repeat(10);
 /**
- * Maximum number of output lines shown per problem. For a failing service, that is enough for the summary line and the
- * lines that name the causes.
+ * Maximum number of output lines shown per problem. For a failing service, that is enough for the summary
+ * line and the lines that name the causes.
  */
 const outputLinesMax = 4;
 
@@ -98,12 +98,14 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
       kinds,
     ),
   );
-  // These hosts are no problem yet, but they explain a summary such as "No open problems; 4 of 5 hosts alive".
+  // These hosts are no problem yet, but they explain a summary such as "No open problems; 4 of 5 hosts
+  // alive".
   const away = list.Nodes.Alive < list.Nodes.Expected ? await readExpectedHosts(api) : [];
   const notes = awaySentences(away).map((text) => wrap(text, io.display.columns).join('\n'));
   if (all.Nodes.Expected === 1 && (await unlessFailed(api.json('/v1/status/cluster')))?.IsRemote)
     notes.push(wrap(remoteViewNote, io.display.columns).join('\n'));
-  // Always count the whole cluster, because a check without a problem of its own may be on a host that has failed.
+  // Always count the whole cluster, because a check without a problem of its own may be on a host that has
+  // failed.
   const summary = summaryOf(countProblems(all));
   const heading = isWhole
     ? summary
@@ -137,7 +139,9 @@ export function formatEntries(
   });
 }
 
-/** Returns a line for each kind of node behind a failed link, such as `12 hosts (failed): till-1, till-2 …`. */
+/**
+ * Returns a line for each kind of node behind a failed link, such as `12 hosts (failed): till-1, till-2 …`.
+ */
 function behindLinkLines(problems: readonly ApiProblem[], kinds?: ReadonlyMap<string, NodeKind>): string[] {
   return nodeKinds.flatMap((kind) => {
     const ofKind = problems.filter(({ Node }) => (kinds?.get(Node) ?? 'host') === kind);
@@ -148,8 +152,8 @@ function behindLinkLines(problems: readonly ApiProblem[], kinds?: ReadonlyMap<st
 }
 
 /**
- * Formats one problem as an indented block. A table of 80 columns would have no room for both the check's output and
- * the reason why nobody was notified.
+ * Formats one problem as an indented block. A table of 80 columns would have no room for both the check's
+ * output and the reason why nobody was notified.
  */
 function formatProblem(problem: ApiProblem, label: string, display: Display, kind?: NodeKind): string {
   const again = problem.HealthySeconds === undefined ? '' : ', has since recovered and failed again';
@@ -172,7 +176,10 @@ function formatBlock(label: string, lines: readonly string[], display: Display):
   return [(display.colors ? paintStatus(status) : status) + first, ...rest].join(`\n${indent}`);
 }
 
-/** Returns the name of the failing node, check or service, including the name that `rollcall ack` accepts for it. */
+/**
+ * Returns the name of the failing node, check or service, including the name that `rollcall ack` accepts for
+ * it.
+ */
 function subjectOf({ ID, Kind, Node, ServiceName, CheckID, CheckName }: ApiProblem): string {
   if (Kind === 'service') return `service ${ServiceName} (${ID})`;
   const names = [

@@ -19,8 +19,8 @@ export function command(io: Io): Command {
 }
 
 /**
- * Asks the agent to reload, and returns its response. If the configuration has several errors, prints each on its own
- * line.
+ * Asks the agent to reload, and returns its response. If the configuration has several errors, prints each on
+ * its own line.
  */
 async function requestReload(api: Api, io: Io): Promise<string> {
   try {
@@ -34,7 +34,9 @@ async function requestReload(api: Api, io: Io): Promise<string> {
 
 const signs = { added: '+', changed: '~', removed: '-' } as const;
 
-/** Formats the result of a reload, with one line per changed service or check. The text ends with a newline. */
+/**
+ * Formats the result of a reload, with one line per changed service or check. The text ends with a newline.
+ */
 export function formatDifference(difference: ConfigDifference): string {
   const { items, live, restart } = difference;
   const lines = items.map(

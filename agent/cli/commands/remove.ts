@@ -33,7 +33,8 @@ export function command(io: Io): Command {
           await api.delete('/v1/apply', { ...query, 'dry-run': `${dryRun}` }),
           api.base,
         );
-      // The servers skip unknown names, so that a request can be repeated. For a person, an unknown name is an error.
+      // The servers skip unknown names, so that a request can be repeated. For a person, an unknown name is
+      // an error.
       const planned = await remove(true);
       if (planned.Changes.length < new Set(names).size)
         throw new Exit(exitFailed, stripControlChars(`nothing was removed: ${planned.Warnings.join('; ')}`));

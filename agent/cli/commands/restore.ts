@@ -1,4 +1,7 @@
-/** `rollcall restore FILE`: brings a cluster back on a new host, or restores the snapshot of a backup into a running cluster. */
+/**
+ * `rollcall restore FILE`: brings a cluster back on a new host, or restores the snapshot of a backup into a
+ * running cluster.
+ */
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -108,8 +111,9 @@ async function readBackup(
 }
 
 /**
- * Whether the command is meant for a running cluster: it names an agent with `--http-addr`, or the usual agent has a leader. Directories
- * that no running agent uses always mean a new server, even if another agent runs on this host.
+ * Whether the command is meant for a running cluster: it names an agent with `--http-addr`, or the usual
+ * agent has a leader. Directories that no running agent uses always mean a new server, even if another agent
+ * runs on this host.
  */
 async function isForRunningCluster(options: Options, namesConfig: boolean, io: Io): Promise<boolean> {
   if (options.dataDir !== undefined && (await lockOwner(options.dataDir)) === null) return false;

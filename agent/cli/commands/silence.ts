@@ -94,7 +94,10 @@ async function add(options: AddOptions, io: Io): Promise<void> {
   }
 }
 
-/** Returns each combination of the values: `--node a --node b --check disk` selects the check `disk` on both nodes. */
+/**
+ * Returns each combination of the values: `--node a --node b --check disk` selects the check `disk` on both
+ * nodes.
+ */
 function combinationsOf(options: AddOptions): Array<Selection<string>> {
   let all: Array<Selection<string>> = [{}];
   for (const name of selectors) {
@@ -110,8 +113,8 @@ function combinationsOf(options: AddOptions): Array<Selection<string>> {
 }
 
 /**
- * Checks the names in the options against the catalog. It rejects an unknown `--node`, and treats `--check NAME` as
- * `--service NAME` if NAME is a service and not a check.
+ * Checks the names in the options against the catalog. It rejects an unknown `--node`, and treats
+ * `--check NAME` as `--service NAME` if NAME is a service and not a check.
  */
 async function resolveNames(api: Api, options: Selection<string>): Promise<Selection<string>> {
   const { node, service, check } = options;

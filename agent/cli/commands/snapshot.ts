@@ -1,6 +1,6 @@
 /**
- * `rollcall snapshot …`. Each file is verified completely before it is used. `inspect` and `restore` also accept the snapshots in
- * a server's data directory.
+ * `rollcall snapshot …`. Each file is verified completely before it is used. `inspect` and `restore` also
+ * accept the snapshots in a server's data directory.
  */
 import { createHash } from 'node:crypto';
 import { createReadStream, createWriteStream } from 'node:fs';
@@ -127,8 +127,8 @@ async function archiveOf(file: string): Promise<Readable> {
 }
 
 /**
- * Whether the file is a saved archive rather than a snapshot from a data directory. Archives begin with gzip's magic
- * bytes. Throws `Exit` for an encrypted file, which would otherwise be called damaged.
+ * Whether the file is a saved archive rather than a snapshot from a data directory. Archives begin with
+ * gzip's magic bytes. Throws `Exit` for an encrypted file, which would otherwise be called damaged.
  */
 async function isArchive(file: string): Promise<boolean> {
   try {

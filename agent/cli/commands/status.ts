@@ -1,4 +1,7 @@
-/** `rollcall status`: the overview of the cluster, with its servers, its hosts and services, and the open problems. */
+/**
+ * `rollcall status`: the overview of the cluster, with its servers, its hosts and services, and the open
+ * problems.
+ */
 import { Command } from 'commander';
 import { consulServiceName } from '../../../proto/schema/constants.ts';
 import type { ListPage } from '../../../proto/schema/lists.ts';

@@ -1,6 +1,6 @@
 /**
- * `rollcall targets [NAME]`: shows the status of each target (a node without an agent, which other agents check), and
- * the result of each checking agent.
+ * `rollcall targets [NAME]`: shows the status of each target (a node without an agent, which other agents
+ * check), and the result of each checking agent.
  */
 import { Command } from 'commander';
 import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';

@@ -1,4 +1,7 @@
-/** `rollcall tls …`: creates a certificate authority (CA) and certificates for the `tls` block of the configuration. */
+/**
+ * `rollcall tls …`: creates a certificate authority (CA) and certificates for the `tls` block of the
+ * configuration.
+ */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { access, readFile, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
@@ -97,8 +100,8 @@ async function readAuthority({ ca, key }: CertOptions): Promise<CertificateAutho
 }
 
 /**
- * Returns the first unused pair of file names. They are numbered as in Consul: `dc1-server-rollcall-0.pem`, then `-1`,
- * and so on.
+ * Returns the first unused pair of file names. They are numbered as in Consul: `dc1-server-rollcall-0.pem`,
+ * then `-1`, and so on.
  */
 async function freeNames(prefix: string): Promise<{ cert: string; key: string }> {
   for (let number = 0; number < numberMax; number++) {
@@ -116,8 +119,8 @@ async function exists(path: string): Promise<boolean> {
 }
 
 /**
- * Writes a certificate and its key. It never overwrites a file, because a cluster that loses its CA key can get no more
- * certificates.
+ * Writes a certificate and its key. It never overwrites a file, because a cluster that loses its CA key can
+ * get no more certificates.
  */
 async function write(io: Io, names: { cert: string; key: string }, pair: KeyPair): Promise<void> {
   try {

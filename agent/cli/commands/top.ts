@@ -25,8 +25,8 @@ export function command(io: Io): Command {
       if (!isTerminal(io.display) || !process.stdin.isTTY || io.env.TERM === 'dumb') {
         throw new Exit(exitUsage, 'top needs a terminal: use `ssh -t`, or `rollcall problems --watch`');
       }
-      // Make one request before opening the full screen, so that a wrong address or token fails as an ordinary error.
-      // Later errors are shown on the screen.
+      // Make one request before opening the full screen, so that a wrong address or token fails as an
+      // ordinary error. Later errors are shown on the screen.
       await unlessRemote(apiOf(options, io).get('/v1/status/gossip'));
       const { showTop } = await import('../top/screen.ts');
       const quit = new AbortController();

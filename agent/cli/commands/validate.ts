@@ -1,4 +1,7 @@
-/** `rollcall validate PATH…`: says whether an agent would start with a configuration, and prints all errors and warnings. */
+/**
+ * `rollcall validate PATH…`: says whether an agent would start with a configuration, and prints all errors
+ * and warnings.
+ */
 import { stat } from 'node:fs/promises';
 import { Command } from 'commander';
 import { type LoadRequest, loadConfig } from '../../config/load.ts';
@@ -27,8 +30,8 @@ interface Plan {
 }
 
 /**
- * Placeholder for `data_dir` when the files do not set it. The real agent is then assumed to get its data directory
- * from `--data-dir`.
+ * Placeholder for `data_dir` when the files do not set it. The real agent is then assumed to get its data
+ * directory from `--data-dir`.
  */
 const unknownDataDir = '/nonexistent';
 const partialNote = 'Checked as a part of a configuration, which does not show whether an agent would start';
@@ -66,8 +69,8 @@ export function command(io: Io): Command {
 }
 
 /**
- * Decides whether to check the files as a whole configuration or as a part. If they belong to the systemd service, this
- * process switches to the service's user.
+ * Decides whether to check the files as a whole configuration or as a part. If they belong to the systemd
+ * service, this process switches to the service's user.
  */
 async function planFor(given: LoadRequest, io: Io): Promise<Plan> {
   const host = thisHost();
@@ -89,8 +92,8 @@ async function planFor(given: LoadRequest, io: Io): Promise<Plan> {
   if (given.partial) return { request: given, host, note: '' };
   if (given.flags.dev || given.flags.dataDir !== undefined) return { request: given, host, note: '' };
   const kinds = await Promise.all(given.paths.map((path) => stat(path).catch(() => null)));
-  // Looking for `data_dir` means reading the files an extra time. Skip that if a path is a pipe, which can be read only
-  // once.
+  // Looking for `data_dir` means reading the files an extra time. Skip that if a path is a pipe, which can be
+  // read only once.
   const canReadTwice = kinds.every((kind) => kind?.isFile() || kind?.isDirectory());
   if (canReadTwice && valueAt((await loadConfig(asPart)).tree, ['data_dir']))
     return { request: given, host, note: '' };

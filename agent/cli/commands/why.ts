@@ -1,4 +1,7 @@
-/** `rollcall why NODE`: shows the evidence for the latest failure of a node, why the node was gone, and who cannot reach it now. */
+/**
+ * `rollcall why NODE`: shows the evidence for the latest failure of a node, why the node was gone, and who
+ * cannot reach it now.
+ */
 
 import { Command } from 'commander';
 import { builtInChecks, isLivenessCheckId } from '../../../proto/schema/built-in-checks.ts';
@@ -19,8 +22,8 @@ import { Exit, exitFailed, type Io, isTerminal, stripControlChars } from '../ter
 
 const pageEvents = 20;
 /**
- * The `limit` for reading the events that the agent has received by gossip. It is higher than the number of events that
- * an agent keeps, so all of them are returned.
+ * The `limit` for reading the events that the agent has received by gossip. It is higher than the number of
+ * events that an agent keeps, so all of them are returned.
  */
 const localEventsMax = 100_000;
 const kinds = ['node.failed', 'node.evidence', 'node.recovered', 'node.joined', 'node.left', 'node.reaped'];
@@ -55,8 +58,8 @@ export function command(io: Io): Command {
 }
 
 /**
- * Whether the cluster has no leader and gossip has reported a failure of the node. The event log may then lack that
- * failure: servers still serve the log without a leader, but cannot add to it.
+ * Whether the cluster has no leader and gossip has reported a failure of the node. The event log may then
+ * lack that failure: servers still serve the log without a leader, but cannot add to it.
  */
 async function hasUnrecordedFailure(api: Api, node: string): Promise<boolean> {
   const status = await api.json('/v1/status/cluster').catch(() => null);
@@ -65,8 +68,8 @@ async function hasUnrecordedFailure(api: Api, node: string): Promise<boolean> {
 }
 
 /**
- * Prints the latest check failure of a node that has no agent and is checked by other agents. Such a node is not in
- * gossip, so it can fail only through its checks.
+ * Prints the latest check failure of a node that has no agent and is checked by other agents. Such a node is
+ * not in gossip, so it can fail only through its checks.
  */
 async function printFailedCheck(api: Api, node: string, options: SharedOptions, io: Io): Promise<void> {
   const isFailure = ({ To }: HealthEvent) => To === 'critical' || To === 'stale';
@@ -141,8 +144,8 @@ async function printFromLog(
 }
 
 /**
- * Prints the failure from this agent's gossip events, for when the event log is unavailable. Evidence is available only
- * on the agent that declared the failure.
+ * Prints the failure from this agent's gossip events, for when the event log is unavailable. Evidence is
+ * available only on the agent that declared the failure.
  */
 async function printFromGossip(
   api: Api,
@@ -180,7 +183,10 @@ async function printSince(events: readonly (HealthEvent | LocalEvent)[], io: Io)
     await io.print(`${formatRecord(event, { display: io.display, isLive: false })}\n`);
 }
 
-/** Returns the full time of the event, so that it can be compared with the times in the evidence. On a terminal, the age follows. */
+/**
+ * Returns the full time of the event, so that it can be compared with the times in the evidence. On a
+ * terminal, the age follows.
+ */
 function whenOf({ Time }: HealthEvent | LocalEvent, { display }: Io): string {
   return isTerminal(display) ? `${Time}, ${ago(Time)}` : Time;
 }

@@ -1,8 +1,8 @@
 /**
  * Passes the output of a cron job on unchanged, and keeps the end of that output for the report.
  *
- * The job writes directly to a file or a device, because only the job knows whether a full disk is a failure. It is one for a database
- * dump, and often none for a log. Other outputs go through a pipe.
+ * The job writes directly to a file or a device, because only the job knows whether a full disk is a failure.
+ * It is one for a database dump, and often none for a log. Other outputs go through a pipe.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { closeSync, constants, fstatSync, mkdtempSync, openSync, readSync, rmSync, statSync } from 'node:fs';
@@ -14,11 +14,19 @@ import { isatty } from 'node:tty';
 import { restoreBlockingOutput, writeAll } from '../output/write-all.ts';
 import { helperEnv } from './job-process.ts';
 
-/** More than the agent reports, so that the agent can recognize a secret that begins before the reported part. */
+/**
+ * More than the agent reports, so that the agent can recognize a secret that begins before the reported part.
+ */
 const keptBytesMax = 16 * 1024;
-/** The largest pipe that Linux gives to a user. Output beyond this amount after the job's end comes from a background process. */
+/**
+ * The largest pipe that Linux gives to a user. Output beyond this amount after the job's end comes from a
+ * background process.
+ */
 const pipeBytesMax = 1024 * 1024;
-/** How long to wait for the output of processes that end just after the job, such as the `tee` of `exec > >(tee log)`. */
+/**
+ * How long to wait for the output of processes that end just after the job, such as the `tee` of
+ * `exec > >(tee log)`.
+ */
 const lateOutputMs = 500;
 
 interface Pipe {
@@ -29,7 +37,10 @@ interface Pipe {
 export class JobOutput {
   /** The file descriptors for the job's standard output and standard error. */
   readonly descriptors: readonly [number, number];
-  /** The code of the first error that has lost output, such as EIO of a closed terminal. A reader that has closed its pipe is no error. */
+  /**
+   * The code of the first error that has lost output, such as EIO of a closed terminal. A reader that has
+   * closed its pipe is no error.
+   */
   writeError: string | undefined;
   /** For each output, the function that returns its end. */
   readonly #ends: Array<() => Buffer> = [];
@@ -62,7 +73,9 @@ export class JobOutput {
     await Promise.all(this.#finishers.map((finish) => finish()));
   }
 
-  /** Starts to copy a pipe to the file descriptor `target`, and returns the function that finishes the copy. */
+  /**
+   * Starts to copy a pipe to the file descriptor `target`, and returns the function that finishes the copy.
+   */
   #copy({ reader, writer }: Pipe, target: number): () => Promise<void> {
     const buffer = Buffer.alloc(64 * 1024);
     let last = Buffer.alloc(0);
@@ -101,7 +114,8 @@ export class JobOutput {
       }
       await written;
       if (socket.destroyed) return;
-      // A background process of the job still has the pipe. Without a reader, its next write would kill that process.
+      // A background process of the job still has the pipe. Without a reader, its next write would kill that
+      // process.
       spawn('cat', { stdio: [reader, target, 'ignore'], env: helperEnv, cwd: '/', detached: true }).on(
         'error',
         () => {},
@@ -111,14 +125,20 @@ export class JobOutput {
   }
 }
 
-/** Whether an output is a file or a device such as a tape. Some versions of cron collect output in a deleted file, which only root can read. */
+/**
+ * Whether an output is a file or a device such as a tape. Some versions of cron collect output in a deleted
+ * file, which only root can read.
+ */
 function isStorage(descriptor: number): boolean {
   const facts = fstatSync(descriptor);
   if (facts.isCharacterDevice()) return !isatty(descriptor) && facts.rdev !== statSync('/dev/null').rdev;
   return facts.isBlockDevice() || (facts.isFile() && facts.nlink > 0);
 }
 
-/** Returns a function that reads the end of what is added to a file from now on. If that is not possible, its result says so. */
+/**
+ * Returns a function that reads the end of what is added to a file from now on. If that is not possible, its
+ * result says so.
+ */
 function monitorEnd(descriptor: number): () => Buffer {
   const before = fstatSync(descriptor);
   const unknown = Buffer.from(
@@ -143,8 +163,8 @@ function monitorEnd(descriptor: number): () => Buffer {
 }
 
 /**
- * Returns a real pipe, or null if it cannot be created. The pipes of `node:child_process` are sockets, with which
- * `echo failed >/dev/stderr` fails on Linux.
+ * Returns a real pipe, or null if it cannot be created. The pipes of `node:child_process` are sockets, with
+ * which `echo failed >/dev/stderr` fails on Linux.
  */
 function createPipe(): Pipe | null {
   for (const parent of ['/dev/shm', tmpdir()]) {

@@ -1,9 +1,10 @@
 /**
  * Runs the command of a cron job so that signals act on the job as they would without rollcall.
  *
- * The job stays in the caller's process group. Ctrl-C, `timeout` and systemd therefore signal the job directly, and only a signal for
- * this process alone must be forwarded. Node.js cannot tell the two cases apart. So a small shell, the relay, runs in the same group, and
- * forwards a signal only if the relay has not received that signal too.
+ * The job stays in the caller's process group. Ctrl-C, `timeout` and systemd therefore signal the job
+ * directly, and only a signal for this process alone must be forwarded. Node.js cannot tell the two cases
+ * apart. So a small shell, the relay, runs in the same group, and forwards a signal only if the relay has not
+ * received that signal too.
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { hasOtherGroup } from '../lock/process-table.ts';
@@ -13,10 +14,16 @@ import { exitStatusOf, parentShellArgs, statusOfSignal } from '../parent-shell.t
 export const helperEnv = { PATH: `/usr/bin:/bin:${process.env.PATH ?? '/usr/local/bin'}` };
 
 const forwardedNames = ['HUP', 'INT', 'QUIT', 'ABRT', 'USR1', 'USR2', 'ALRM', 'TERM', 'WINCH'] as const;
-/** How long a signal waits before it is forwarded. systemd signals the processes of a service one after the other. */
+/**
+ * How long a signal waits before it is forwarded. systemd signals the processes of a service one after the
+ * other.
+ */
 const forwardAfterMs = 100;
 
-/** Reads the job's pid, and then names of signals. The end of the input means that rollcall got SIGKILL, so the job gets SIGKILL too. */
+/**
+ * Reads the job's pid, and then names of signals. The end of the input means that rollcall got SIGKILL, so
+ * the job gets SIGKILL too.
+ */
 const relayScript = `
 for name; do trap "got_$name=1 interrupted=1" "$name"; done
 echo ready
@@ -29,11 +36,17 @@ done
 kill -s KILL "$job"
 `;
 
-/** Writes its pid to descriptor 3, and replaces itself with the job. Node.js knows only the pid of the job's parent shell. */
+/**
+ * Writes its pid to descriptor 3, and replaces itself with the job. Node.js knows only the pid of the job's
+ * parent shell.
+ */
 const tellPid = ['/bin/sh', '-c', 'echo $$ >&3; exec "$@" 3>&-', 'rollcall'];
 
 export interface JobEnd {
-  /** As in a shell: the exit code, 128 plus the number of a signal, or 126 or 127 for a program that cannot be started. */
+  /**
+   * As in a shell: the exit code, 128 plus the number of a signal, or 126 or 127 for a program that cannot be
+   * started.
+   */
   readonly status: number;
   /** The signal that `status` stands for, if this process has received that signal too. */
   readonly signal?: NodeJS.Signals;
@@ -42,8 +55,8 @@ export interface JobEnd {
 }
 
 /**
- * Runs the job with the descriptors `outputs` as its standard output and standard error, and calls `onStart` as soon as its process
- * exists. Never rejects. The forwarded signals no longer end this process.
+ * Runs the job with the descriptors `outputs` as its standard output and standard error, and calls `onStart`
+ * as soon as its process exists. Never rejects. The forwarded signals no longer end this process.
  */
 export async function runJob(
   argv: readonly string[],
@@ -76,7 +89,9 @@ export async function runJob(
   }
 }
 
-/** `runningPid` returns undefined while there is no job. Returns a set to which each received signal is added. */
+/**
+ * `runningPid` returns undefined while there is no job. Returns a set to which each received signal is added.
+ */
 function forwardSignals(
   relay: ChildProcess,
   runningPid: () => number | undefined,
@@ -105,7 +120,9 @@ function forwardSignals(
   return received;
 }
 
-/** Resolves when the relay is ready or has failed. Without a relay, this process forwards every signal itself. */
+/**
+ * Resolves when the relay is ready or has failed. Without a relay, this process forwards every signal itself.
+ */
 function startRelay(): Promise<ChildProcess> {
   return new Promise((resolve) => {
     const relay = spawn('/bin/sh', ['-c', relayScript, 'signal-relay', ...forwardedNames], {
@@ -119,7 +136,10 @@ function startRelay(): Promise<ChildProcess> {
   });
 }
 
-/** Ends this process at once, with the signal if there is one. A shell stops its loop after Ctrl-C only if the command died of SIGINT. */
+/**
+ * Ends this process at once, with the signal if there is one. A shell stops its loop after Ctrl-C only if the
+ * command died of SIGINT.
+ */
 export function endLike({ status, signal }: JobEnd): never {
   if (signal !== undefined) {
     // A core dump of this process would replace that of the job.

@@ -1,4 +1,6 @@
-/** Sends the start and the end of one run of a cron job to an agent, with the job's URL or with an ACL token. */
+/**
+ * Sends the start and the end of one run of a cron job to an agent, with the job's URL or with an ACL token.
+ */
 import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -41,7 +43,10 @@ export class JobReports {
     this.#io = io;
   }
 
-  /** Reports the start in the background. There is only one attempt, because a late report would give the run a wrong length. */
+  /**
+   * Reports the start in the background. There is only one attempt, because a late report would give the run
+   * a wrong length.
+   */
   start(): void {
     this.#started = this.#send('start', Buffer.alloc(0)).then(
       () => true,
@@ -50,15 +55,17 @@ export class JobReports {
   }
 
   /**
-   * Reports the end, after the start. Repeats the report after a temporary error, until `deadline` resolves. Resolves with null if an
-   * agent has taken the report, and otherwise with the reason, which may contain secrets.
+   * Reports the end, after the start. Repeats the report after a temporary error, until `deadline` resolves.
+   * Resolves with null if an agent has taken the report, and otherwise with the reason, which may contain
+   * secrets.
    */
   async end(result: number, output: Buffer, deadline: Promise<unknown>): Promise<string | null> {
     let reason = 'no agent has answered in time';
     let isOver = false;
     const endedMs = performance.now();
     const deliver = async () => {
-      // After a failed request, the report says how late it is, so that it does not replace the result of a later run.
+      // After a failed request, the report says how late it is, so that it does not replace the result of a
+      // later run.
       let isLate = (await this.#started) === false;
       while (!isOver) {
         const delayMs = isLate ? Math.min(reportDelayMsMax, Math.round(performance.now() - endedMs)) : 0;
@@ -141,7 +148,10 @@ async function destinationOf(name: string, options: ReportOptions, io: Io): Prom
   };
 }
 
-/** Returns the job's URL with the name of its source, or null if the job reports with a token. Options win over the variable. */
+/**
+ * Returns the job's URL with the name of its source, or null if the job reports with a token. Options win
+ * over the variable.
+ */
 async function givenUrl({ url, urlFile, token, tokenFile, httpAddr }: ReportOptions, { env }: Io) {
   if (url !== undefined) return { source: '--url', text: url };
   if (urlFile !== undefined) {

@@ -39,22 +39,25 @@ export interface Cluster {
 const retryMs = 500;
 
 /**
- * Contacts the servers in a join token and verifies their CA, without sending any secret. Rejects with FOREIGN_CLUSTER,
- * with BAD_REQUEST for a wrong clock, or with NO_SERVERS after `waitMs`.
+ * Contacts the servers in a join token and verifies their CA, without sending any secret. Rejects with
+ * FOREIGN_CLUSTER, with BAD_REQUEST for a wrong clock, or with NO_SERVERS after `waitMs`.
  */
 export function findCluster({ servers, caFingerprint }: JoinToken, waitMs: number): Promise<Cluster> {
   return askEach(servers, waitMs, async (server) => {
     const greeting = await readGreeting(server);
     const ca = requireCa(server, greeting.ca, caFingerprint);
-    // Compare the clocks before verifying the certificate, because a wrong clock would make the certificate seem
-    // invalid.
+    // Compare the clocks before verifying the certificate, because a wrong clock would make the certificate
+    // seem invalid.
     requireSameTime(server, greeting.nowWallMs);
     const cluster = { ca, datacenter: greeting.datacenter, servers: [...new Set([server, ...servers])] };
     return withServer(server, verifying(cluster), async () => cluster);
   });
 }
 
-/** Like `findCluster`, for a token with the role `remote`. The clock may be wrong, because a remote agent ignores the dates of certificates. */
+/**
+ * Like `findCluster`, for a token with the role `remote`. The clock may be wrong, because a remote agent
+ * ignores the dates of certificates.
+ */
 export function findRemoteCluster(
   { servers, caFingerprint }: JoinToken,
   dialer: EnrollmentDialer,
@@ -76,8 +79,8 @@ function requireCa(server: string, pem: string, caFingerprint: string): string {
 }
 
 /**
- * Asks a server to enroll this host. `own` is this host's key with a self-signed certificate. If the call rejects with
- * NO_SERVERS, the host may or may not be enrolled.
+ * Asks a server to enroll this host. `own` is this host's key with a self-signed certificate. If the call
+ * rejects with NO_SERVERS, the host may or may not be enrolled.
  */
 export function requestEnrollment(
   cluster: Cluster,
@@ -108,8 +111,8 @@ function requireSameTime(server: string, serverWallMs: number): void {
 }
 
 /**
- * Tries each server in turn until one answers, retrying for up to `waitMs`. A permanent error from one server is thrown
- * only if no other server answers, because that address may belong to another cluster by now.
+ * Tries each server in turn until one answers, retrying for up to `waitMs`. A permanent error from one server
+ * is thrown only if no other server answers, because that address may belong to another cluster by now.
  */
 async function askEach<T>(
   servers: readonly string[],

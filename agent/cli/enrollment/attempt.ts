@@ -40,9 +40,9 @@ export async function requireSameCluster(files: HostFiles, { caFingerprint }: Jo
 }
 
 /**
- * Asks the servers to enroll this host, and returns what they grant. If the join token is unusable but the host is enrolled already,
- * it returns a note for the output instead, because configuration management tools repeat the command long after the token has expired.
- * Rejects with an `Exit` for any other refusal.
+ * Asks the servers to enroll this host, and returns what they grant. If the join token is unusable but the
+ * host is enrolled already, it returns a note for the output instead, because configuration management tools
+ * repeat the command long after the token has expired. Rejects with an `Exit` for any other refusal.
  */
 export async function obtainGrant(attempt: Attempt) {
   const { cluster, plan, files } = attempt;
@@ -76,8 +76,8 @@ function reasonOf(refusal: Refusal, { token: { role }, plan, files }: Attempt): 
 }
 
 async function ask({ token, cluster, plan, files, clusterId, waitMs }: Attempt) {
-  // Write the host's private key and token secrets to disk before sending the request. If the answer is lost, the retry
-  // uses the same key, and the servers recognize the host by it.
+  // Write the host's private key and token secrets to disk before sending the request. If the answer is lost,
+  // the retry uses the same key, and the servers recognize the host by it.
   const { key, secretHashes } = await files.secrets(token.role);
   const host = { node: plan.config.nodeName, role: token.role, secretHashes };
   const own = { key, cert: await selfSign(key) };
@@ -95,7 +95,10 @@ async function ask({ token, cluster, plan, files, clusterId, waitMs }: Attempt) 
   });
 }
 
-/** Writes the CA and the new certificate. The old certificate stays if it is not due and states the same role, site and services. */
+/**
+ * Writes the CA and the new certificate. The old certificate stays if it is not due and states the same role,
+ * site and services.
+ */
 export async function storeCertificate({ cluster, files }: Attempt, certificate: string): Promise<void> {
   const { paths } = files;
   await files.write(paths.ca, cluster.ca);
@@ -108,7 +111,9 @@ export async function storeCertificate({ cluster, files }: Attempt, certificate:
   if (!isCurrent) await files.write(paths.certificate, certificate);
 }
 
-/** Returns the validity period of the host's certificate, or null if the host has no certificate for its key. */
+/**
+ * Returns the validity period of the host's certificate, or null if the host has no certificate for its key.
+ */
 async function certificateValidity(files: HostFiles, ca: string) {
   const certificate = (await files.read(files.paths.certificate)) ?? '';
   const key = (await files.read(files.paths.key)) ?? '';
@@ -116,8 +121,8 @@ async function certificateValidity(files: HostFiles, ca: string) {
 }
 
 /**
- * Returns the result of `parse`, or undefined if it throws. Parsing fails if a certificate or key file is damaged, and
- * the command then writes that file again.
+ * Returns the result of `parse`, or undefined if it throws. Parsing fails if a certificate or key file is
+ * damaged, and the command then writes that file again.
  */
 function attempted<T>(parse: () => T): T | undefined {
   try {

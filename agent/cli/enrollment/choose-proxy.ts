@@ -12,7 +12,10 @@ export interface ProxySources {
   readonly saved: string | null;
 }
 
-/** Returns the proxy for these URLs, or null for none. Throws an `Exit` for an invalid proxy, without repeating it. */
+/**
+ * Returns the proxy for these URLs, or null for none. Throws an `Exit` for an invalid proxy, without
+ * repeating it.
+ */
 export function chooseProxy(
   { option, configured, env, saved }: ProxySources,
   urls: readonly string[],

@@ -1,4 +1,7 @@
-/** Gives the user of the systemd service access to the sockets of Docker and Podman, or takes that access away. */
+/**
+ * Gives the user of the systemd service access to the sockets of Docker and Podman, or takes that access
+ * away.
+ */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
@@ -24,8 +27,8 @@ const risk =
   'the agent runs, and an attacker who takes over the agent.';
 
 /**
- * Changes nothing unless this process is root and the systemd service uses `configDir`. Rejects with an `Exit` if a
- * command of the system fails.
+ * Changes nothing unless this process is root and the systemd service uses `configDir`. Rejects with an
+ * `Exit` if a command of the system fails.
  */
 export async function setContainerAccess(
   configDir: string,
@@ -39,7 +42,8 @@ export async function setContainerAccess(
   }
   return (isWanted ? grant : withdraw)(service.unit.user).catch((error: unknown) => {
     const reason = messageOf(error).trim().replaceAll('\n', ': ');
-    // A repeated `--allow none` finds no earlier right in enrollment.yaml, and so would leave the access in place.
+    // A repeated `--allow none` finds no earlier right in enrollment.yaml, and so would leave the access in
+    // place.
     const advice = isWanted
       ? 'Repeat this command'
       : `Run \`gpasswd --delete ${service.unit.user} docker\` for Docker, or \`systemctl disable --now ${podmanUnit}.socket\` for Podman`;
@@ -93,7 +97,10 @@ async function withdraw(user: string): Promise<AccessChange> {
   return { hasChanged: paragraphs.length > 0, paragraphs };
 }
 
-/** Podman's own socket is in a folder that only root can open, and other programs expect it there. So the agent gets a second socket. */
+/**
+ * Podman's own socket is in a folder that only root can open, and other programs expect it there. So the
+ * agent gets a second socket.
+ */
 function podmanUnits(user: string) {
   const heading =
     '# Written by `rollcall enroll --allow containers`.\n[Unit]\nDescription=Podman API for rollcall';

@@ -1,4 +1,7 @@
-/** `rollcall enroll` with a token that has the role `remote`. It also turns a client agent into a remote agent, or moves a host to another site. */
+/**
+ * `rollcall enroll` with a token that has the role `remote`. It also turns a client agent into a remote
+ * agent, or moves a host to another site.
+ */
 import { X509Certificate } from 'node:crypto';
 import { roleText } from '../../../proto/enrollment/join-token.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
@@ -64,7 +67,10 @@ export async function enrollRemote(
   await io.print(paragraphs.join('\n'));
 }
 
-/** Enrolls the host and writes its files. `proxy` is the proxy to save. Returns an extra line for the output, or ''. */
+/**
+ * Enrolls the host and writes its files. `proxy` is the proxy to save. Returns an extra line for the output,
+ * or ''.
+ */
 async function enroll(
   attempt: Attempt,
   planWith: (flags: { datacenter?: string }) => Promise<EnrollmentPlan>,

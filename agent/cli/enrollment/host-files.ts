@@ -1,7 +1,7 @@
 /**
- * Writes the files of `rollcall init` and `rollcall enroll`. Each file is replaced atomically, and the configuration is
- * written last. After an interrupted run, no agent can start with only some of its keys, and the next run continues
- * with the same keys.
+ * Writes the files of `rollcall init` and `rollcall enroll`. Each file is replaced atomically, and the
+ * configuration is written last. After an interrupted run, no agent can start with only some of its keys, and
+ * the next run continues with the same keys.
  */
 
 import { generateKeyPairSync } from 'node:crypto';
@@ -44,8 +44,8 @@ export class HostFiles {
   hasChanged = false;
   readonly #disk = new RealDisk();
   /**
-   * The owner of the data directory, as whom files in it are written. Null unless this process is root and the
-   * directory belongs to another user.
+   * The owner of the data directory, as whom files in it are written. Null unless this process is root and
+   * the directory belongs to another user.
    */
   readonly #owner: Owner | null;
   /** Files and folders that did not exist before, in the order of their creation. */
@@ -59,8 +59,8 @@ export class HostFiles {
   }
 
   /**
-   * Checks that both directories are writable, without writing anything. Both paths must be absolute. Rejects with an
-   * `ExpectedError` if a directory cannot be used.
+   * Checks that both directories are writable, without writing anything. Both paths must be absolute. Rejects
+   * with an `ExpectedError` if a directory cannot be used.
    */
   static async open(configDir: string, dataDir: string): Promise<HostFiles> {
     if (isInside(configDir, dataDir)) {
@@ -81,14 +81,17 @@ export class HostFiles {
     return new HostFiles(configDir, dataDir, process.geteuid?.() === 0 && found?.uid ? found : null);
   }
 
-  /** Returns `meta.json`, or undefined if no agent has used the data directory. Rejects if the agent could not use the directory. */
+  /**
+   * Returns `meta.json`, or undefined if no agent has used the data directory. Rejects if the agent could not
+   * use the directory.
+   */
   meta(): Promise<Meta | undefined> {
     return this.asOwner(this.dataDir, () => inspectDataDir(this.#disk, this.dataDir));
   }
 
   /**
-   * Returns the id of the cluster that the data directory belongs to, or '' if it belongs to none. Rejects if the agent
-   * could not use the directory.
+   * Returns the id of the cluster that the data directory belongs to, or '' if it belongs to none. Rejects if
+   * the agent could not use the directory.
    */
   async clusterId(): Promise<string> {
     return (await this.meta())?.clusterId ?? '';
@@ -100,16 +103,16 @@ export class HostFiles {
   }
 
   /**
-   * Creates the directories, and runs `work` under a lock that excludes other runs of `init` or `enroll`. Call
-   * `clusterId` first, which refuses a directory that the agent could not use.
+   * Creates the directories, and runs `work` under a lock that excludes other runs of `init` or `enroll`.
+   * Call `clusterId` first, which refuses a directory that the agent could not use.
    */
   async locked<T>(work: () => Promise<T>): Promise<T> {
     // The service must be able to read the configuration, whatever the umask of its administrator is.
     await this.#makeFolder(this.configDir, 0o755);
     await this.#makeFolder(this.dataDir, 0o700);
     await this.#makeFolder(this.paths.directory, 0o700);
-    // Try to make the data directory private. If that fails, the new files are still private through their own modes,
-    // and the agent warns when it starts.
+    // Try to make the data directory private. If that fails, the new files are still private through their
+    // own modes, and the agent warns when it starts.
     await this.asOwner(this.dataDir, () => makeDataDirPrivate(this.dataDir));
     const release = await folderLock.acquire(this.paths.directory);
     try {
@@ -138,7 +141,10 @@ export class HostFiles {
     if (before === null) this.#created.push(path);
   }
 
-  /** Returns the content of the file. If the file does not exist, it is first created with the text from `make`. */
+  /**
+   * Returns the content of the file. If the file does not exist, it is first created with the text from
+   * `make`.
+   */
   async readOrCreate(path: string, make: () => string): Promise<string> {
     const text = (await this.read(path)) ?? make().trimEnd();
     await this.write(path, text);
@@ -183,9 +189,9 @@ export class HostFiles {
   }
 
   /**
-   * Deletes the old key and tokens of a host that was removed from the cluster, so that whoever has copies of them
-   * gains nothing when the host enrolls again. The key is deleted last. If this cleanup is interrupted, the next run
-   * still presents the old key, and the servers' refusal of that key starts the cleanup again.
+   * Deletes the old key and tokens of a host that was removed from the cluster, so that whoever has copies of
+   * them gains nothing when the host enrolls again. The key is deleted last. If this cleanup is interrupted,
+   * the next run still presents the old key, and the servers' refusal of that key starts the cleanup again.
    */
   async forgetSecrets(): Promise<void> {
     const { certificate, init, agentToken, dnsToken, recoveryToken, key } = this.paths;
@@ -220,9 +226,9 @@ export class HostFiles {
   }
 
   /**
-   * Runs the callback as the owner of the data directory if this process is root and `path` is inside that directory.
-   * New files then belong to the agent's user, and a symlink that this user has created cannot make root read or
-   * overwrite other files.
+   * Runs the callback as the owner of the data directory if this process is root and `path` is inside that
+   * directory. New files then belong to the agent's user, and a symlink that this user has created cannot
+   * make root read or overwrite other files.
    */
   async asOwner<T>(path: string, work: () => Promise<T>): Promise<T> {
     if (this.#owner === null || !isInside(path, this.dataDir)) return work();

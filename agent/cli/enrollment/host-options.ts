@@ -31,8 +31,8 @@ export interface HostOptions extends Pick<AgentFlags, (typeof hostFlags)[number]
 }
 
 /**
- * Adds the options that `init` and `enroll` share. `more` names additional options of `rollcall agent` to add, by their
- * attribute names.
+ * Adds the options that `init` and `enroll` share. `more` names additional options of `rollcall agent` to
+ * add, by their attribute names.
  */
 export function withHostOptions(command: Command, ...more: Array<keyof AgentFlags>): Command {
   command
@@ -76,8 +76,8 @@ export function addressAdvice(
 }
 
 /**
- * Returns a text that says how to start or restart the agent. `needsRestart` is true if an agent that already runs
- * would have outdated keys or settings.
+ * Returns a text that says how to start or restart the agent. `needsRestart` is true if an agent that already
+ * runs would have outdated keys or settings.
  */
 export async function startAdvice(files: HostFiles, needsRestart: boolean): Promise<string> {
   const hasService = files.configDir === defaultConfigDir && existsSync('/run/systemd/system');
@@ -92,8 +92,8 @@ export async function startAdvice(files: HostFiles, needsRestart: boolean): Prom
 }
 
 /**
- * Sets things up so that later commands find this host's ACL token by themselves. Returns a text that tells the user
- * where the token is, and which environment variables are still needed.
+ * Sets things up so that later commands find this host's ACL token by themselves. Returns a text that tells
+ * the user where the token is, and which environment variables are still needed.
  */
 export async function tokenAdvice(
   files: HostFiles,

@@ -1,6 +1,6 @@
 /**
- * The options `--meta` and `--allow` of `rollcall init` and `rollcall enroll`. They set the profile of a host: its
- * metadata, and what it allows to the checks of `rollcall apply`.
+ * The options `--meta` and `--allow` of `rollcall init` and `rollcall enroll`. They set the profile of a
+ * host: its metadata, and what it allows to the checks of `rollcall apply`.
  */
 import type { Command } from 'commander';
 import { type FleetRight, fleetRights } from '../../../proto/schema/fleet-rights.ts';
@@ -85,8 +85,9 @@ function parseRight(word: string): FleetRight {
 }
 
 /**
- * Gives the agent the access to containers that `--allow` needs, or takes it away. Call it after `enrollment.yaml` is
- * written. The paragraphs of the result say what the options have set, and what the risk is.
+ * Gives the agent the access to containers that `--allow` needs, or takes it away. Call it after
+ * `enrollment.yaml` is written. The paragraphs of the result say what the options have set, and what the risk
+ * is.
  */
 export async function finishProfile(
   configDir: string,
@@ -111,8 +112,8 @@ export async function finishProfile(
 }
 
 /**
- * Returns what `rollcall restore` says about the access to containers. A restore does not grant that access, because
- * the access amounts to root, and anybody may have written the backup.
+ * Returns what `rollcall restore` says about the access to containers. A restore does not grant that access,
+ * because the access amounts to root, and anybody may have written the backup.
  */
 export function containerAccessNotes(allow: readonly string[]): string[] {
   const right = socketRights.find((each) => allow.includes(each));

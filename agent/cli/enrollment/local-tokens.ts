@@ -1,8 +1,8 @@
 /**
- * Finds the ACL tokens that `rollcall init` and `rollcall enroll` leave in the configuration directory for the person
- * who ran them. A command sends such a token only to the address of the agent that the token was made for. Another
- * program could listen at that address and steal the token, so `own-agent.ts` first verifies that the listener is that
- * agent.
+ * Finds the ACL tokens that `rollcall init` and `rollcall enroll` leave in the configuration directory for
+ * the person who ran them. A command sends such a token only to the address of the agent that the token was
+ * made for. Another program could listen at that address and steal the token, so `own-agent.ts` first
+ * verifies that the listener is that agent.
  */
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { mkdir, rm, symlink } from 'node:fs/promises';
@@ -15,16 +15,16 @@ import type { OwnAgent } from './own-agent.ts';
 export const defaultConfigDir = '/etc/rollcall.d';
 
 /**
- * The kinds of token files that enrollment leaves on a host. The `recovery` token can manage only this host's agent,
- * but unlike the `admin` token it also works while no server answers.
+ * The kinds of token files that enrollment leaves on a host. The `recovery` token can manage only this host's
+ * agent, but unlike the `admin` token it also works while no server answers.
  */
 export type LocalToken = 'admin' | 'recovery';
 
 /**
- * Looks for a token file on this host for the agent at the URL `base`. Returns undefined if there is none or this user
- * may not read it. The request is then sent without a token, and its error explains how to give one. Throws `Exit` if a
- * token is found but the recovery token is unreadable, because the recovery token is needed to verify the agent's
- * identity.
+ * Looks for a token file on this host for the agent at the URL `base`. Returns undefined if there is none or
+ * this user may not read it. The request is then sent without a token, and its error explains how to give
+ * one. Throws `Exit` if a token is found but the recovery token is unreadable, because the recovery token is
+ * needed to verify the agent's identity.
  */
 export function findLocalToken(
   kind: LocalToken,
@@ -56,7 +56,10 @@ function readToken(path: string): string {
   }
 }
 
-/** The configuration directory of the enrolled agent of this host that has the URL `base`; undefined if there is none. */
+/**
+ * The configuration directory of the enrolled agent of this host that has the URL `base`; undefined if there
+ * is none.
+ */
 export function findEnrolledConfig(base: string, { env }: Pick<Io, 'env'>): string | undefined {
   const folder = configDirsOf(base, env).find((each) => existsSync(join(each, enrollmentFileName)));
   return folder && realpathSync(folder);
@@ -68,8 +71,9 @@ function configDirsOf(base: string, env: Io['env']): string[] {
 }
 
 /**
- * Creates a symlink in the user's configuration folder through which `findLocalToken` finds the tokens in `configDir`.
- * Returns false if the tokens cannot be made findable, for example because the user has no home directory.
+ * Creates a symlink in the user's configuration folder through which `findLocalToken` finds the tokens in
+ * `configDir`. Returns false if the tokens cannot be made findable, for example because the user has no home
+ * directory.
  */
 export async function linkLocalTokens(
   configDir: string,

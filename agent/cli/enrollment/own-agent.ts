@@ -1,4 +1,7 @@
-/** Verifies that the other side of a connection is the agent of this host. `agent-proof.ts` explains the proof. */
+/**
+ * Verifies that the other side of a connection is the agent of this host. `agent-proof.ts` explains the
+ * proof.
+ */
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { challengeHeader, enrolledHeader, proofFor, proofHeader } from '../../api/http/access/agent-proof.ts';
@@ -32,16 +35,16 @@ export class NoProofError extends Error {
 }
 
 /**
- * Replaces `localhost` with 127.0.0.1, the address for which the token was found. `localhost` may also resolve to ::1, where any
- * user could listen on the agent's port.
+ * Replaces `localhost` with 127.0.0.1, the address for which the token was found. `localhost` may also
+ * resolve to ::1, where any user could listen on the agent's port.
  */
 export function ownAgentHost(host: string): string {
   return host === 'localhost' ? '127.0.0.1' : host;
 }
 
 /**
- * Asks for the agent's proof on a new connection. `signal` and `timeoutMs` end the wait. Rejects with `NoProofError` if the proof
- * is wrong or missing.
+ * Asks for the agent's proof on a new connection. `signal` and `timeoutMs` end the wait. Rejects with
+ * `NoProofError` if the proof is wrong or missing.
  */
 export async function requireProof(
   socket: Socket,
@@ -52,12 +55,13 @@ export async function requireProof(
   signal?.throwIfAborted();
   const challenge = randomBytes(16).toString('hex');
   const expected = proofFor(agent.recoveryToken, challenge, socket, 'command');
-  // The response to this request has no body, so the connection is free for the next request after its headers.
+  // The response to this request has no body, so the connection is free for the next request after its
+  // headers.
   socket.write(`OPTIONS / HTTP/1.1\r\nHost: localhost\r\n${challengeHeader}: ${challenge}\r\n\r\n`);
   const lines = (await readHeaders(socket, signal, timeoutMs)).toLowerCase().split('\r\n');
   if (lines.includes(`${proofHeader}: ${expected}`)) return;
-  // Even the real agent sends no proof with status 429 (too many connections), because it sends that response before it
-  // reads the request.
+  // Even the real agent sends no proof with status 429 (too many connections), because it sends that response
+  // before it reads the request.
   if (lines[0]!.startsWith('http/1.1 429 '))
     throw connectionError('TOO_MANY_CONNECTIONS', 'too many connections');
   // Any program could send this header. That does no harm, because the token is not sent either way.
@@ -71,8 +75,8 @@ export async function requireProof(
 }
 
 /**
- * Reads the response headers from the socket. Its errors carry codes that `unreachable` in `http-api.ts` turns into
- * advice.
+ * Reads the response headers from the socket. Its errors carry codes that `unreachable` in `http-api.ts`
+ * turns into advice.
  */
 function readHeaders(socket: Socket, signal: AbortSignal | undefined, timeoutMs: number): Promise<string> {
   return new Promise((resolve, reject) => {

@@ -6,7 +6,9 @@ import {
   servicePatternRule,
 } from '../../../proto/text/service-pattern.ts';
 
-/** Returns the parser of a repeated option or argument. `example` shows in an error how to give two services. */
+/**
+ * Returns the parser of a repeated option or argument. `example` shows in an error how to give two services.
+ */
 export function collectServices(example: string) {
   return (value: string, before: readonly string[] = []): readonly string[] => {
     if (value.length > servicePatternLengthMax)

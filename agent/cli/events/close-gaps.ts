@@ -1,6 +1,7 @@
 /**
- * Makes up for a gap in the event log, for `rollcall events --open --follow`. The command of `--exec` is never run for a gap. So this code
- * passes on the difference between the problems that the reader has received and those that the servers list.
+ * Makes up for a gap in the event log, for `rollcall events --open --follow`. The command of `--exec` is
+ * never run for a gap. So this code passes on the difference between the problems that the reader has
+ * received and those that the servers list.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { isAboutProblem } from '../../../proto/schema/constants.ts';
@@ -14,7 +15,10 @@ import { identityOf, type ReceivedProblems } from './received-problems.ts';
 /** Returns a client that has not read anything yet, because the servers may have started a new event log. */
 type Connect = () => Pick<Client, 'openProblems' | 'read'>;
 
-/** Yields `records`, and after each gap the ends, changes and beginnings that the reader has missed. Adds all of them to `received`. */
+/**
+ * Yields `records`, and after each gap the ends, changes and beginnings that the reader has missed. Adds all
+ * of them to `received`.
+ */
 export async function* withClosedGaps(
   records: AsyncIterable<LogRecord>,
   received: ReceivedProblems,
@@ -38,7 +42,10 @@ export async function* withClosedGaps(
   }
 }
 
-/** Repeats `read` until the servers answer, because a command without a cursor forgets the open problems if it exits. Returns null when it is stopped. */
+/**
+ * Repeats `read` until the servers answer, because a command without a cursor forgets the open problems if it
+ * exits. Returns null when it is stopped.
+ */
 async function retried<Result>(
   read: () => Promise<Result>,
   signal: AbortSignal | undefined,
@@ -70,8 +77,8 @@ async function missedEvents(
   for await (const later of connect().read({ kinds, after: gap.To }))
     if ('Kind' in later && later.Ref !== 0 && later.Ref <= gap.To) followedUp.add(identityOf(later));
 
-  // Scripts recognize a repeated event by its offset, so these events take offsets from the gap, which the reader has never seen.
-  // An earlier run of the command may have used some of them.
+  // Scripts recognize a repeated event by its offset, so these events take offsets from the gap, which the
+  // reader has never seen. An earlier run of the command may have used some of them.
   const taken = new Set([...[...selected, ...known.values()].map(({ Offset }) => Offset), ...ended.values()]);
   let offset = gap.To + 1;
   const followUp = (before: HealthEvent, step: string, fields: Partial<HealthEvent>): HealthEvent => {
@@ -98,7 +105,8 @@ async function missedEvents(
   const byIdentity = new Map([...known.values()].map((event) => [identityOf(event), event]));
   const others = selected.flatMap((event) => {
     const before = byIdentity.get(identityOf(event));
-    // Servers that send the reader back announce nothing again, although the reader may have got the end of a problem that they list.
+    // Servers that send the reader back announce nothing again, although the reader may have got the end of a
+    // problem that they list.
     if (before === undefined) return event.Offset >= gap.From || isRewind({ Gap: gap }) ? event : [];
     const isSame = before.To === event.To && before.Suppressed === event.Suppressed;
     return isSame || followedUp.has(identityOf(event)) ? [] : followUp(before, 'changed', event);

@@ -1,4 +1,7 @@
-/** Uses `rollcall/client` in commands: connection problems are printed to standard error, errors become an `Exit`. */
+/**
+ * Uses `rollcall/client` in commands: connection problems are printed to standard error, errors become an
+ * `Exit`.
+ */
 import { Readable } from 'node:stream';
 import { plainMessage } from '../../../proto/text/plain-words.ts';
 import {
@@ -23,8 +26,8 @@ export function makeClient(api: Api, options: ConnectOptions = {}): Client {
 }
 
 /**
- * A `fetch` for the client library that sends through `api`. Node's own `fetch` refuses some ports, as browsers do, but
- * an agent may use those ports.
+ * A `fetch` for the client library that sends through `api`. Node's own `fetch` refuses some ports, as
+ * browsers do, but an agent may use those ports.
  */
 async function fetchAnyPort(
   api: Api,
@@ -75,7 +78,10 @@ export async function* withExitErrors<Item>({ base }: Api, items: AsyncIterable<
   }
 }
 
-/** Searches the whole event log, from the newest event back. Each answer has at most `limit` events, and may have none. */
+/**
+ * Searches the whole event log, from the newest event back. Each answer has at most `limit` events, and may
+ * have none.
+ */
 export async function* searchLog(
   api: Api,
   { kind, node, service, check, status, tag, label, filter }: SelectionOptions,

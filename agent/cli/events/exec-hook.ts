@@ -9,7 +9,8 @@ import { escapeControlChars } from '../../../proto/text/control-chars.ts';
 import { parentShellArgs } from '../parent-shell.ts';
 
 /**
- * Loaded on demand, because only `--exec` needs execa. Loading can fail if the process has no free file descriptors.
+ * Loaded on demand, because only `--exec` needs execa. Loading can fail if the process has no free file
+ * descriptors.
  */
 const loadExeca = lazyImport(() => import('execa'));
 
@@ -21,9 +22,9 @@ export type ExecResult =
   | { readonly kind: 'not started'; readonly message: string };
 
 /**
- * Runs the command once for an event. The command gets its own process group, so that its children are killed too when
- * it times out or when this process exits. If this process gets SIGKILL, it cannot clean up, and the command keeps
- * running.
+ * Runs the command once for an event. The command gets its own process group, so that its children are killed
+ * too when it times out or when this process exits. If this process gets SIGKILL, it cannot clean up, and the
+ * command keeps running.
  */
 export async function runEventCommand(
   command: string,

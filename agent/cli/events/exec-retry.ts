@@ -1,4 +1,6 @@
-/** Runs the command of `--exec` for one event after the other. Retries each event until the command succeeds. */
+/**
+ * Runs the command of `--exec` for one event after the other. Retries each event until the command succeeds.
+ */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';
@@ -39,8 +41,8 @@ export class EventCommand {
   }
 
   /**
-   * Runs the command for one event, retrying until it succeeds or the event is skipped. Returns false if `signal`
-   * stopped the retries, in which case the event must not be acknowledged.
+   * Runs the command for one event, retrying until it succeeds or the event is skipped. Returns false if
+   * `signal` stopped the retries, in which case the event must not be acknowledged.
    */
   async run(event: HealthEvent | LocalEvent): Promise<boolean> {
     const { command, timeoutMs, attempts, signal, retryMs = retryMsMin } = this.#options;

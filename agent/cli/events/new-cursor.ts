@@ -1,6 +1,6 @@
 /**
- * The cursor of `rollcall events --open` before the command reads the log. The servers store how many open problems are still to be
- * handled, so that they can warn about a script that fails from its first run.
+ * The cursor of `rollcall events --open` before the command reads the log. The servers store how many open
+ * problems are still to be handled, so that they can warn about a script that fails from its first run.
  */
 import { messageOf } from '../../../proto/errors.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
@@ -21,7 +21,10 @@ export async function readCursor(api: Api, cursor: string): Promise<Cursor | nul
   }
 }
 
-/** Yields the problems that are open at the offset `after`, and tells the servers how many are left. Without a cursor, it only yields. */
+/**
+ * Yields the problems that are open at the offset `after`, and tells the servers how many are left. Without a
+ * cursor, it only yields.
+ */
 export async function* withProgressReports(
   api: Api,
   events: readonly HealthEvent[],
@@ -37,7 +40,8 @@ export async function* withProgressReports(
     if (cursor !== undefined && performance.now() - reportedMs >= reportEveryMs) {
       const body = { Offset: after, PendingProblems: events.length - at, WarnAfter: warnAfter };
       await api.put(pathOf(cursor), {}, JSON.stringify(body)).catch((error: unknown) => {
-        // Without the first report, the servers would not know this subscriber. A later report must not stop the script.
+        // Without the first report, the servers would not know this subscriber. A later report must not stop
+        // the script.
         if (at === 0) throw error;
         return io.printError(`rollcall: cannot update the cursor: ${messageOf(error)}\n`);
       });

@@ -10,8 +10,8 @@ import { readCursor, withProgressReports } from './new-cursor.ts';
 import { keepInFile, ReceivedProblems } from './received-problems.ts';
 
 /**
- * A cursor that has had its open problems just continues. A command that is stopped before it has handled the last open problem begins
- * again.
+ * A cursor that has had its open problems just continues. A command that is stopped before it has handled the
+ * last open problem begins again.
  */
 export async function* followOpenProblems(
   api: Api,

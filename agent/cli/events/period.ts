@@ -1,4 +1,7 @@
-/** `rollcall events --since` and `--until`. The event log is read by offsets, so a time is first turned into an offset. */
+/**
+ * `rollcall events --since` and `--until`. The event log is read by offsets, so a time is first turned into
+ * an offset.
+ */
 import { InvalidArgumentError } from 'commander';
 import { Calendar, localTimezone } from '../../../proto/text/period.ts';
 import type { Api } from '../http-api.ts';
@@ -26,8 +29,8 @@ export function isInPeriod(time: string, { since = -Infinity, until = Infinity }
 }
 
 /**
- * Returns the offset after which the log has the selected events of the period, or only the newest `last` of them.
- * Returns 0 if the log must be read from its start.
+ * Returns the offset after which the log has the selected events of the period, or only the newest `last` of
+ * them. Returns 0 if the log must be read from its start.
  */
 export async function offsetBefore(
   api: Api,
@@ -37,7 +40,8 @@ export async function offsetBefore(
   const { since, last = Infinity } = options;
   let found = 0;
   let before = 0;
-  // The servers select by time. The search cannot end at an older event, because the leader's clock can be set back.
+  // The servers select by time. The search cannot end at an older event, because the leader's clock can be
+  // set back.
   for await (const { Events, Offset } of searchLog(api, options, pageEvents, { sinceWallMs: since })) {
     before ||= Offset + 1;
     for (const { Event: event } of Events) {

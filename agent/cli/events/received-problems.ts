@@ -1,6 +1,6 @@
 /**
- * Remembers which problems `rollcall events --open --follow` has passed on. Servers that were restored from a backup no longer know, so a
- * subscriber with a cursor keeps this in a file of its own.
+ * Remembers which problems `rollcall events --open --follow` has passed on. Servers that were restored from a
+ * backup no longer know, so a subscriber with a cursor keeps this in a file of its own.
  */
 import { createHash } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
@@ -49,7 +49,10 @@ export class ReceivedProblems {
     return this.open.has(beginning.Offset) || this.ended.has(identityOf(beginning));
   }
 
-  /** Whether the event follows an end that the reader has got. That is not so for events that are read again from an earlier offset. */
+  /**
+   * Whether the event follows an end that the reader has got. That is not so for events that are read again
+   * from an earlier offset.
+   */
   isAfterEnd(event: HealthEvent): boolean {
     return event.Offset > (this.ended.peek(identityOf(event)) ?? Number.POSITIVE_INFINITY);
   }
@@ -68,8 +71,9 @@ interface Saved {
 }
 
 /**
- * Fills `received` from the file of this subscription in `~/.local/state/rollcall/cursors`, and saves later changes there. Returns a
- * function that saves the last changes. An error is only printed, because a subscriber must also work on a full disk.
+ * Fills `received` from the file of this subscription in `~/.local/state/rollcall/cursors`, and saves later
+ * changes there. Returns a function that saves the last changes. An error is only printed, because a
+ * subscriber must also work on a full disk.
  */
 export async function keepInFile(
   received: ReceivedProblems,
@@ -113,7 +117,9 @@ export async function keepInFile(
   };
 
   await load().catch(warn);
-  /** Set from a change until the write of that change begins, so that at most one write waits for a slow disk. */
+  /**
+   * Set from a change until the write of that change begins, so that at most one write waits for a slow disk.
+   */
   let timer: NodeJS.Timeout | undefined;
   let writing = Promise.resolve();
   const save = () => {

@@ -1,13 +1,15 @@
 /**
- * `rollcall __complete WORD…`: the command that shell completion scripts call. It completes the last word from the
- * definitions of the commands and from the names in the catalog.
+ * `rollcall __complete WORD…`: the command that shell completion scripts call. It completes the last word
+ * from the definitions of the commands and from the names in the catalog.
  */
 import type { Argument, Command, Option } from 'commander';
 import { type AgentOptions, apiOf } from '../common-options.ts';
 import { memberNames, type NameField, unlessFailed } from '../names.ts';
 import type { Io } from '../terminal.ts';
 
-/** How long to wait for names from the agent. It is short because the shell accepts no input in the meantime. */
+/**
+ * How long to wait for names from the agent. It is short because the shell accepts no input in the meantime.
+ */
 const agentTimeoutMs = 2_000;
 
 const anyName: readonly NameField[] = ['Node', 'ServiceName', 'CheckID'];
@@ -36,7 +38,10 @@ interface Position {
   readonly values: Record<string, string>;
 }
 
-/** Prints lines of `VALUE` or `VALUE\tDESCRIPTION`. The line `:files` or `:folders` makes the shell complete paths. */
+/**
+ * Prints lines of `VALUE` or `VALUE\tDESCRIPTION`. The line `:files` or `:folders` makes the shell complete
+ * paths.
+ */
 export async function complete(program: Command, words: readonly string[], io: Io): Promise<void> {
   const split = words.flatMap((word) => /^(--[^=]+)=(.*)$/s.exec(word)?.slice(1) ?? [word]);
   const current = split.pop() ?? '';

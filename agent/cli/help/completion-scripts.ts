@@ -1,4 +1,7 @@
-/** Completion scripts. They ask `rollcall __complete` (see `complete.ts`), so they stay correct after an update. */
+/**
+ * Completion scripts. They ask `rollcall __complete` (see `complete.ts`), so they stay correct after an
+ * update.
+ */
 
 const bash = `# bash completion for rollcall
 _rollcall() {

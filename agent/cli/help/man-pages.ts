@@ -1,4 +1,7 @@
-/** Man pages from the definitions of the commands: rollcall(1), and one page for each command with its subcommands. */
+/**
+ * Man pages from the definitions of the commands: rollcall(1), and one page for each command with its
+ * subcommands.
+ */
 import type { Command, Option } from 'commander';
 import { connectionGroup } from '../common-options.ts';
 
@@ -66,8 +69,8 @@ function usageOf(command: Command): string {
 }
 
 /**
- * Returns a command's description followed by its `addHelpText` text. commander has no getter for that text, so this
- * captures the help output. Indented lines are formatted as examples.
+ * Returns a command's description followed by its `addHelpText` text. commander has no getter for that text,
+ * so this captures the help output. Indented lines are formatted as examples.
  */
 function descriptionOf(command: Command): string[] {
   let text = '';
@@ -100,8 +103,8 @@ function isForConnection(option: Option): boolean {
 }
 
 /**
- * Returns the connection options of a command or of its subcommands. They are the same for all subcommands, so a page
- * lists them once.
+ * Returns the connection options of a command or of its subcommands. They are the same for all subcommands,
+ * so a page lists them once.
  */
 function connectionOptionsOf({ options, commands }: Command): string[] {
   const own = items(options.filter(isForConnection).map(({ flags, description }) => [flags, description]));
@@ -117,8 +120,8 @@ function items(list: readonly Item[]): string[] {
 }
 
 /**
- * Escapes for characters that roff would otherwise print in typographic forms, which a shell does not understand when
- * they are pasted.
+ * Escapes for characters that roff would otherwise print in typographic forms, which a shell does not
+ * understand when they are pasted.
  */
 const escapes: Readonly<Record<string, string>> = {
   '\\': '\\e',

@@ -1,4 +1,7 @@
-/** `node write-share.js FOLDER`: writes man pages and completion scripts in the layout of /usr/share. `npm pack` runs it. */
+/**
+ * `node write-share.js FOLDER`: writes man pages and completion scripts in the layout of /usr/share.
+ * `npm pack` runs it.
+ */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { buildProgram } from '../program.ts';

@@ -17,7 +17,10 @@ export function formatExport(pairs: readonly Pair[]): string {
   return `${unquoteFlags(JSON.stringify(entries, null, '\t'))}\n`;
 }
 
-/** Parses and validates an export, and puts `prefix` before each key. Throws `Exit` at the first invalid entry. */
+/**
+ * Parses and validates an export, and puts `prefix` before each key. Throws `Exit` at the first invalid
+ * entry.
+ */
 export function parseExport(text: string, prefix: string): Entry[] {
   const invalid = (reason: string) =>
     new Exit(exitFailed, `nothing was imported: ${stripControlChars(reason)}`);
@@ -50,8 +53,8 @@ export function parseExport(text: string, prefix: string): Entry[] {
 }
 
 /**
- * Writes the entries to the key/value store in order, and calls `onWritten` with the number written so far. If a write
- * fails, throws an `Exit` whose message says how many entries were written.
+ * Writes the entries to the key/value store in order, and calls `onWritten` with the number written so far.
+ * If a write fails, throws an `Exit` whose message says how many entries were written.
  */
 export async function importEntries(
   api: KeyApi,
@@ -88,7 +91,8 @@ function firstBatch(entries: readonly Entry[]): readonly Entry[] {
 
 async function write(api: KeyApi, batch: readonly Entry[]): Promise<void> {
   const { key, flags, value } = batch[0]!;
-  // The largest values do not fit into a transaction once they are in base64, so write such a value with a plain PUT.
+  // The largest values do not fit into a transaction once they are in base64, so write such a value with a
+  // plain PUT.
   if (bytesOf(batch[0]!) > kvBytesMax) return void (await api.put(keyPath(key), { flags }, value));
   const { refusal } = await transact(
     api,

@@ -1,6 +1,6 @@
 /**
- * Requests to the key/value API for the commands. They treat the 64-bit `Flags` as a string, because a JavaScript
- * number would lose digits.
+ * Requests to the key/value API for the commands. They treat the 64-bit `Flags` as a string, because a
+ * JavaScript number would lose digits.
  */
 import { fitsUrl, urlRule } from '../../../proto/schema/kv.ts';
 import { quoteFlags, unquoteFlags } from '../../../proto/text/flags-json.ts';
@@ -45,8 +45,8 @@ export async function readKeys<Row = Pair>(api: KeyApi, key: string, query: Quer
 }
 
 /**
- * Runs a transaction. If an operation fails, nothing is changed and `refusal` is the first error message. On success
- * `refusal` is ''.
+ * Runs a transaction. If an operation fails, nothing is changed and `refusal` is the first error message. On
+ * success `refusal` is ''.
  */
 export async function transact(
   api: KeyApi,
@@ -64,8 +64,8 @@ export async function transact(
 }
 
 /**
- * Decodes base64 that may contain line breaks. Returns null for invalid text, whereas `Buffer.from` would silently skip
- * the invalid parts.
+ * Decodes base64 that may contain line breaks. Returns null for invalid text, whereas `Buffer.from` would
+ * silently skip the invalid parts.
  */
 export function decodeBase64(text: string): Buffer | null {
   const joined = text.replace(/[\r\n]/g, '');

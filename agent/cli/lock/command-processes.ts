@@ -23,7 +23,8 @@ import type { RunningCommand } from './supervise.ts';
  * lock` was killed.
  *
  * Details of the script:
- * - If `rollcall lock` is killed before it has sent the pid, the command may run already. The search finds it.
+ * - If `rollcall lock` is killed before it has sent the pid, the command may run already. The search finds
+ *   it.
  * - A timer ends its `sleep` with SIGKILL, because a process that the shell has only just forked can lose a
  *   SIGTERM.
  * - A process outside the group, such as one that `timeout` has started, gets its own SIGTERM.
@@ -60,7 +61,10 @@ kill_all
 kill -KILL 0
 `;
 
-/** Signals that a terminal sends to all processes of its foreground group: Ctrl-C, Ctrl-\ and a change of its size. */
+/**
+ * Signals that a terminal sends to all processes of its foreground group: Ctrl-C, Ctrl-\ and a change of its
+ * size.
+ */
 const terminalSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SIGWINCH'];
 
 export class CommandProcesses implements RunningCommand {
@@ -70,7 +74,10 @@ export class CommandProcesses implements RunningCommand {
   readonly #watchdog: ChildProcess;
   /** The pid of the command's parent shell, which counts as its main process. */
   readonly #pid: number | undefined;
-  /** Whether the command's main process is still running. After its end, its pid may belong to another process. */
+  /**
+   * Whether the command's main process is still running. After its end, its pid may belong to another
+   * process.
+   */
   #isRunning = true;
   /**
    * The processes of the command that the last search in /proc has found. They are remembered so that they
@@ -79,8 +86,8 @@ export class CommandProcesses implements RunningCommand {
   #found: readonly FoundProcess[] = [];
   #lastSearch: Promise<unknown> = Promise.resolve();
   /**
-   * Id of the process group that the command has or may create. It is undefined once the main process and the group
-   * have ended, because the kernel can then give this number to another program.
+   * Id of the process group that the command has or may create. It is undefined once the main process and the
+   * group have ended, because the kernel can then give this number to another program.
    */
   #groupId: number | undefined;
   #isKilled = false;
@@ -134,7 +141,10 @@ export class CommandProcesses implements RunningCommand {
     });
   }
 
-  /** Passes on a signal that `rollcall lock` has received, unless the terminal has sent it to the command as well. */
+  /**
+   * Passes on a signal that `rollcall lock` has received, unless the terminal has sent it to the command as
+   * well.
+   */
   forward(name: NodeJS.Signals): void {
     if (!terminalSignals.includes(name) || terminalState() !== 'foreground') this.signal(name);
   }
@@ -154,7 +164,9 @@ export class CommandProcesses implements RunningCommand {
     return this.#groupId !== undefined && send(-this.#groupId, name);
   }
 
-  /** Searches for the command's processes. Searches run one after the other, so that signals keep their order. */
+  /**
+   * Searches for the command's processes. Searches run one after the other, so that signals keep their order.
+   */
   #search(): Promise<readonly FoundProcess[]> {
     const isKnown = ({ pid, groupId, startTicks }: FoundProcess) =>
       groupId === this.#groupId ||

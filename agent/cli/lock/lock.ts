@@ -1,6 +1,6 @@
 /**
- * A lock that uses the same key and flags as Consul's Go client, so that `rollcall lock` and `consul lock` exclude each
- * other.
+ * A lock that uses the same key and flags as Consul's Go client, so that `rollcall lock` and `consul lock`
+ * exclude each other.
  */
 import { messageOf } from '../../../proto/errors.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
@@ -30,13 +30,14 @@ export interface LockPorts {
 /** The flags that mark a key as a lock: `LockFlagValue` in Consul's Go client. */
 const lockFlags = '3304740253564472344';
 /**
- * Timeout of each request, because an agent may hang instead of failing. It exceeds the 7 s after which servers report
- * a missing leader.
+ * Timeout of each request, because an agent may hang instead of failing. It exceeds the 7 s after which
+ * servers report a missing leader.
  */
 const requestTimeoutMs = 10_000;
 const blockingMsMax = 5_000;
 /**
- * Time between attempts to acquire the lock. Polling is needed because the end of a lock delay wakes no blocking query.
+ * Time between attempts to acquire the lock. Polling is needed because the end of a lock delay wakes no
+ * blocking query.
  */
 const retryMs = 1_000;
 const renewalsPerTtl = 5;
@@ -57,8 +58,8 @@ export class Lock {
       signal: this.#closed.signal,
       intervalMs: settings.ttlMs / renewalsPerTtl,
     };
-    // Do not await a renewal, so that a hanging request cannot delay the next one. Errors are ignored because `acquire`
-    // and `isHeld` notice when the session has ended.
+    // Do not await a renewal, so that a hanging request cannot delay the next one. Errors are ignored because
+    // `acquire` and `isHeld` notice when the session has ended.
     void every(loop, () => {
       if (this.#needsSession) return;
       this.#request((api) => api.put(`/v1/session/renew/${this.#session}`)).catch(() => {});
@@ -66,9 +67,9 @@ export class Lock {
   }
 
   /**
-   * Acquires the lock and resolves with its fencing token, a number that is higher for each new holder. Resolves with
-   * null after `timeoutMs` or when the AbortSignal aborts, but tries at least once. Rejects if the first session cannot
-   * be created or a request is refused, and retries after other errors.
+   * Acquires the lock and resolves with its fencing token, a number that is higher for each new holder.
+   * Resolves with null after `timeoutMs` or when the AbortSignal aborts, but tries at least once. Rejects if
+   * the first session cannot be created or a request is refused, and retries after other errors.
    */
   async acquire(timeoutMs: number, signal: AbortSignal): Promise<number | null> {
     const { clock, onWaiting } = this.#ports;
@@ -101,14 +102,17 @@ export class Lock {
   }
 
   /**
-   * Resolves with true if this session held the lock at some time after the call began, and with false if it has lost
-   * the lock. Rejects if that is unknown.
+   * Resolves with true if this session held the lock at some time after the call began, and with false if it
+   * has lost the lock. Rejects if that is unknown.
    */
   async isHeld(): Promise<boolean> {
     return (await this.#request((api) => this.#read(api)))?.Session === this.#session;
   }
 
-  /** Frees the key without a lock delay if it is held, and ends the session. Rejects if the agent does not respond. */
+  /**
+   * Frees the key without a lock delay if it is held, and ends the session. Rejects if the agent does not
+   * respond.
+   */
   async release(): Promise<void> {
     const [Key, Session] = [this.#settings.key, this.#session];
     try {
@@ -126,8 +130,8 @@ export class Lock {
   }
 
   /**
-   * Makes one attempt to acquire the lock. Returns the key if any session now holds it, which may be this lock's own
-   * session.
+   * Makes one attempt to acquire the lock. Returns the key if any session now holds it, which may be this
+   * lock's own session.
    */
   async #attempt(api: KeyApi): Promise<Pair | undefined> {
     const { key: Key, name: Name, ttlMs, lockDelayMs } = this.#settings;
@@ -162,8 +166,8 @@ export class Lock {
   }
 
   /**
-   * Reads the lock's key. It uses a transaction instead of a GET, because the agent may answer a GET with the shared
-   * result of a read that began earlier, which could show a lock that is already lost.
+   * Reads the lock's key. It uses a transaction instead of a GET, because the agent may answer a GET with the
+   * shared result of a read that began earlier, which could show a lock that is already lost.
    */
   async #read(api: KeyApi): Promise<Pair | undefined> {
     return (await transact(api, [{ Verb: 'get', Key: this.#settings.key }], { consistent: '' })).pairs[0];

@@ -11,7 +11,9 @@ export interface FoundProcess {
   readonly name: string;
   readonly parentPid: number;
   readonly groupId: number;
-  /** When the process started. With `pid` it identifies the process, because the kernel reuses process ids. */
+  /**
+   * When the process started. With `pid` it identifies the process, because the kernel reuses process ids.
+   */
   readonly startTicks: number;
 }
 
@@ -53,8 +55,8 @@ export async function findProcesses(
 }
 
 /**
- * Says how this process relates to its controlling terminal. In the `foreground`, keys such as Ctrl-C send their
- * signal to the whole process group of this process. Without `/proc` the answer is `none`.
+ * Says how this process relates to its controlling terminal. In the `foreground`, keys such as Ctrl-C send
+ * their signal to the whole process group of this process. Without `/proc` the answer is `none`.
  */
 export function terminalState(): 'none' | 'foreground' | 'background' {
   const { terminal, groupId, foregroundGroupId } = readStat('self');
@@ -62,12 +64,18 @@ export function terminalState(): 'none' | 'foreground' | 'background' {
   return groupId === foregroundGroupId ? 'foreground' : 'background';
 }
 
-/** Whether a process has left the process group of this process, as `timeout` does. Without `/proc` the answer is false. */
+/**
+ * Whether a process has left the process group of this process, as `timeout` does. Without `/proc` the answer
+ * is false.
+ */
 export function hasOtherGroup(pid: number): boolean {
   return !Object.is(readStat(`${pid}`).groupId, readStat('self').groupId);
 }
 
-/** Reads /proc/PID/stat, see proc_pid_stat(5). If there is no such file, `state` is '' and the numbers are NaN. */
+/**
+ * Reads /proc/PID/stat, see proc_pid_stat(5). If there is no such file, `state` is '' and the numbers are
+ * NaN.
+ */
 function readStat(pid: string) {
   let text = '';
   try {

@@ -1,8 +1,8 @@
 /**
- * Decides how long a command may run under a lock. A session can end at any time, whatever its TTL, for example when
- * its node fails or an operator destroys it. After that, only the lock delay keeps other sessions out. So the
- * supervisor regularly confirms that it holds the lock, and counts all deadlines from the moment when the last
- * successful confirmation was sent:
+ * Decides how long a command may run under a lock. A session can end at any time, whatever its TTL, for
+ * example when its node fails or an operator destroys it. After that, only the lock delay keeps other
+ * sessions out. So the supervisor regularly confirms that it holds the lock, and counts all deadlines from
+ * the moment when the last successful confirmation was sent:
  *   0                      the lock was held at this time or later
  *   kill − stop timeout    SIGTERM
  *   lock delay − 1 s       SIGKILL
@@ -22,8 +22,8 @@ export interface RunningCommand {
   processes(): Promise<readonly string[]>;
   signal(name: NodeJS.Signals): void;
   /**
-   * Schedules the command to be killed after `delayMs`, even if this process is suspended. Each call replaces the
-   * previous deadline.
+   * Schedules the command to be killed after `delayMs`, even if this process is suspended. Each call replaces
+   * the previous deadline.
    */
   killAfter(delayMs: number): void;
 }
@@ -36,13 +36,13 @@ export interface Supervision {
   readonly stopTimeoutMs: number;
   start(): RunningCommand;
   /**
-   * Called at most once, when the lock is lost or could not be confirmed in time. The command is then stopped, or never
-   * started.
+   * Called at most once, when the lock is lost or could not be confirmed in time. The command is then
+   * stopped, or never started.
    */
   onLost(reason: string): void;
   /**
-   * Aborts when the user has asked `rollcall lock` to end, for example with Ctrl-C. Processes that remain after the
-   * command's main process are then stopped instead of awaited.
+   * Aborts when the user has asked `rollcall lock` to end, for example with Ctrl-C. Processes that remain
+   * after the command's main process are then stopped instead of awaited.
    */
   readonly interrupted: AbortSignal;
   /**
@@ -54,8 +54,8 @@ export interface Supervision {
 
 const confirmEveryMs = 1_000;
 /**
- * Safety margin before the lock delay ends. It allows for late timers, clocks that run at different speeds, and the
- * time that processes need to die.
+ * Safety margin before the lock delay ends. It allows for late timers, clocks that run at different speeds,
+ * and the time that processes need to die.
  */
 const marginMs = 1_000;
 /**
@@ -70,8 +70,8 @@ const pollMsMax = 1_000;
  */
 const quietWaitMs = 3_000;
 /**
- * Minimum amount by which the lock delay must exceed the stop timeout. With less, a single slow check of whether the
- * lock is still held would stop the command.
+ * Minimum amount by which the lock delay must exceed the stop timeout. With less, a single slow check of
+ * whether the lock is still held would stop the command.
  */
 export const lockDelayExtraMsMin = marginMs + 2 * confirmEveryMs;
 
@@ -111,8 +111,8 @@ export async function supervise(options: Supervision): Promise<number | null> {
   const confirm = async () => {
     const sentMs = clock.nowMs();
     if (!(await lock.isHeld())) return lose('the lock was lost');
-    // Check the deadline here too: if this process was paused, the response can be handled before the overdue timer
-    // fires.
+    // Check the deadline here too: if this process was paused, the response can be handled before the overdue
+    // timer fires.
     if (until(stopMs()) === 0) expire();
     if (isLost || done.signal.aborted || sentMs < confirmedMs) return;
     confirmedMs = sentMs;

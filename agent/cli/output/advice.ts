@@ -1,4 +1,7 @@
-/** Advice to print after common errors. The HTTP API uses Consul's error messages, which do not say what to do. */
+/**
+ * Advice to print after common errors. The HTTP API uses Consul's error messages, which do not say what to
+ * do.
+ */
 
 import { createTokenCommand, tokenOptionsFor } from '../../../proto/acl/refusal-advice.ts';
 
@@ -34,8 +37,8 @@ const advice: ReadonlyArray<readonly [RegExp, string]> = [
 ];
 
 /**
- * Returns the advice for an error message, or '' if there is none. After a refusal for lack of rights, it has the
- * command that creates a suitable token, with `tokenOptions` as its options.
+ * Returns the advice for an error message, or '' if there is none. After a refusal for lack of rights, it has
+ * the command that creates a suitable token, with `tokenOptions` as its options.
  */
 export function adviceFor(message: string, tokenOptions = tokenOptionsFor(message)): string {
   const general = advice.find(([pattern]) => pattern.test(message))?.[1] ?? '';

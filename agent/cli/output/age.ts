@@ -1,6 +1,6 @@
 /**
- * Formats times as ages for a terminal. Output to a pipe or a file, and `--format json`, use full timestamps, because
- * an age would soon be wrong.
+ * Formats times as ages for a terminal. Output to a pipe or a file, and `--format json`, use full timestamps,
+ * because an age would soon be wrong.
  */
 import { type Display, isTerminal } from '../terminal.ts';
 
@@ -12,8 +12,8 @@ const units = [
 ] as const;
 
 /**
- * Formats a time as an age such as `12m ago`, or as '' if it is empty or invalid. A future time, which can come from a
- * host with a different clock, becomes `0s ago`.
+ * Formats a time as an age such as `12m ago`, or as '' if it is empty or invalid. A future time, which can
+ * come from a host with a different clock, becomes `0s ago`.
  */
 export function ago(time: string | undefined, nowWallMs = Date.now()): string {
   const ms = Date.parse(time ?? '');

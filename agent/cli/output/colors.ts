@@ -26,8 +26,8 @@ export function paintStatus(status: string, text = status): string {
 
 /** Applies a style to `text` unconditionally. The caller must check whether the output supports colors. */
 export function paint(style: Parameters<typeof styleText>[0], text: string): string {
-  // Output is later escaped, except for control sequences that `ownSequences` has marked. Mark only the color sequences
-  // and not `text`, which may contain control sequences from other hosts.
+  // Output is later escaped, except for control sequences that `ownSequences` has marked. Mark only the color
+  // sequences and not `text`, which may contain control sequences from other hosts.
   const [before, after] = ownSequences(styleText(style, ' ', { validateStream: false })).split(' ');
   return `${before}${text}${after}`;
 }

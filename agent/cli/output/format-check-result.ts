@@ -13,7 +13,10 @@ export interface ShownResult {
   readonly items?: readonly Pick<ItemResult, 'name' | 'status' | 'output'>[] | undefined;
 }
 
-/** Formats a check result as lines. The first line has the status. Output, metrics, details and items follow, indented. */
+/**
+ * Formats a check result as lines. The first line has the status. Output, metrics, details and items follow,
+ * indented.
+ */
 export function checkResultLines(title: string, result: ShownResult, { colors } = plainDisplay): string[] {
   const output = result.output.trimEnd();
   return [
@@ -29,7 +32,9 @@ export function checkResultLines(title: string, result: ShownResult, { colors } 
   ];
 }
 
-/** Returns one line for each item. Failing items come last, where they are still visible after a long list. */
+/**
+ * Returns one line for each item. Failing items come last, where they are still visible after a long list.
+ */
 function itemLines(items: NonNullable<ShownResult['items']>, colors: boolean): string[] {
   return (['passing', 'warning', 'critical'] as const).flatMap((status) => {
     const label = `${colors ? paintStatus(status) : status}${' '.repeat('critical'.length - status.length)}`;

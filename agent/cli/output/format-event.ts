@@ -21,15 +21,18 @@ const indent = ' '.repeat(8);
 
 export interface EventFormat {
   readonly display: Display;
-  /** True for events that are printed as they happen. A terminal then shows their time of day instead of their age. */
+  /**
+   * True for events that are printed as they happen. A terminal then shows their time of day instead of their
+   * age.
+   */
   readonly isLive: boolean;
 }
 
 const plain: EventFormat = { display: plainDisplay, isLive: false };
 
 /**
- * Formats an event, or a gap, position or error of an event stream, as one line without a newline. On a terminal, the
- * parts that do not fit continue on further lines.
+ * Formats an event, or a gap, position or error of an event stream, as one line without a newline. On a
+ * terminal, the parts that do not fit continue on further lines.
  */
 export function formatRecord(record: StreamRecord | LocalRecord, format = plain): string {
   if ('Kind' in record) return formatEvent(record, format);
@@ -70,7 +73,8 @@ function formatEvent(event: HealthEvent | LocalEvent, { display, isLive }: Event
   };
   for (const fact of facts) if (fact !== '') add(stripControlChars(fact), cutMiddle);
   lines.push(lines.pop()!.trimEnd());
-  // These outputs are sentences of rollcall that end with what matters, such as the keys of a session, so they are not cut.
+  // These outputs are sentences of rollcall that end with what matters, such as the keys of a session, so
+  // they are not cut.
   if (output !== '' && sentenceKinds.includes(event.Kind))
     for (const part of wrap(output, display.columns - indent.length)) add(part, cutEnd);
   else if (output !== '') add(cutEnd(output, outputCharactersMax), cutEnd);
@@ -92,8 +96,8 @@ function change({ From, To }: Pick<HealthEvent, 'From' | 'To'>): string {
 }
 
 /**
- * Formats an event's cause and the event that it refers to, in parentheses. The usual cause, a check result, is
- * omitted.
+ * Formats an event's cause and the event that it refers to, in parentheses. The usual cause, a check result,
+ * is omitted.
  */
 function cause({ Cause, Ref }: Pick<HealthEvent, 'Cause' | 'Ref'>): string {
   const words = [

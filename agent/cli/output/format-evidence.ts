@@ -7,7 +7,10 @@ import { failureSentence, isFailureEvidence } from '../../../proto/text/failure-
 import { plainDisplay, stripControlChars } from '../terminal.ts';
 import { wrap } from './width.ts';
 
-/** Returns indented lines with a newline at the end. Evidence that is neither of a failed node nor of a target is shown as JSON. */
+/**
+ * Returns indented lines with a newline at the end. Evidence that is neither of a failed node nor of a target
+ * is shown as JSON.
+ */
 export function formatEvidence(evidence: unknown, { columns } = plainDisplay): string {
   const lines = isFailureEvidence(evidence)
     ? describe(evidence)
@@ -15,7 +18,10 @@ export function formatEvidence(evidence: unknown, { columns } = plainDisplay): s
   return `${lines.map((line) => `  ${wrap(stripControlChars(line), columns - 4).join('\n    ')}`).join('\n')}\n`;
 }
 
-/** Returns a line for each agent that checks a target, with what the agent saw. Null for other evidence, and if there was no agent. */
+/**
+ * Returns a line for each agent that checks a target, with what the agent saw. Null for other evidence, and
+ * if there was no agent.
+ */
 export function agentLines(evidence: unknown): string[] | null {
   const agents = isRecord(evidence) && Array.isArray(evidence.Agents) ? evidence.Agents.filter(isRecord) : [];
   const lines = agents.map(

@@ -10,8 +10,8 @@ import { wrap } from './width.ts';
 
 const lineWidth = 60;
 /**
- * The timeline's characters and the statuses that they stand for, from best to worst. Each cell shows the worst status
- * in its time span.
+ * The timeline's characters and the statuses that they stand for, from best to worst. Each cell shows the
+ * worst status in its time span.
  */
 const cells: ReadonlyArray<readonly [cell: string, statuses: readonly string[]]> = [
   ['·', ['', 'pending', 'unknown']],
@@ -26,8 +26,8 @@ const cells: ReadonlyArray<readonly [cell: string, statuses: readonly string[]]>
 export type ShownHistory = ApiHistory & { readonly Service?: string; readonly Estimated?: boolean };
 
 /**
- * Formats a history as a summary, a timeline and a table of the last `spansShown` statuses. The text ends with a
- * newline.
+ * Formats a history as a summary, a timeline and a table of the last `spansShown` statuses. The text ends
+ * with a newline.
  */
 export function formatHistory(history: ShownHistory, spansShown: number, display = plainDisplay): string {
   const { Node, Check, Since, Until, Changes, Uptime, Truncated, Spans } = history;

@@ -1,11 +1,14 @@
 /**
- * A progress line on the terminal that says what a command is waiting for, and for how long. An operation that finishes
- * quickly shows no line.
+ * A progress line on the terminal that says what a command is waiting for, and for how long. An operation
+ * that finishes quickly shows no line.
  */
 import { printable } from './own-sequences.ts';
 import { cutEnd } from './width.ts';
 
-/** The text of the progress line. A function is called on each redraw, so that the text can include a running count. */
+/**
+ * The text of the progress line. A function is called on each redraw, so that the text can include a running
+ * count.
+ */
 export type ProgressText = string | (() => string);
 
 const delayMs = 700;
@@ -37,7 +40,10 @@ export class ProgressLine {
     }
   }
 
-  /** Erases the progress line. Call it before printing other output. The line then reappears below that output. */
+  /**
+   * Erases the progress line. Call it before printing other output. The line then reappears below that
+   * output.
+   */
   clear(): void {
     if (this.#isShown) this.#stream.write(clearLine);
     this.#isShown = false;

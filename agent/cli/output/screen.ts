@@ -1,9 +1,15 @@
-/** Redraws the whole terminal. It uses the alternate screen, so that the shell's output is restored afterwards. */
+/**
+ * Redraws the whole terminal. It uses the alternate screen, so that the shell's output is restored
+ * afterwards.
+ */
 import type { Io } from '../terminal.ts';
 import { ownSequences } from './own-sequences.ts';
 
 export interface Screen {
-  /** Replaces the screen's content with `text`. Lines that do not fit are left out, and the last line says how many. */
+  /**
+   * Replaces the screen's content with `text`. Lines that do not fit are left out, and the last line says how
+   * many.
+   */
   draw(text: string): Promise<void>;
   close(): Promise<void>;
 }
@@ -21,8 +27,8 @@ export async function openScreen(io: Io): Promise<Screen> {
   return {
     draw: async (text) => {
       const lines = fitRows(text.trimEnd().split('\n'), io.display.rows);
-      // Overwrite line by line, because clearing the whole screen first would flicker. Clear each line before writing
-      // it: clearing afterwards would erase the last character of a full line.
+      // Overwrite line by line, because clearing the whole screen first would flicker. Clear each line before
+      // writing it: clearing afterwards would erase the last character of a full line.
       await io.print(
         `${home}${lines.map((line, index) => (index === lines.length - 1 ? clearBelow : clearLine) + line).join('\r\n')}`,
       );

@@ -12,7 +12,10 @@ export interface TableOptions {
 const separator = '  ';
 /** Minimum width to which a column is shortened, even if the lines are then too long for the terminal. */
 const cellWidthMin = 8;
-/** Matches the headers of columns that are never shortened, because people copy their values into other commands. */
+/**
+ * Matches the headers of columns that are never shortened, because people copy their values into other
+ * commands.
+ */
 const copied = /^(?:Id|ID|Key|URL)$/;
 /** Minimum width of the last column. That column usually holds free text, and is cut first. */
 const textWidthMin = 20;
@@ -78,8 +81,8 @@ function chooseColumns(
 }
 
 /**
- * Computes column widths that fit in `columnsMax`. It narrows the last column first, and then keeps narrowing whichever
- * column is widest.
+ * Computes column widths that fit in `columnsMax`. It narrows the last column first, and then keeps narrowing
+ * whichever column is widest.
  */
 function fitWidths(
   columns: ReadonlyArray<{ readonly width: number; readonly isFixed: boolean }>,

@@ -27,8 +27,8 @@ export function cutEnd(text: string, widthMax: number): string {
 }
 
 /**
- * Shortens a text to `widthMax` by replacing its middle with an ellipsis, because host names often differ only at their
- * ends.
+ * Shortens a text to `widthMax` by replacing its middle with an ellipsis, because host names often differ
+ * only at their ends.
  */
 export function cutMiddle(text: string, widthMax: number): string {
   if (widthOf(text) <= widthMax) return text;
@@ -48,8 +48,8 @@ function start(text: string, widthMax: number): string {
 }
 
 /**
- * Wraps one line at spaces. An overlong word stays whole, so that a path can be copied. Pass `words` to keep larger
- * parts together.
+ * Wraps one line at spaces. An overlong word stays whole, so that a path can be copied. Pass `words` to keep
+ * larger parts together.
  */
 export function wrap(text: string, widthMax: number, words = text.split(' ')): string[] {
   if (widthOf(text) <= widthMax) return [text];

@@ -1,6 +1,6 @@
 /**
- * Polls the data of `rollcall top`: the counts, and the rows of the open tab. Each source is read independently, so
- * that members are still shown while no server responds.
+ * Polls the data of `rollcall top`: the counts, and the rows of the open tab. Each source is read
+ * independently, so that members are still shown while no server responds.
  */
 
 import { setTimeout as pause } from 'node:timers/promises';
@@ -26,7 +26,9 @@ export type TabName = 'problems' | 'checks' | 'members' | 'events';
 export interface Source<Value> {
   /** The last response; null before the first one. */
   value: Value | null;
-  /** When the last response arrived, in Unix milliseconds. Before the first response, it is the start time. */
+  /**
+   * When the last response arrived, in Unix milliseconds. Before the first response, it is the start time.
+   */
   readAtWallMs: number;
   /** Error message of the last request, or '' if it succeeded. */
   error: string;
@@ -37,8 +39,8 @@ const rowsMax = 200;
 /** Maximum number of characters fetched of each output, for the details view. */
 const outputMax = 16_384;
 /**
- * How late an API response may be before `rollcall top` shows its data as stale. It must exceed the 3 s that an agent
- * needs to answer a status request while no server responds.
+ * How late an API response may be before `rollcall top` shows its data as stale. It must exceed the 3 s that
+ * an agent needs to answer a status request while no server responds.
  */
 const responseMsMax = 4_000;
 
@@ -126,8 +128,8 @@ export class ClusterData {
   }
 
   /**
-   * Returns why the data from one API request is out of date, or '' if it is current. The data is also out of date
-   * while the request hangs without an error.
+   * Returns why the data from one API request is out of date, or '' if it is current. The data is also out of
+   * date while the request hangs without an error.
    */
   problemOf({ error, readAtWallMs }: Source<unknown>, nowWallMs: number): string {
     const isLate = nowWallMs - readAtWallMs > this.#intervalMs + responseMsMax;

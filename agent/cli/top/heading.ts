@@ -45,7 +45,9 @@ export function titleLines(data: ClusterData, display: Display, nowWallMs: numbe
   ];
 }
 
-/** The state of a host in the member list, for each status of the list of nodes that does not mean `alive`. */
+/**
+ * The state of a host in the member list, for each status of the list of nodes that does not mean `alive`.
+ */
 const memberStateOfStatus: Readonly<Record<string, string>> = {
   failed: 'failed',
   missing: 'left',
@@ -53,7 +55,9 @@ const memberStateOfStatus: Readonly<Record<string, string>> = {
   left: 'left',
 };
 
-/** Counts the gossip members and the remote hosts by state, with the same corrections as the list of members. */
+/**
+ * Counts the gossip members and the remote hosts by state, with the same corrections as the list of members.
+ */
 function memberCounts({ gossip, remote, unreachable }: ClusterData): Array<[state: string, count: number]> {
   const counts = new Map(Object.entries(gossip.value?.Counts ?? {}));
   const add = (state: string, count: number) => counts.set(state, (counts.get(state) ?? 0) + count);

@@ -1,4 +1,7 @@
-/** Connects the view of `rollcall top` to the terminal. terminal-kit knows the keys and control sequences of each kind of terminal. */
+/**
+ * Connects the view of `rollcall top` to the terminal. terminal-kit knows the keys and control sequences of
+ * each kind of terminal.
+ */
 
 import terminalKit from 'terminal-kit';
 import { printable } from '../output/own-sequences.ts';
@@ -9,7 +12,10 @@ import { TopView } from './view.ts';
 /** Interval of redraws. The ages on the screen must advance even while no response arrives. */
 const redrawMs = 1_000;
 
-/** Shows the full-screen view until a key press or a Unix signal aborts `quit`, and then restores the terminal. */
+/**
+ * Shows the full-screen view until a key press or a Unix signal aborts `quit`, and then restores the
+ * terminal.
+ */
 export async function showTop(data: ClusterData, quit: AbortController, io: Io): Promise<void> {
   const { terminal } = terminalKit;
   const view = new TopView(data);
@@ -24,8 +30,8 @@ export async function showTop(data: ClusterData, quit: AbortController, io: Io):
         .moveTo(1, index + 1)
         .styleReset()
         .eraseLine();
-      // Use `noFormat`, because check outputs may contain text that terminal-kit would treat as markup, such as `^r`
-      // and `%s`.
+      // Use `noFormat`, because check outputs may contain text that terminal-kit would treat as markup, such
+      // as `^r` and `%s`.
       terminal.noFormat(printable(line));
     }
     shown = lines;

@@ -15,8 +15,8 @@ export class TopView {
   #mode: 'list' | 'filter' | 'details' = 'list';
   #filter = '';
   /**
-   * Key of the selected row. Null keeps the selection on whichever row is first, so that new failures appear on the
-   * screen.
+   * Key of the selected row. Null keeps the selection on whichever row is first, so that new failures appear
+   * on the screen.
    */
   #selected: string | null = null;
   #firstDetailsLine = 0;
@@ -29,8 +29,8 @@ export class TopView {
   }
 
   /**
-   * Handles a key press. `key` is a character, or a terminal-kit key name such as `PAGE_UP`. Returns false if the
-   * program should quit.
+   * Handles a key press. `key` is a character, or a terminal-kit key name such as `PAGE_UP`. Returns false if
+   * the program should quit.
    */
   press(key: string): boolean {
     if (key === 'CTRL_C' || (key === 'q' && this.#mode !== 'filter')) return false;
@@ -175,8 +175,8 @@ export class TopView {
 }
 
 /**
- * Cuts a line to the terminal's width. Tables have a minimum width, so on a very narrow terminal their lines would wrap
- * and overwrite each other.
+ * Cuts a line to the terminal's width. Tables have a minimum width, so on a very narrow terminal their lines
+ * would wrap and overwrite each other.
  */
 function fitLine(line: string, columns: number): string {
   const plain = stripVTControlCharacters(line);

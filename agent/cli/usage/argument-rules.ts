@@ -1,6 +1,7 @@
 /**
- * Rules that make each argument either take effect or be refused. `program.ts` applies them to all commands, so a new
- * command or option needs no code for them. commander itself refuses unknown options and surplus arguments.
+ * Rules that make each argument either take effect or be refused. `program.ts` applies them to all commands,
+ * so a new command or option needs no code for them. commander itself refuses unknown options and surplus
+ * arguments.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Command, Option } from 'commander';
@@ -60,8 +61,8 @@ function itemsOf(value: unknown): unknown[] {
 }
 
 /**
- * Refuses what an unset shell variable leaves behind. `--by $WHO --dry-run` would take `--dry-run` as the name, and
- * `--node "$HOST"` would select all nodes.
+ * Refuses what an unset shell variable leaves behind. `--by $WHO --dry-run` would take `--dry-run` as the
+ * name, and `--node "$HOST"` would select all nodes.
  */
 function requireValue(command: Command, { long, flags }: Option, text: string): void {
   if (text === '--help' || command.options.some((other) => other.long === text))
@@ -77,7 +78,10 @@ function requireNewKey({ long, flags }: Option, earlier: readonly string[], text
     throw new Exit(exitUsage, `${long} can be given only once for "${key}"`);
 }
 
-/** Refuses an option whose description begins with `with --x:` or `with --x or --y:`, unless one of those is given. */
+/**
+ * Refuses an option whose description begins with `with --x:` or `with --x or --y:`, unless one of those is
+ * given.
+ */
 function requireNeededOptions(command: Command): void {
   const given = givenOptions(command);
   for (const { long, description } of given) {
@@ -88,8 +92,8 @@ function requireNeededOptions(command: Command): void {
 }
 
 /**
- * For a command that runs a program: throws `Exit` if rollcall has taken a word from the program's arguments, as it
- * would take `--timeout 5s` in `lock KEY backup.sh --timeout 5s`. `argv` is the whole command line.
+ * For a command that runs a program: throws `Exit` if rollcall has taken a word from the program's arguments,
+ * as it would take `--timeout 5s` in `lock KEY backup.sh --timeout 5s`. `argv` is the whole command line.
  */
 export function requireWholeProgram(command: Command, argv: readonly string[]) {
   if (!runsProgram(command)) return;

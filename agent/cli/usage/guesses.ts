@@ -1,6 +1,7 @@
 /**
- * Names the right command after a wrong guess. The guesses are the habits of people who know Nagios, systemctl, Docker,
- * kubectl or Consul. A guess is only answered and never run, because it might mean something else.
+ * Names the right command after a wrong guess. The guesses are the habits of people who know Nagios,
+ * systemctl, Docker, kubectl or Consul. A guess is only answered and never run, because it might mean
+ * something else.
  */
 
 import type { Command, CommanderError } from 'commander';
@@ -52,8 +53,8 @@ const define =
   'Checks, targets and cron jobs are defined in a file: rollcall apply FILE\nTo print the present definitions: rollcall export';
 
 /**
- * Patterns for the words before the first option, and their answers. The first match wins. In an answer, `NAME` stands
- * for the group `name` of the pattern, and likewise for the other groups.
+ * Patterns for the words before the first option, and their answers. The first match wins. In an answer,
+ * `NAME` stands for the group `name` of the pattern, and likewise for the other groups.
  */
 const answers: ReadonlyArray<readonly [pattern: string, answer: string]> = [
   [`(?:${removal} targets?|targets? ${removal})${name}`, 'Use: rollcall remove target NAME'],
@@ -146,7 +147,10 @@ const answers: ReadonlyArray<readonly [pattern: string, answer: string]> = [
   ],
 ];
 
-/** Words with the same meaning. If a command has one of them as a subcommand or option, it is suggested for the others. */
+/**
+ * Words with the same meaning. If a command has one of them as a subcommand or option, it is suggested for
+ * the others.
+ */
 const synonyms = [
   'list ls ps status list-peers',
   'read get explain inspect show describe view cat',
@@ -220,7 +224,9 @@ export function unknownCommandText(argv: readonly string[], known: readonly stri
   return `${start}: ${near === undefined ? 'see rollcall --help' : `did you mean "${near}"?`}`;
 }
 
-/** Returns what to type after commander has refused `argv` for `command`, or '' if its message says enough. */
+/**
+ * Returns what to type after commander has refused `argv` for `command`, or '' if its message says enough.
+ */
 export function usageAdvice(
   command: Command,
   { code, message }: CommanderError,
@@ -242,7 +248,8 @@ export function usageAdvice(
     return answerTo(argv) || `The commands of ${pathOf(command)} are: ${known.join(', ')}`;
   }
   if (code === 'commander.missingMandatoryOptionValue') {
-    // commander reports a missing option before an unknown one, although `--duration` is why `--for` is missing.
+    // commander reports a missing option before an unknown one, although `--duration` is why `--for` is
+    // missing.
     const unknown = command.args.find((word) => word.startsWith('-'))?.split('=')[0];
     if (unknown !== undefined)
       return `There is no option ${unknown}. ${optionAdvice(command, unknown, usage)}`;

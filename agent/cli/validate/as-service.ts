@@ -16,7 +16,10 @@ export interface Service {
   readonly unit: ServiceUnit;
   /** The paths and flags that the service's agent loads, plus any other paths given to the command. */
   readonly request: LoadRequest;
-  /** Whether the paths of the command are the whole configuration of the service, and not only some of its files. */
+  /**
+   * Whether the paths of the command are the whole configuration of the service, and not only some of its
+   * files.
+   */
   readonly isWhole: boolean;
 }
 
@@ -56,8 +59,8 @@ function realPaths(paths: readonly string[]): Promise<string[]> {
 }
 
 /**
- * Permanently switches this process to the user and groups of the service. Returns false if this process is neither
- * root nor that user. Throws `Exit` if the user or one of the groups does not exist.
+ * Permanently switches this process to the user and groups of the service. Returns false if this process is
+ * neither root nor that user. Throws `Exit` if the user or one of the groups does not exist.
  */
 export function becomeServiceUser(unit: ServiceUnit): boolean {
   const { user } = unit;
@@ -88,7 +91,10 @@ function switchToServiceUser({ user, group, supplementaryGroups }: ServiceUnit, 
   }
 }
 
-/** Switches this process, which must be root, to the user and groups of a file's owner, by default permanently. */
+/**
+ * Switches this process, which must be root, to the user and groups of a file's owner, by default
+ * permanently.
+ */
 export function becomeOwner(
   { uid, gid }: { readonly uid: number; readonly gid: number },
   set: Setter = 'set',
@@ -102,8 +108,8 @@ export function becomeOwner(
 }
 
 /**
- * If this process is root, runs `work` as the user of the service or, without a service, as the owner of the data directory. The whole
- * process has that user until `work` ends.
+ * If this process is root, runs `work` as the user of the service or, without a service, as the owner of the
+ * data directory. The whole process has that user until `work` ends.
  */
 export async function asAgentUser<T>(
   service: Service | null,
@@ -124,8 +130,8 @@ export async function asAgentUser<T>(
 }
 
 /**
- * Returns the facts about this host as the service would see them, with its environment, working directory and
- * credentials.
+ * Returns the facts about this host as the service would see them, with its environment, working directory
+ * and credentials.
  */
 export function hostOfService(unit: ServiceUnit): HostFacts {
   return { ...thisHost(), env: unit.env, folder: unit.workingDirectory, read: readingCredentials(unit) };
@@ -133,7 +139,8 @@ export function hostOfService(unit: ServiceUnit): HostFacts {
 
 /**
  * Returns the facts with which to load `paths` for a test. Files of the systemd service get its variables and
- * credentials, so that `${env:NAME}` has the value that the agent would use. Other files get those of this process.
+ * credentials, so that `${env:NAME}` has the value that the agent would use. Other files get those of this
+ * process.
  */
 export async function hostForFiles(paths: readonly string[], io: Pick<Io, 'env'>): Promise<HostFacts> {
   const service = await serviceWith(paths, io);
@@ -143,14 +150,17 @@ export async function hostForFiles(paths: readonly string[], io: Pick<Io, 'env'>
   return { ...host, env: { ...host.env, ...service.unit.env }, read: readingCredentials(service.unit) };
 }
 
-/** Returns the variables of the systemd service if it uses this configuration directory, and otherwise those of this command. */
+/**
+ * Returns the variables of the systemd service if it uses this configuration directory, and otherwise those
+ * of this command.
+ */
 export async function environmentOfAgent(configDir: string, io: Pick<Io, 'env'>): Promise<Io['env']> {
   return (await serviceWith([configDir], io))?.unit.env ?? io.env;
 }
 
 /**
- * Returns a file reader that sees systemd credentials as the service would at its next start, when systemd copies them
- * again.
+ * Returns a file reader that sees systemd credentials as the service would at its next start, when systemd
+ * copies them again.
  */
 function readingCredentials({ credentials }: ServiceUnit): ReadText {
   return async (path) => {

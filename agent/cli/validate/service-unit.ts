@@ -1,7 +1,7 @@
 /**
- * Reads systemd's unit files to find how the `rollcall` service starts the agent: its arguments, user, environment and
- * credentials. `systemctl show` is not used, because it does not print credentials and does not work while an image is
- * being built.
+ * Reads systemd's unit files to find how the `rollcall` service starts the agent: its arguments, user,
+ * environment and credentials. `systemctl show` is not used, because it does not print credentials and does
+ * not work while an image is being built.
  */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -23,12 +23,19 @@ export interface ServiceUnit {
   readonly workingDirectory: string;
   /** The folders that systemd creates for the service at its start. */
   readonly stateDirectories: readonly string[];
-  /** With `ProtectSystem=strict`, the service can write only below these folders. Null without that setting. */
+  /**
+   * With `ProtectSystem=strict`, the service can write only below these folders. Null without that setting.
+   */
   readonly writableFolders: readonly string[] | null;
   readonly env: Readonly<Record<string, string>>;
-  /** The content of each credential that this process can read, keyed by its path inside the running service. */
+  /**
+   * The content of each credential that this process can read, keyed by its path inside the running service.
+   */
   readonly credentials: ReadonlyMap<string, string>;
-  /** The drop-ins of the unit, and the files from which the service may get variables and credentials. Not all of them exist. */
+  /**
+   * The drop-ins of the unit, and the files from which the service may get variables and credentials. Not all
+   * of them exist.
+   */
   readonly files: readonly string[];
   /** Whether the unit grants the capability for ports below 1024. */
   readonly mayUseLowPorts: boolean;
@@ -49,12 +56,14 @@ function specifiersOf(name: string): Readonly<Record<string, string>> {
   return { '%': '%', d: `/run/credentials/${name}`, E: '/etc', S: '/var/lib', t: '/run', n: name, N, p, i };
 }
 
-/** A function that returns all values of a key in the unit's `[Service]` section, in the order of the files. */
+/**
+ * A function that returns all values of a key in the unit's `[Service]` section, in the order of the files.
+ */
 type Settings = (key: string) => readonly string[];
 
 /**
- * Reads `rollcall.service`. Returns null if there is no such unit, or if it does not run `rollcall agent`. Like
- * systemd, it honors SYSTEMD_UNIT_PATH in `env`.
+ * Reads `rollcall.service`. Returns null if there is no such unit, or if it does not run `rollcall agent`.
+ * Like systemd, it honors SYSTEMD_UNIT_PATH in `env`.
  */
 export function readServiceUnit(env: Environment): Promise<ServiceUnit | null> {
   return readUnit(unitName, 'agent', env);
@@ -65,7 +74,10 @@ export function unitFoldersOf(env: Environment): string[] {
   return env.SYSTEMD_UNIT_PATH?.split(':').flatMap((each) => each || unitFolders) ?? unitFolders;
 }
 
-/** Like `readServiceUnit`, for any service that runs `rollcall COMMAND`. The paths of `credentials` are right only for the agent's service. */
+/**
+ * Like `readServiceUnit`, for any service that runs `rollcall COMMAND`. The paths of `credentials` are right
+ * only for the agent's service.
+ */
 export async function readUnit(name: string, command: string, env: Environment): Promise<ServiceUnit | null> {
   const { all, path, dropIns } = await readSettings(name, unitFoldersOf(env));
   const last = (key: string) => all(key).at(-1) ?? '';
@@ -173,9 +185,9 @@ async function credentialsOf(all: Settings): Promise<Map<string, string>> {
   const add = (name: string, text: string | undefined) => {
     if (text !== undefined) credentials.set(join(credentialsFolder, name), text);
   };
-  // Some systemd credentials cannot be read from their source files: `ImportCredential` and `SetCredentialEncrypted`
-  // are not supported here, and the other sources are readable only by root. In those cases, start with the copies that
-  // systemd has made for the running service.
+  // Some systemd credentials cannot be read from their source files: `ImportCredential` and
+  // `SetCredentialEncrypted` are not supported here, and the other sources are readable only by root. In
+  // those cases, start with the copies that systemd has made for the running service.
   const isIncomplete =
     process.geteuid?.() !== 0 || [...all('ImportCredential'), ...all('SetCredentialEncrypted')].length > 0;
   for (const name of isIncomplete ? await namesIn(credentialsFolder) : [])
@@ -213,8 +225,8 @@ function wordsOf(text: string): string[] {
 }
 
 /**
- * Expands variables in one word of a command line, as systemd does. A word that is only `$NAME` becomes the words of
- * the value. `${NAME}` is replaced within its word.
+ * Expands variables in one word of a command line, as systemd does. A word that is only `$NAME` becomes the
+ * words of the value. `${NAME}` is replaced within its word.
  */
 function expandVariables(word: string, env: Readonly<Record<string, string>>): string[] {
   if (/^\$\w+$/.test(word)) return wordsOf(env[word.slice(1)] ?? '');

@@ -1,6 +1,6 @@
 /**
- * Finds what would stop an agent after it has loaded a valid configuration: errors with certificates, keys, the data
- * directory and ports. It calls the same functions as a starting agent, but writes nothing.
+ * Finds what would stop an agent after it has loaded a valid configuration: errors with certificates, keys,
+ * the data directory and ports. It calls the same functions as a starting agent, but writes nothing.
  */
 
 import { existsSync } from 'node:fs';
@@ -26,8 +26,8 @@ import type { ServiceUnit } from './service-unit.ts';
 const at = { file: 'start', line: 0, column: 0 };
 
 /**
- * Returns the problems that an agent would meet when starting with this configuration. `dataDir` is null if the agent
- * has none or if it is unknown. `unit` is the systemd service that starts the agent, if any.
+ * Returns the problems that an agent would meet when starting with this configuration. `dataDir` is null if
+ * the agent has none or if it is unknown. `unit` is the systemd service that starts the agent, if any.
  */
 export async function startProblemsOf(given: AgentConfig, unit?: ServiceUnit): Promise<readonly Problem[]> {
   const { stateDirectories = [], writableFolders = null, mayUseLowPorts = false } = unit ?? {};
@@ -65,8 +65,8 @@ export async function startProblemsOf(given: AgentConfig, unit?: ServiceUnit): P
 }
 
 /**
- * Loads the certificates as a starting agent would. A server renews its own expired certificate at the start, but here
- * the new certificate is kept in memory and not written.
+ * Loads the certificates as a starting agent would. A server renews its own expired certificate at the start,
+ * but here the new certificate is kept in memory and not written.
  */
 async function readCertificates(config: AgentConfig, read: ReadText): Promise<void> {
   let renewed: string | undefined;
@@ -90,8 +90,8 @@ async function examineDataDir(
   const advice = `give ${dataDir} and its files to the user of the agent (chown -R)`;
   const unreadable = await firstDenied([...parts, ...files.flat()], constants.R_OK);
   if (unreadable !== undefined) throw new Error(`cannot read ${unreadable}: ${advice}`);
-  // Files in `local` need not be writable. The agent replaces them instead of modifying them, which needs write access
-  // only to the folder.
+  // Files in `local` need not be writable. The agent replaces them instead of modifying them, which needs
+  // write access only to the folder.
   const changed = files.flat().filter((path) => !path.startsWith(join(dataDir, 'local/')));
   const unwritable = await firstDenied([folder, ...parts, ...changed], constants.W_OK);
   if (unwritable !== undefined) {

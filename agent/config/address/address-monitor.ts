@@ -1,4 +1,7 @@
-/** Notices while the agent runs that it should advertise another address, for example after DHCP has assigned a new one. */
+/**
+ * Notices while the agent runs that it should advertise another address, for example after DHCP has assigned
+ * a new one.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
@@ -24,23 +27,26 @@ export interface ChoicePorts extends MonitorPorts {
 
 const intervalMs = 3_000;
 /**
- * How often the routes are examined, because they can change while the addresses stay the same. This happens less often
- * than the address check, because it may need DNS queries.
+ * How often the routes are examined, because they can change while the addresses stay the same. This happens
+ * less often than the address check, because it may need DNS queries.
  */
 const routesIntervalMs = 60_000;
-/** For this long after the start, a missing route or a name that cannot be resolved probably means that the network is still coming up. */
+/**
+ * For this long after the start, a missing route or a name that cannot be resolved probably means that the
+ * network is still coming up.
+ */
 const bootMs = 120_000;
 
 /**
- * How long the interface of the advertised address must be down before the agent switches to another interface. A
- * restarting VPN or a replugged cable should not make the agent switch and then switch back.
+ * How long the interface of the advertised address must be down before the agent switches to another
+ * interface. A restarting VPN or a replugged cable should not make the agent switch and then switch back.
  */
 const substituteAfterMs = 60_000;
 
 /**
- * Repeats the choice of the advertised address at intervals, updates the saved address, and logs new warnings. Resolves
- * with the new choice once the same new address has been chosen twice in a row, so that an interface that is still
- * being configured causes no change. Resolves with null when the AbortSignal fires.
+ * Repeats the choice of the advertised address at intervals, updates the saved address, and logs new
+ * warnings. Resolves with the new choice once the same new address has been chosen twice in a row, so that an
+ * interface that is still being configured causes no change. Resolves with null when the AbortSignal fires.
  */
 export async function monitorChosenAddress(
   first: AddressChoice,
@@ -69,8 +75,8 @@ export async function monitorChosenAddress(
     lastAddresses = addresses;
     lastMs = clock.nowMs();
     const choice = await chooseAddress({ ...first.request, servers: servers(), saved }, network);
-    // Do not replace a good choice with a guess. While the network is down, any remaining interface would be guessed,
-    // so wait for the network instead.
+    // Do not replace a good choice with a guess. While the network is down, any remaining interface would be
+    // guessed, so wait for the network instead.
     if (choice === null || (choice.isGuess && !first.isGuess)) {
       last = first;
       return false;
@@ -88,15 +94,16 @@ export async function monitorChosenAddress(
 }
 
 /**
- * Monitors an explicitly configured address, and logs advice if the host loses it. Resolves when the AbortSignal fires.
+ * Monitors an explicitly configured address, and logs advice if the host loses it. Resolves when the
+ * AbortSignal fires.
  */
 export async function monitorConfiguredAddress(
   address: string,
   { clock, logger, network, signal }: MonitorPorts,
 ): Promise<void> {
   if (isLoopback(address)) return;
-  // Only warn about an address that the host had before. An address that it never had may be forwarded to it, like the
-  // public address of a cloud host.
+  // Only warn about an address that the host had before. An address that it never had may be forwarded to it,
+  // like the public address of a cloud host.
   let hadIt = false;
   await every({ clock, signal, intervalMs, firstMs: 0 }, async () => {
     const hasIt = (await network.addresses()).some((each) => each.address === address);

@@ -1,13 +1,14 @@
 /**
- * Chooses the address that this host advertises to the other members if none is configured. `agent`, `validate`, `init`
- * and `enroll` all use this rule. The first of these addresses that exists is taken:
+ * Chooses the address that this host advertises to the other members if none is configured. `agent`,
+ * `validate`, `init` and `enroll` all use this rule. The first of these addresses that exists is taken:
  * 1. the source address of the route to the servers, unless that is just the default route
  * 2. the address that the host has advertised before, or the new address of the same interface
  * 3. the source address of the default route
  * 4. an address of any interface, network cards first
  *
- * Step 2 keeps the address stable when a VPN takes over the default route. Every step skips the address of a bridge
- * that only local containers or virtual machines use. docs/reference/networks.md explains the rule to operators.
+ * Step 2 keeps the address stable when a VPN takes over the default route. Every step skips the address of a
+ * bridge that only local containers or virtual machines use. docs/reference/networks.md explains the rule to
+ * operators.
  */
 import { BlockList, isIPv6 } from 'node:net';
 import { isLoopback, parseAddress } from '../../../proto/text/address.ts';
@@ -35,19 +36,24 @@ export interface AddressChoice {
   readonly address: string;
   readonly interface: string;
   /**
-   * Whether the address is only a guess. That is the case if it is neither the source address of a route to a server or
-   * of the default route, nor an address that the host has advertised before and still has.
+   * Whether the address is only a guess. That is the case if it is neither the source address of a route to a
+   * server or of the default route, nor an address that the host has advertised before and still has.
    */
   readonly isGuess: boolean;
-  /** Why the address was chosen. It continues the sentence "This host advertises 10.0.0.5 (eth0), because …". */
+  /**
+   * Why the address was chosen. It continues the sentence "This host advertises 10.0.0.5 (eth0), because …".
+   */
   readonly reason: string;
   /** What the operator should correct; empty if all is well. */
   readonly warnings: readonly string[];
-  /** Whether no usable route to a server exists yet, as happens during a boot. The choice may then change soon. */
+  /**
+   * Whether no usable route to a server exists yet, as happens during a boot. The choice may then change
+   * soon.
+   */
   readonly isProvisional: boolean;
   /**
-   * Whether this address only stands in for the previously advertised address, whose interface (such as a VPN) is down.
-   * The host returns to that interface when it is up again.
+   * Whether this address only stands in for the previously advertised address, whose interface (such as a
+   * VPN) is down. The host returns to that interface when it is up again.
    */
   readonly isSubstitute: boolean;
   readonly request: AddressRequest;
@@ -65,8 +71,8 @@ interface Route {
 }
 
 /**
- * IP addresses that are not assigned to anyone (RFC 7526, RFC 7343). Only a default route leads to them, so looking up
- * the route to them reveals the default route.
+ * IP addresses that are not assigned to anyone (RFC 7526, RFC 7343). Only a default route leads to them, so
+ * looking up the route to them reveals the default route.
  */
 const beyondDefaultRoute: Readonly<Record<Family, string>> = { 4: '192.88.99.1', 6: '2001:20::1' };
 /** Maximum number of servers whose routes are looked up. More would not change the result. */
@@ -75,8 +81,8 @@ const serversMax = 16;
 export const howToChooseAnother = 'set advertise_addr (--advertise)';
 
 /**
- * Chooses the address to advertise. Returns null if the host has no address that other hosts could use, and has never
- * advertised one. Never rejects.
+ * Chooses the address to advertise. Returns null if the host has no address that other hosts could use, and
+ * has never advertised one. Never rejects.
  */
 export async function chooseAddress(
   request: AddressRequest,
@@ -92,8 +98,8 @@ export async function chooseAddress(
     routes.filter(({ source }) => usableAt(source)),
     families,
   );
-  // Ignore the saved address if it was chosen for entirely different servers, because the host may have moved to
-  // another network.
+  // Ignore the saved address if it was chosen for entirely different servers, because the host may have moved
+  // to another network.
   const isForTheseServers = servers.length === 0 || servers.some((s) => request.saved?.servers.includes(s));
   const saved = route === undefined || isForTheseServers ? request.saved : null;
 
@@ -140,15 +146,15 @@ export async function chooseAddress(
     );
     return choice(guess, noRoute);
   }
-  // Last resort: this host may be a container whose only interface is a bridge, in a network without a gateway. The
-  // bridge then looks local, but one of its veth ports must be the uplink, so use its address.
+  // Last resort: this host may be a container whose only interface is a bridge, in a network without a
+  // gateway. The bridge then looks local, but one of its veth ports must be the uplink, so use its address.
   const bridge = all.find(({ address }) => routes.some((each) => each.source === address));
   if (bridge !== undefined) {
     const reason = 'its route to the servers starts there, and it has no other interface';
     return { ...choice(bridge, reason), warnings: [] };
   }
-  // The network is down, so use the saved address, which lets the agent start and run its checks. It switches later if
-  // the host gets a different address.
+  // The network is down, so use the saved address, which lets the agent start and run its checks. It switches
+  // later if the host gets a different address.
   if (saved === null || !families.includes(familyOf(saved.address))) return null;
   return choice(saved, 'it has no address now, and has advertised that one before');
 }
@@ -168,8 +174,8 @@ function familyOf(address: string): Family {
 }
 
 /**
- * Lists the host's addresses that could be advertised. It skips loopback addresses, and the link-local addresses that a
- * host gives itself when DHCP fails.
+ * Lists the host's addresses that could be advertised. It skips loopback addresses, and the link-local
+ * addresses that a host gives itself when DHCP fails.
  */
 async function candidatesOf(network: HostNetwork, families: readonly Family[]): Promise<Candidate[]> {
   const addresses = (await network.addresses()).filter(
@@ -200,7 +206,10 @@ async function routesToServers(
   return (await Promise.all(servers.slice(0, serversMax).map(routesTo))).flat();
 }
 
-/** Picks the best route: the preferred IP version first, and then the source address that leads to the most servers. */
+/**
+ * Picks the best route: the preferred IP version first, and then the source address that leads to the most
+ * servers.
+ */
 function mostCommonRoute(routes: readonly Route[], families: readonly Family[]): Route | undefined {
   const preference = ({ source }: Route) => families.indexOf(familyOf(source));
   const count = ({ source }: Route) => routes.filter((each) => each.source === source).length;
@@ -248,9 +257,10 @@ function savedOrSuccessor(
 }
 
 /**
- * If `source` is an IPv6 address, returns a long-lived address from the same subnet in its place, because other members
- * need an address that does not change. IPv6 has no primary address: as the source address, the kernel prefers
- * temporary addresses, which change every day, and then the newest address, which may be a floating address.
+ * If `source` is an IPv6 address, returns a long-lived address from the same subnet in its place, because
+ * other members need an address that does not change. IPv6 has no primary address: as the source address, the
+ * kernel prefers temporary addresses, which change every day, and then the newest address, which may be a
+ * floating address.
  */
 function lastingAddress(
   source: Candidate,
@@ -272,8 +282,8 @@ function lastingAddress(
 }
 
 /**
- * Ranks an address for guessing; lower is better. Addresses on `lo` rank last, because they usually belong to a load
- * balancer and are shared by several hosts.
+ * Ranks an address for guessing; lower is better. Addresses on `lo` rank last, because they usually belong to
+ * a load balancer and are shared by several hosts.
  */
 function rankOf(
   { address, interface: name, kind, isShortLived }: Candidate,

@@ -1,6 +1,6 @@
 /**
- * Reads the facts about this host's network that are needed to choose the advertised address. Nothing here sends
- * packets, except for DNS queries.
+ * Reads the facts about this host's network that are needed to choose the advertised address. Nothing here
+ * sends packets, except for DNS queries.
  */
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -16,12 +16,16 @@ export interface LocalAddress {
   readonly prefixLength: number;
   /** Name of the interface without an alias label: `eth0` for `eth0:1`. */
   readonly interface: string;
-  /** Whether this is an IPv6 address that will soon be removed, because it is temporary (RFC 8981) or deprecated. */
+  /**
+   * Whether this is an IPv6 address that will soon be removed, because it is temporary (RFC 8981) or
+   * deprecated.
+   */
   readonly isShortLived: boolean;
 }
 
 /**
- * - `hardware`: a network card, or something on top of one, such as a bond, a VLAN, or a bridge that has the card as a port
+ * - `hardware`: a network card, or something on top of one, such as a bond, a VLAN, or a bridge that has the
+ *   card as a port
  * - `local-bridge`: a bridge that only containers or virtual machines of this host are connected to
  * - `virtual`: any other, such as a VPN, or `eth0` inside a container
  */
@@ -29,31 +33,36 @@ export type InterfaceKind = 'hardware' | 'virtual' | 'local-bridge';
 
 export interface HostNetwork {
   /**
-   * Lists the addresses of all interfaces that are up and have a link, except IPv6 link-local addresses. An interface's
-   * primary address comes first.
+   * Lists the addresses of all interfaces that are up and have a link, except IPv6 link-local addresses. An
+   * interface's primary address comes first.
    */
   addresses(): Promise<readonly LocalAddress[]>;
   kindOf(name: string): Promise<InterfaceKind>;
-  /** The source address that the kernel would use for a packet to this IP address. Null if there is no route. */
+  /**
+   * The source address that the kernel would use for a packet to this IP address. Null if there is no route.
+   */
   sourceFor(destination: string): Promise<string | null>;
   /** The IP addresses of a host name or IP address. Empty if the name cannot be resolved within 2 seconds. */
   resolve(host: string): Promise<readonly string[]>;
-  /** The interface with the IPv4 subnet of this address, even if it has no link, like `docker0` without containers. '' if there is none. */
+  /**
+   * The interface with the IPv4 subnet of this address, even if it has no link, like `docker0` without
+   * containers. '' if there is none.
+   */
   interfaceOfSubnet(address: string): Promise<string>;
 }
 
 const lookupTimeoutMs = 2_000;
 /**
- * Maximum number of bytes read from a table in /proc. A router may have a million routes. Cutting that table short does
- * no harm, because the default route is listed first.
+ * Maximum number of bytes read from a table in /proc. A router may have a million routes. Cutting that table
+ * short does no harm, because the default route is listed first.
  */
 const fileBytesMax = 1024 * 1024;
 /** IFA_F_TEMPORARY and IFA_F_DEPRECATED of Linux. */
 const shortLivedFlags = 0x01 | 0x20;
 
 /**
- * Reads the network of this host. `root` is the folder that contains `sys` and `proc`. Where those are missing, as on
- * macOS, every interface counts as `virtual`. No method rejects.
+ * Reads the network of this host. `root` is the folder that contains `sys` and `proc`. Where those are
+ * missing, as on macOS, every interface counts as `virtual`. No method rejects.
  */
 export function hostNetwork(root = ''): HostNetwork {
   const devices = `${root}/sys/class/net`;
@@ -67,16 +76,16 @@ export function hostNetwork(root = ''): HostNetwork {
   }
 
   /**
-   * Whether a bridge port leads to other hosts. VLANs and tunnels such as VXLAN have a DEVTYPE, while the ports of
-   * containers (veth) and virtual machines (tap) do not.
+   * Whether a bridge port leads to other hosts. VLANs and tunnels such as VXLAN have a DEVTYPE, while the
+   * ports of containers (veth) and virtual machines (tap) do not.
    */
   async function leadsToOtherHosts(port: string): Promise<boolean> {
     return /^DEVTYPE=/m.test(await readFile(`${devices}/${port}/uevent`, 'latin1').catch(() => ''));
   }
 
   /**
-   * Whether a default route uses this interface. Inside a container the uplink is a veth too, so only the default route
-   * shows that a bridge leads to other hosts.
+   * Whether a default route uses this interface. Inside a container the uplink is a veth too, so only the
+   * default route shows that a bridge leads to other hosts.
    */
   async function hasDefaultRoute(name: string): Promise<boolean> {
     if ((await ipv4Routes(root)).some((route) => route.name === name && route.mask === 0)) return true;
@@ -139,8 +148,8 @@ function canonicalIPv6(address: string): string {
 }
 
 /**
- * Returns the source address for a destination by connecting a UDP socket. This sends nothing, but makes the kernel
- * choose a route, including by the rules that VPNs add (`ip rule`).
+ * Returns the source address for a destination by connecting a UDP socket. This sends nothing, but makes the
+ * kernel choose a route, including by the rules that VPNs add (`ip rule`).
  */
 async function sourceFor(destination: string): Promise<string | null> {
   const socket = createSocket(isIPv6(destination) ? 'udp6' : 'udp4');
@@ -158,8 +167,8 @@ async function sourceFor(destination: string): Promise<string | null> {
 async function resolve(host: string): Promise<string[]> {
   if (isIP(host) !== 0) return [host];
   try {
-    // Unlike `dns.lookup`, this lookup can be cancelled, so that an unresponsive name server cannot delay the start for
-    // long.
+    // Unlike `dns.lookup`, this lookup can be cancelled, so that an unresponsive name server cannot delay the
+    // start for long.
     const { hostLookup } = await import('../../../checks/host/dns/lookup.ts');
     return (await hostLookup()(host, AbortSignal.timeout(lookupTimeoutMs))).map(({ address }) => address);
   } catch {

@@ -1,4 +1,7 @@
-/** The file in the data directory with the address that this host has chosen before. It may be deleted at any time. */
+/**
+ * The file in the data directory with the address that this host has chosen before. It may be deleted at any
+ * time.
+ */
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
@@ -25,9 +28,9 @@ export async function readSavedAddress(dataDir: string): Promise<SavedAddress | 
 }
 
 /**
- * Returns what the file with the saved address should contain after this choice, or null if there is nothing to save
- * yet. The previous content is kept if the choice is temporary: no route to a server exists yet, or the saved address's
- * interface is down.
+ * Returns what the file with the saved address should contain after this choice, or null if there is nothing
+ * to save yet. The previous content is kept if the choice is temporary: no route to a server exists yet, or
+ * the saved address's interface is down.
  */
 export function addressToSave(choice: AddressChoice): SavedAddress | null {
   const { saved, servers } = choice.request;

@@ -1,7 +1,7 @@
 /**
- * Parses the check and service definitions in the merged configuration files. `proto/schema/definitions.ts` validates
- * each single definition. This file adds the file name and line to those errors, and validates ids, references to
- * services and the settings for script checks.
+ * Parses the check and service definitions in the merged configuration files. `proto/schema/definitions.ts`
+ * validates each single definition. This file adds the file name and line to those errors, and validates ids,
+ * references to services and the settings for script checks.
  */
 
 import { runsPrograms } from '../../../proto/schema/definitions/runs-programs.ts';
@@ -56,9 +56,9 @@ export function readDefinitions(
   if (options.complete) reportUnknownServices(alone, services, problems);
   reportForbiddenScripts(tree, checks, options, problems);
   const definitions = services.map(({ definition }) => definition);
-  // A failing node check takes all services of the host out of DNS, which deserves a warning only if the host has
-  // services. If only some files are validated, the services may be in other files. Assume so for YAML files, but warn
-  // about Consul's files only if a service is known.
+  // A failing node check takes all services of the host out of DNS, which deserves a warning only if the host
+  // has services. If only some files are validated, the services may be in other files. Assume so for YAML
+  // files, but warn about Consul's files only if a service is known.
   const mayHideServices = ({ tree }: Placed<CheckDefinition>) =>
     services.length > 0 || (!options.complete && /\.ya?ml$/.test(tree.at.file));
   suggestNotifyOnly(alone.filter(mayHideServices), problems);
@@ -72,7 +72,10 @@ export function readDefinitions(
   };
 }
 
-/** Marks the checks of the package as defaults, and leaves out those that another file defines, whatever its name is. */
+/**
+ * Marks the checks of the package as defaults, and leaves out those that another file defines, whatever its
+ * name is.
+ */
 function withDefaultsMarked(
   checks: ReadonlyArray<Placed<CheckDefinition>>,
   { packagedFile }: DefinitionOptions,
@@ -145,9 +148,10 @@ function checksOf(service: Placed<ServiceDefinition>): Placed<CheckDefinition>[]
 }
 
 /**
- * Keeps one definition per id. A duplicate id within one file is an error. Across files, the later definition replaces
- * the earlier definition with a warning, unless `canReplace` forbids that. For example, the check of one service must
- * not replace the check of another service, because a service without a check always looks healthy.
+ * Keeps one definition per id. A duplicate id within one file is an error. Across files, the later definition
+ * replaces the earlier definition with a warning, unless `canReplace` forbids that. For example, the check of
+ * one service must not replace the check of another service, because a service without a check always looks
+ * healthy.
  */
 function onePerId<Definition extends { readonly id: string }>(
   all: readonly Placed<Definition>[],
@@ -211,8 +215,8 @@ function reportForbiddenScripts(
 }
 
 /**
- * Minimum TTL at which a TTL check is assumed to monitor a periodic job. A failure of such a check says little about
- * the host's health.
+ * Minimum TTL at which a TTL check is assumed to monitor a periodic job. A failure of such a check says
+ * little about the host's health.
  */
 const jobTtlMs = 60 * 60_000;
 

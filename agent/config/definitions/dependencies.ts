@@ -14,8 +14,8 @@ export interface Placed<Definition> {
 }
 
 /**
- * Reports dependency cycles, and dependencies on unknown checks. Unknown checks are reported only if `complete` is
- * true, which means that no other file can define them.
+ * Reports dependency cycles, and dependencies on unknown checks. Unknown checks are reported only if
+ * `complete` is true, which means that no other file can define them.
  */
 export function reportDependencies(
   checks: readonly Placed<CheckDefinition>[],
@@ -50,7 +50,10 @@ export function reportDependencies(
 
 export type PlacedFleetDefinition = Placed<FleetCheck | Target | CronJob>;
 
-/** Warns about a dependency cycle among the fleet checks, or among the targets and cron jobs, of one `rollcall apply`. */
+/**
+ * Warns about a dependency cycle among the fleet checks, or among the targets and cron jobs, of one
+ * `rollcall apply`.
+ */
 export function reportFleetCycle(all: readonly PlacedFleetDefinition[], problems: Problems): void {
   const entries = all.map(({ definition }) => fleetDependencies(definition));
   const circle = findCircle(new Map(entries));
@@ -82,8 +85,8 @@ const checkKey = (id: string) => `check ${id}`;
 const serviceKey = (name: string) => `service ${name}`;
 
 /**
- * Maps each check and service to what it depends on. A service depends on its checks, because it is down when one of
- * them is critical.
+ * Maps each check and service to what it depends on. A service depends on its checks, because it is down when
+ * one of them is critical.
  */
 function dependencyGraph(
   checks: readonly Placed<CheckDefinition>[],
@@ -107,7 +110,9 @@ function dependencyGraph(
 /** Returns the keys of one dependency cycle in order, or [] if there is no cycle. */
 function findCircle(graph: Graph): readonly string[] {
   const dependents = new Map<string, string[]>([...graph.keys()].map((key) => [key, []]));
-  /** For each check or service in the graph, the number of its dependencies that may still be part of a cycle. */
+  /**
+   * For each check or service in the graph, the number of its dependencies that may still be part of a cycle.
+   */
   const open = new Map<string, number>();
   for (const [key, targets] of graph) {
     const known = targets.filter((target) => graph.has(target));
@@ -124,8 +129,8 @@ function findCircle(graph: Graph): readonly string[] {
       if (left === 0) settled.push(dependent);
     }
   }
-  // Each remaining key depends on another remaining key, so following the dependencies must return to a key that was
-  // already visited.
+  // Each remaining key depends on another remaining key, so following the dependencies must return to a key
+  // that was already visited.
   const trail = new Set<string>();
   let [key] = open.keys();
   while (key !== undefined && !trail.has(key)) {

@@ -95,8 +95,8 @@ class Expansion {
   }
 
   /**
-   * Builds the parameters for one `for_each` value. If the value is a map, each of its keys becomes a parameter, such
-   * as `${each.host}`.
+   * Builds the parameters for one `for_each` value. If the value is a map, each of its keys becomes a
+   * parameter, such as `${each.host}`.
    */
   #round(parts: ReadonlyArray<readonly [string, SourceNode]>, path: Path): Values {
     const values = new Map<string, Scalar>();
@@ -190,8 +190,8 @@ class Expansion {
   }
 
   /**
-   * Expands templates, defaults and `for_each` in the checks that are nested in a service or in a target (a node
-   * without an agent).
+   * Expands templates, defaults and `for_each` in the checks that are nested in a service or in a target (a
+   * node without an agent).
    */
   #withChecks(service: SourceObject, path: Path): SourceObject {
     return mapValues(service, (value, key) => {
@@ -203,8 +203,8 @@ class Expansion {
 }
 
 /**
- * Returns the keys of `defaults.check` that must not be applied to a check with the keys `own`, because they would be
- * errors there. For example, TTL, alias and cron checks have no interval.
+ * Returns the keys of `defaults.check` that must not be applied to a check with the keys `own`, because they
+ * would be errors there. For example, TTL, alias and cron checks have no interval.
  */
 function unusedDefaults(own: ReadonlySet<string>): readonly string[] {
   const isLocalAlias = own.has('aliasservice') && !own.has('aliasnode');

@@ -1,4 +1,7 @@
-/** Reads the files of `rollcall apply`, with the templates, defaults and error messages of configuration files. */
+/**
+ * Reads the files of `rollcall apply`, with the templates, defaults and error messages of configuration
+ * files.
+ */
 
 import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { isDefaultCheckId } from '../../../proto/schema/default-checks.ts';
@@ -39,11 +42,13 @@ const omissionsMax = 20;
 
 export interface FleetFiles {
   /**
-   * The definitions by kind, as plain values with templates and defaults expanded. A kind is present if any file has
-   * its key, even with an empty list.
+   * The definitions by kind, as plain values with templates and defaults expanded. A kind is present if any
+   * file has its key, even with an empty list.
    */
   readonly definitions: Partial<Record<FleetKind, unknown[]>> & { notify?: unknown };
-  /** Puts the file, line and column before a message of the servers that begins with a key inside of `notify`. */
+  /**
+   * Puts the file, line and column before a message of the servers that begins with a key inside of `notify`.
+   */
   locate(message: string): string;
   /** Errors and warnings, ordered by file, line and column. */
   readonly problems: readonly Problem[];

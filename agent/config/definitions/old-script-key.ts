@@ -1,6 +1,6 @@
 /**
- * Converts the check key `script: COMMAND` from before Consul 1.0 to `args: [/bin/sh, -c, COMMAND]`. Only configuration
- * files may use the old key. The HTTP API rejects it, as Consul does.
+ * Converts the check key `script: COMMAND` from before Consul 1.0 to `args: [/bin/sh, -c, COMMAND]`. Only
+ * configuration files may use the old key. The HTTP API rejects it, as Consul does.
  */
 import type { Problems } from '../problems.ts';
 import {

@@ -46,7 +46,8 @@ export async function findUnreadFiles(
   paths: readonly string[],
   files: readonly ConfigFile[],
 ): Promise<UnreadFile[]> {
-  // Links are resolved, because a Kubernetes ConfigMap has each file under two names, and links can form a loop.
+  // Links are resolved, because a Kubernetes ConfigMap has each file under two names, and links can form a
+  // loop.
   const realPathOf = (path: string) => realpath(path).catch(() => resolve(path));
   const seen = new Set(await Promise.all([...paths, ...files.map(({ path }) => path)].map(realPathOf)));
   const settings = textWithoutComments(files);

@@ -1,6 +1,6 @@
 /**
- * Translates the `alerts` of a Gatus endpoint. Gatus has settings for each alert. Rollcall has one status for each
- * check, and decides in the routes of the servers who is notified and how often.
+ * Translates the `alerts` of a Gatus endpoint. Gatus has settings for each alert. Rollcall has one status for
+ * each check, and decides in the routes of the servers who is notified and how often.
  */
 import { type Skip, withoutVariable } from './request.ts';
 import type { Alert } from './schema.ts';
@@ -39,8 +39,8 @@ export function alertingOf(given: readonly Alert[], defaultAlerts: DefaultAlerts
   };
   const descriptions = [...new Set(alerts.flatMap(({ description }) => description || []))];
   if (descriptions.length > 1) lose('the alerts differ in their description; only the first is kept');
-  // If an alert's type is a variable, write "unknown" into `meta.alerts`. Writing "none" would be unsafe, because
-  // notification routes may be set up to ignore endpoints with "none".
+  // If an alert's type is a variable, write "unknown" into `meta.alerts`. Writing "none" would be unsafe,
+  // because notification routes may be set up to ignore endpoints with "none".
   const types = alerts.map(
     ({ type = '' }) => withoutVariable(type, ['alerts'], skip, 'the type is "unknown"') ?? 'unknown',
   );

@@ -66,8 +66,8 @@ function ofWholeBody(condition: Condition): [TextKey, readonly string[]] {
   const { wrapper, operator } = condition;
   if (wrapper === 'has') return [isRequired(condition) ? 'body_not_equals' : 'body_equals', ['']];
   if (wrapper === 'len') {
-    // In Gatus, `len([BODY])` is the number of items if the body is a JSON list, and the number of bytes otherwise. No
-    // rollcall assertion covers both cases.
+    // In Gatus, `len([BODY])` is the number of items if the body is a JSON list, and the number of bytes
+    // otherwise. No rollcall assertion covers both cases.
     throw new Untranslatable(
       'for a JSON list, assert "$.length" in json; for a text, body_equals or body_not_equals',
     );
@@ -110,8 +110,8 @@ function ofValue(condition: Condition): Expectation {
 }
 
 /**
- * Returns the JSON values that Gatus would treat as equal to `text`. Gatus compares as text, so `1` matches both the
- * number and the string.
+ * Returns the JSON values that Gatus would treat as equal to `text`. Gatus compares as text, so `1` matches
+ * both the number and the string.
  */
 function jsonFormsOf(text: string): Scalar[] {
   if (text === 'null' || /^[[{]/.test(text)) {

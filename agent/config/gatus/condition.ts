@@ -1,12 +1,15 @@
-/** Parses the conditions of Gatus, such as `len([BODY].items) > 1`, and evaluates them for a known value as Gatus does. */
+/**
+ * Parses the conditions of Gatus, such as `len([BODY].items) > 1`, and evaluates them for a known value as
+ * Gatus does.
+ */
 import { parseDuration } from '../../../proto/text/duration.ts';
 import { matchesStars } from '../../../proto/text/glob.ts';
 
 /** Thrown for a part of a Gatus configuration that rollcall cannot express. The message says why. */
 export class Untranslatable extends Error {
   /**
-   * True if the whole endpoint must be left out, because a check without the untranslatable part would be critical for
-   * a healthy service.
+   * True if the whole endpoint must be left out, because a check without the untranslatable part would be
+   * critical for a healthy service.
    */
   readonly isEssential: boolean;
 
@@ -17,8 +20,8 @@ export class Untranslatable extends Error {
 }
 
 /**
- * The comparison operators, in the order in which Gatus searches for them. Each maps to the operator to use when the
- * two sides are swapped.
+ * The comparison operators, in the order in which Gatus searches for them. Each maps to the operator to use
+ * when the two sides are swapped.
  */
 const operators = { '==': '==', '!=': '!=', '<=': '>=', '>=': '<=', '>': '<', '<': '>' } as const;
 type Operator = keyof typeof operators;
@@ -35,7 +38,9 @@ export interface Condition {
 
 const subject = /^(?:(len|has)\()?\[([A-Za-z_]+)\]([.[].*?)?(\))?$/;
 
-/** Parses a condition that compares one placeholder with one value. Throws `Untranslatable` for anything else. */
+/**
+ * Parses a condition that compares one placeholder with one value. Throws `Untranslatable` for anything else.
+ */
 export function parseCondition(text: string): Condition {
   const operator = (Object.keys(operators) as Operator[]).find((each) => text.includes(` ${each} `));
   const sides = operator === undefined ? [] : text.split(` ${operator} `).map((side) => side.trim());
@@ -66,8 +71,8 @@ export function valuesOf({ operand }: Condition): string[] {
 }
 
 /**
- * Returns the pattern inside a `pat(…)` operand, or null for other operands. Throws `Untranslatable` if the pattern
- * uses a wildcard other than `*`.
+ * Returns the pattern inside a `pat(…)` operand, or null for other operands. Throws `Untranslatable` if the
+ * pattern uses a wildcard other than `*`.
  */
 export function patternOf({ operand }: Condition): string | null {
   const pattern = /^pat\((.*)\)$/s.exec(operand)?.[1];
@@ -79,8 +84,8 @@ export function patternOf({ operand }: Condition): string | null {
 }
 
 /**
- * Parses the operand as a whole number, or as a duration that it converts to milliseconds. Throws `Untranslatable` for
- * anything else.
+ * Parses the operand as a whole number, or as a duration that it converts to milliseconds. Throws
+ * `Untranslatable` for anything else.
  */
 export function numberOf({ operand }: Condition): number {
   if (/^(?:0|[1-9]\d{0,14})$/.test(operand)) return Number(operand);

@@ -32,8 +32,8 @@ export class Conditions {
   }
 
   /**
-   * Adds one Gatus condition. Returns a note for the user if the translation behaves differently from Gatus, otherwise
-   * null. Throws `Untranslatable`.
+   * Adds one Gatus condition. Returns a note for the user if the translation behaves differently from Gatus,
+   * otherwise null. Throws `Untranslatable`.
    */
   add(text: string): string | null {
     const all = text.split(/ && (?=(?:len\(|has\()?\[[A-Z_]+\])/);
@@ -55,16 +55,16 @@ export class Conditions {
   }
 
   /**
-   * Whether the conditions so far check the response's status or content, so that a wrong response would fail the
-   * check.
+   * Whether the conditions so far check the response's status or content, so that a wrong response would fail
+   * the check.
    */
   get judgesAnswer(): boolean {
     return this.#statuses.length < allStatuses.length || !this.#body.isEmpty || this.#records.length > 0;
   }
 
   /**
-   * Returns the check keys that express all added conditions. Throws `Untranslatable` if no response can satisfy them
-   * all.
+   * Returns the check keys that express all added conditions. Throws `Untranslatable` if no response can
+   * satisfy them all.
    */
   keys(): Keys {
     const { type, timeoutMs } = this.#request;
@@ -84,8 +84,8 @@ export class Conditions {
       // Use the same threshold for warning and critical, because Gatus has no warning status.
       ...(type === 'tls' && { warning: days ?? 0, critical: days ?? 0 }),
       ...(this.#records.length > 0 && { dns_expect: this.#records }),
-      // A response time limit becomes the check's timeout. UDP checks keep their timeout, because for a UDP endpoint
-      // without a body, Gatus sends nothing and waits for no response.
+      // A response time limit becomes the check's timeout. UDP checks keep their timeout, because for a UDP
+      // endpoint without a body, Gatus sends nothing and waits for no response.
       ...(type !== 'udp' && this.#slowMs < timeoutMs && { timeout: slow }),
     };
   }
@@ -177,9 +177,9 @@ export class Conditions {
 }
 
 /**
- * Accepts an `[IP]` condition only if it repeats the IP address in the endpoint's URL, and throws `Untranslatable`
- * otherwise. Other `[IP]` conditions cannot become a DNS check: Gatus uses the system's resolver, which also reads
- * /etc/hosts, and a DNS check would be critical for a name that exists only there.
+ * Accepts an `[IP]` condition only if it repeats the IP address in the endpoint's URL, and throws
+ * `Untranslatable` otherwise. Other `[IP]` conditions cannot become a DNS check: Gatus uses the system's
+ * resolver, which also reads /etc/hosts, and a DNS check would be critical for a name that exists only there.
  */
 function requireOwnAddress({ operator, operand }: Condition, host: string | null): void {
   if (operator === '==' && operand === host && isIP(operand) !== 0) return;
@@ -189,8 +189,8 @@ function requireOwnAddress({ operator, operand }: Condition, host: string | null
 }
 
 /**
- * Handles a condition that every check enforces anyway, such as `[CONNECTED] == true`. Throws `Untranslatable` if the
- * condition expects a failure instead.
+ * Handles a condition that every check enforces anyway, such as `[CONNECTED] == true`. Throws
+ * `Untranslatable` if the condition expects a failure instead.
  */
 function requireSuccess(condition: Condition, success: string): void {
   if (holdsFor(condition, success)) return;
@@ -198,8 +198,8 @@ function requireSuccess(condition: Condition, success: string): void {
 }
 
 /**
- * Compresses a sorted list of HTTP statuses into the form of `assert.status`: `200`, `"200-399"`, or a list of such
- * values.
+ * Compresses a sorted list of HTTP statuses into the form of `assert.status`: `200`, `"200-399"`, or a list
+ * of such values.
  */
 function statusRanges(statuses: readonly number[]): unknown {
   if (statuses.length === 0) {

@@ -1,6 +1,6 @@
 /**
- * Converts the configuration of the monitoring tool Gatus to one file for `rollcall apply`. Each part that cannot be
- * translated produces a warning, and a comment in the new file.
+ * Converts the configuration of the monitoring tool Gatus to one file for `rollcall apply`. Each part that
+ * cannot be translated produces a warning, and a comment in the new file.
  */
 
 import { Document, isScalar, visit, type YAMLSeq } from 'yaml';

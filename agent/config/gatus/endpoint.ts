@@ -1,6 +1,6 @@
 /**
- * Translates one Gatus endpoint to a rollcall target (a node without an agent, which other agents check). An external
- * endpoint of Gatus, to which a program reports its own result, becomes a cron job.
+ * Translates one Gatus endpoint to a rollcall target (a node without an agent, which other agents check). An
+ * external endpoint of Gatus, to which a program reports its own result, becomes a cron job.
  */
 import { z } from 'zod';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
@@ -34,8 +34,8 @@ export interface Translation {
 const intervalDefault = '60s';
 const metaValueCharsMax = 512;
 /**
- * Placeholder name that is used while a definition is validated. The real names are chosen later. They are always
- * valid, and never longer than this placeholder.
+ * Placeholder name that is used while a definition is validated. The real names are chosen later. They are
+ * always valid, and never longer than this placeholder.
  */
 const longestName = 'x'.repeat(128);
 
@@ -185,8 +185,8 @@ function targetOf(endpoint: Endpoint, defaultAlerts: DefaultAlerts, notes: Notes
 }
 
 /**
- * Translates the endpoint's conditions, and adds a note for each one that it must drop. Throws `Untranslatable` if the
- * check would be misleading without the dropped conditions.
+ * Translates the endpoint's conditions, and adds a note for each one that it must drop. Throws
+ * `Untranslatable` if the check would be misleading without the dropped conditions.
  */
 function conditionsOf({ conditions: texts = [] }: Endpoint, request: Request, notes: Notes): Conditions {
   if (texts.length === 0) throw new Untranslatable('it has no conditions');
@@ -215,7 +215,10 @@ function conditionsOf({ conditions: texts = [] }: Endpoint, request: Request, no
   return conditions;
 }
 
-/** Removes the unset keys and validates the definition. Throws `Untranslatable` if `rollcall apply` would refuse it. */
+/**
+ * Removes the unset keys and validates the definition. Throws `Untranslatable` if `rollcall apply` would
+ * refuse it.
+ */
 function validated(kind: FleetKind, keys: Keys, notes: Notes): Keys {
   const written: Keys = JSON.parse(JSON.stringify(keys));
   const parsed = parseFleetDefinition(kind, { name: longestName, ...written });

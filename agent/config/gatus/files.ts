@@ -15,8 +15,8 @@ export interface GatusFile {
 }
 
 /**
- * Parses the Gatus configuration at `path`, including its subfolders, because Gatus merges all YAML files below a
- * folder. Returns null, and reports no problems, if the files are not for Gatus.
+ * Parses the Gatus configuration at `path`, including its subfolders, because Gatus merges all YAML files
+ * below a folder. Returns null, and reports no problems, if the files are not for Gatus.
  */
 export async function readGatusFiles(
   path: string,
@@ -49,16 +49,16 @@ export async function readGatusFiles(
 function isGatusFile({ path, text }: ConfigFile): boolean {
   if (!gatusKeys.some((key) => text.includes(key))) return false;
   const tree = parseConfigText(path, text, new Problems());
-  // Recognize a Gatus file even if it has a syntax error, so that the error is reported and the file is not skipped as
-  // another program's.
+  // Recognize a Gatus file even if it has a syntax error, so that the error is reported and the file is not
+  // skipped as another program's.
   if (tree === undefined) return new RegExp(`^(?:${gatusKeys.join('|')}):`, 'm').test(text);
   return gatusKeys.some((key) => tree.entries.has(key));
 }
 
 /**
- * Lists the configuration files in `path` and its subfolders, or none if it is a file. As in Gatus, hidden files count
- * and links to folders are not followed. Names that begin with `..` are left out: in a Kubernetes ConfigMap they hold
- * the visible files a second time.
+ * Lists the configuration files in `path` and its subfolders, or none if it is a file. As in Gatus, hidden
+ * files count and links to folders are not followed. Names that begin with `..` are left out: in a Kubernetes
+ * ConfigMap they hold the visible files a second time.
  */
 async function filesBelow(path: string, problems: Problems): Promise<string[]> {
   const entries = await readdir(path, { withFileTypes: true }).catch(({ code }: NodeJS.ErrnoException) => {

@@ -1,9 +1,12 @@
 /**
- * Chooses a valid, unique node name for each Gatus endpoint. In Gatus, names are free text and unique only within a
- * group.
+ * Chooses a valid, unique node name for each Gatus endpoint. In Gatus, names are free text and unique only
+ * within a group.
  */
 
-/** Maximum length of a generated name. It leaves room to append a number within the 128 characters of a node name. */
+/**
+ * Maximum length of a generated name. It leaves room to append a number within the 128 characters of a node
+ * name.
+ */
 const charsMax = 120;
 
 interface Named {
@@ -12,8 +15,8 @@ interface Named {
 }
 
 /**
- * Returns a unique name for each endpoint, in the same order. Duplicate names are prefixed with their group, and get a
- * number at the end if they are still equal.
+ * Returns a unique name for each endpoint, in the same order. Duplicate names are prefixed with their group,
+ * and get a number at the end if they are still equal.
  */
 export function uniqueNames(endpoints: readonly Named[]): string[] {
   const counts = new Map<string, number>();

@@ -1,4 +1,7 @@
-/** Translates the request that a Gatus endpoint sends (URL, method, client options) to the type and keys of a check. */
+/**
+ * Translates the request that a Gatus endpoint sends (URL, method, client options) to the type and keys of a
+ * check.
+ */
 import { isIP } from 'node:net';
 import { isHost, parseAddress } from '../../../proto/text/address.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
@@ -30,8 +33,8 @@ export function requestOf(endpoint: Endpoint, skip: Skip): Request {
     if (client[key] !== undefined) throw new Untranslatable(`checks have nothing like client.${key}`);
   }
   const { type, address, keys } = targetOf(endpoint, skip);
-  // Only gRPC and STARTTLS need this warning: for HTTP `dns-resolver` is translated, and for the other types Gatus
-  // ignores it.
+  // Only gRPC and STARTTLS need this warning: for HTTP `dns-resolver` is translated, and for the other types
+  // Gatus ignores it.
   if (client['dns-resolver'] && (type === 'grpc' || keys.starttls)) {
     skip(['client', 'dns-resolver'], 'the check uses the name servers of the checking host');
   }
@@ -53,9 +56,9 @@ export function requestOf(endpoint: Endpoint, skip: Skip): Request {
 }
 
 /**
- * Returns `value` if it contains no variable. Use this for keys in which `rollcall apply` does not allow `${env:…}`
- * references. If the value contains a variable, adds a warning and returns undefined. `instead` is the part of the
- * warning that tells the user what replaces the value.
+ * Returns `value` if it contains no variable. Use this for keys in which `rollcall apply` does not allow
+ * `${env:…}` references. If the value contains a variable, adds a warning and returns undefined. `instead` is
+ * the part of the warning that tells the user what replaces the value.
  */
 export function withoutVariable(
   value: string | undefined,
@@ -136,8 +139,8 @@ function httpKeys(endpoint: Endpoint, skip: Skip): Keys {
       header.set(key, value);
   };
   if (graphql) addDefault('Content-Type', 'application/json');
-  // As in Consul, an HTTP check asks for text/plain in its `Accept` header by default. Gatus does not, so the check
-  // must override that header or it could get a different body.
+  // As in Consul, an HTTP check asks for text/plain in its `Accept` header by default. Gatus does not, so the
+  // check must override that header or it could get a different body.
   if (conditions.some((text) => /\[BODY\]/i.test(text))) addDefault('Accept', '*/*');
   return {
     http: url,

@@ -2,15 +2,18 @@
 import { z } from 'zod';
 
 /**
- * Gatus accepts any scalar where it needs a string. For flags, it also accepts the YAML 1.1 booleans such as `yes` and
- * `off`.
+ * Gatus accepts any scalar where it needs a string. For flags, it also accepts the YAML 1.1 booleans such as
+ * `yes` and `off`.
  */
 const text = z.union([z.string(), z.number(), z.boolean()], 'must be a string').transform(String);
 const flag = z.union(
   [z.boolean(), z.stringbool({ truthy: ['true', 'yes', 'on', 'y'], falsy: ['false', 'no', 'off', 'n'] })],
   'must be true or false',
 );
-/** A boolean that may also be a variable. A variable stays a string, and counts as true because its value is unknown. */
+/**
+ * A boolean that may also be a variable. A variable stays a string, and counts as true because its value is
+ * unknown.
+ */
 const enabled = z.union([flag, z.string().includes('${')], 'must be true or false');
 /** A whole number. It arrives as a string if it has an unusual spelling, such as `03` or `3.0`. */
 const count = z.union(

@@ -5,8 +5,8 @@ import { referencesIn } from '../../../proto/schema/fleet-rights.ts';
 import { Untranslatable } from './condition.ts';
 
 /**
- * Matches `$$` or a variable. It also matches the shell's special variables such as `$1` and `$?`, which Go replaces
- * too.
+ * Matches `$$` or a variable. It also matches the shell's special variables such as `$1` and `$?`, which Go
+ * replaces too.
  */
 const variable = /\$(?:\$(?:\{(?:env|file):)?|\{([^}]*)\}|([A-Za-z_]\w*|[\d*#@!?-]))/g;
 
@@ -16,8 +16,8 @@ export function hasVariable(text: string | undefined): boolean {
 }
 
 /**
- * Rewrites Gatus variables as `${env:NAME}`, and removes keys whose value is null. A header without a value stays,
- * because Gatus sends it empty. Throws `Untranslatable` for any other use of `$`.
+ * Rewrites Gatus variables as `${env:NAME}`, and removes keys whose value is null. A header without a value
+ * stays, because Gatus sends it empty. Throws `Untranslatable` for any other use of `$`.
  */
 export function withReferences(value: unknown, parentKey = ''): unknown {
   if (Array.isArray(value)) return value.map((item) => withReferences(item));

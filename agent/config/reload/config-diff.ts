@@ -23,7 +23,10 @@ export interface ConfigDifference {
   readonly warnings?: readonly string[];
 }
 
-/** Returns the keys of the changed settings, split into those that a reload applies and those that need a restart. */
+/**
+ * Returns the keys of the changed settings, split into those that a reload applies and those that need a
+ * restart.
+ */
 export function compareSettings(
   before: AgentConfig,
   after: AgentConfig,
@@ -49,11 +52,15 @@ export function diffDefinitions(before: Registered, after: Registered): Definiti
   ];
 }
 
-/** Returns the configuration `after`, except that settings that need a restart keep their values from `before`. */
+/**
+ * Returns the configuration `after`, except that settings that need a restart keep their values from
+ * `before`.
+ */
 export function applyReloadable(before: AgentConfig, after: AgentConfig): AgentConfig {
   const restart = after.settingTable.filter(({ reload }) => reload === 'restart');
   const kept = Object.fromEntries(restart.map(({ field }) => [field, before[field]]));
-  // Keep hiding old secrets that are still in use. For example, a replaced gossip key is used until the restart.
+  // Keep hiding old secrets that are still in use. For example, a replaced gossip key is used until the
+  // restart.
   const keptText = JSON.stringify(Object.values(kept));
   const inUse = before.secrets.filter((secret) => keptText.includes(JSON.stringify(secret).slice(1, -1)));
   return Object.freeze({ ...after, ...kept, secrets: [...new Set([...after.secrets, ...inUse])] });

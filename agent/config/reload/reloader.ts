@@ -1,7 +1,7 @@
 /**
- * Reloads the configuration after SIGHUP, an API request or a file change. Reloads run one at a time and apply
- * everything or nothing. Each changed check or service is logged. A failed reload is logged too, returned to the
- * caller, and shown as a critical check.
+ * Reloads the configuration after SIGHUP, an API request or a file change. Reloads run one at a time and
+ * apply everything or nothing. Each changed check or service is logged. A failed reload is logged too,
+ * returned to the caller, and shown as a critical check.
  */
 import { messageOf } from '../../../proto/errors.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
@@ -22,8 +22,8 @@ export class Reloader {
   readonly #ports: ReloaderPorts;
   #running: Promise<ConfigDifference> | null = null;
   /**
-   * The reload that is queued behind the running reload. A second reload is needed because the files may have changed
-   * since the running reload read them.
+   * The reload that is queued behind the running reload. A second reload is needed because the files may have
+   * changed since the running reload read them.
    */
   #next: Promise<ConfigDifference> | null = null;
 
@@ -32,7 +32,8 @@ export class Reloader {
   }
 
   /**
-   * Reloads the configuration. Rejects if the files have errors, and the agent then keeps its current configuration.
+   * Reloads the configuration. Rejects if the files have errors, and the agent then keeps its current
+   * configuration.
    */
   reload(): Promise<ConfigDifference> {
     if (this.#running === null) {

@@ -112,8 +112,8 @@ export const aclSettings = block('acl', 'Access control with tokens and policies
 });
 
 /**
- * Reports ACL settings that lack `acl.enabled`, and warns if the HTTP API is open to other hosts without ACLs.
- * `openHost` is an address of the HTTP API that other hosts can reach, if any.
+ * Reports ACL settings that lack `acl.enabled`, and warns if the HTTP API is open to other hosts without
+ * ACLs. `openHost` is an address of the HTTP API that other hosts can reach, if any.
  */
 export function checkAcl(tree: SourceObject, openHost: string | undefined, problems: Problems): void {
   const isOn = plainAt(tree, ['acl', 'enabled']) === true;

@@ -1,4 +1,6 @@
-/** Fills in `advertise_addr` where the configuration has none. A specific `bind_addr` is advertised as it is. */
+/**
+ * Fills in `advertise_addr` where the configuration has none. A specific `bind_addr` is advertised as it is.
+ */
 import { isIP, isIPv6 } from 'node:net';
 import { resolve } from 'node:path';
 import { isUnspecified } from '../../../proto/text/address.ts';
@@ -32,13 +34,16 @@ export interface AdvertiseContext {
 
 export interface Advertised {
   readonly tree: SourceObject;
-  /** How the address was chosen. Null if the configuration names the address, or if the host has no usable address. */
+  /**
+   * How the address was chosen. Null if the configuration names the address, or if the host has no usable
+   * address.
+   */
   readonly choice: AddressChoice | null;
 }
 
 /**
- * Returns the tree with `advertise_addr` filled in. If that address is IPv6, the default of `bind_addr` becomes `::`.
- * Reports an error if the host has no usable address.
+ * Returns the tree with `advertise_addr` filled in. If that address is IPv6, the default of `bind_addr`
+ * becomes `::`. Reports an error if the host has no usable address.
  */
 export async function deriveAdvertise(
   tree: SourceObject,

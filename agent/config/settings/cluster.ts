@@ -70,7 +70,9 @@ export const clusterSettings = {
     convert: ({ expect }) => expect,
     reload: 'restart',
   }),
-  /** Members to join, each as `host`, `host:port`, `[::1]:port` or `::1`. The default port is the gossip port. */
+  /**
+   * Members to join, each as `host`, `host:port`, `[::1]:port` or `::1`. The default port is the gossip port.
+   */
   retryJoin: setting({
     key: 'retry_join',
     description:

@@ -1,7 +1,7 @@
 /**
- * Keys of Consul's agent configuration that rollcall does not support, up to Consul 2.1. Most only cause a warning.
- * Keys that turn on a security feature are errors, because the agent would be less secure than its configuration says.
- * Listing a block covers all keys inside it.
+ * Keys of Consul's agent configuration that rollcall does not support, up to Consul 2.1. Most only cause a
+ * warning. Keys that turn on a security feature are errors, because the agent would be less secure than its
+ * configuration says. Listing a block covers all keys inside it.
  */
 
 import type { Problems } from '../problems.ts';
@@ -168,7 +168,10 @@ function lowered(value: SourceNode): SourceNode {
   return map(entries, value.at);
 }
 
-/** Reports each unsupported Consul key once, at the file that sets it. `part` is the merged result of `consulPart`. */
+/**
+ * Reports each unsupported Consul key once, at the file that sets it. `part` is the merged result of
+ * `consulPart`.
+ */
 export function reportConsulKeys(part: SourceObject, problems: Problems): void {
   const reported = new Set<string>();
   for (const { path, asks, message } of protections) {
@@ -195,8 +198,8 @@ function holdsAnyway(path: Path, value: SourceNode): boolean {
 }
 
 /**
- * Reports Consul's old top-level ACL keys, such as `acl_default_policy`, as errors. Ignoring them would give the agent
- * different access control than its configuration says.
+ * Reports Consul's old top-level ACL keys, such as `acl_default_policy`, as errors. Ignoring them would give
+ * the agent different access control than its configuration says.
  */
 function reportOldAclKeys(part: SourceObject, problems: Problems, reported: Set<string>): void {
   for (const key of part.entries.keys()) {

@@ -56,8 +56,8 @@ const templates = z.record(
 );
 
 /**
- * Options for the singular keys `check` and `service`. They report no secrets, because their values are moved into
- * `checks` and `services` when a file is read.
+ * Options for the singular keys `check` and `service`. They report no secrets, because their values are moved
+ * into `checks` and `services` when a file is read.
  */
 const single = { schema: z.record(z.string(), z.unknown()), secret: () => [] };
 

@@ -67,8 +67,8 @@ const answers = block('dns_config', 'How the DNS server of the agent answers que
     key: 'dns_config.udp_answer_limit',
     description: 'Maximum number of records in a UDP answer to a client without EDNS; 0: as many as fit.',
     schema: integer(0),
-    // Consul's default is 3. With that limit HAProxy would use only three servers, because it does not retry a
-    // truncated answer over TCP.
+    // Consul's default is 3. With that limit HAProxy would use only three servers, because it does not retry
+    // a truncated answer over TCP.
     default: 0,
   }),
   aRecordLimit: value({

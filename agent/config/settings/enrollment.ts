@@ -60,8 +60,9 @@ export const enrollmentSettings = {
 };
 
 /**
- * Reports an error if a host that was enrolled with a join token lacks gossip encryption, ACLs or verified TLS, because
- * enrollment relies on all three. Do not call it when only some of the configuration files are validated.
+ * Reports an error if a host that was enrolled with a join token lacks gossip encryption, ACLs or verified
+ * TLS, because enrollment relies on all three. Do not call it when only some of the configuration files are
+ * validated.
  */
 export function checkEnrollment(tree: SourceObject, problems: Problems): void {
   const path = ['enrollment', 'directory'];

@@ -1,4 +1,7 @@
-/** Consul's `gossip_lan` block. Each key overrides one timing value of the preset that `gossip_profile` selects. */
+/**
+ * Consul's `gossip_lan` block. Each key overrides one timing value of the preset that `gossip_profile`
+ * selects.
+ */
 import { z } from 'zod';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { type GossipConfig, type GossipProfileName, gossipProfiles } from '../../gossip/core/config.ts';
@@ -57,8 +60,8 @@ export function gossipTiming(tree: SourceObject): GossipTiming {
 }
 
 /**
- * Returns the value that a gossip profile has for a `gossip_lan` key, formatted as in a file. Returns undefined for an
- * unknown key.
+ * Returns the value that a gossip profile has for a `gossip_lan` key, formatted as in a file. Returns
+ * undefined for an unknown key.
  */
 export function timingOfProfile(profile: GossipProfileName, key: string): string | number | undefined {
   if (!Object.hasOwn(names, key)) return undefined;
@@ -68,8 +71,8 @@ export function timingOfProfile(profile: GossipProfileName, key: string): string
 }
 
 /**
- * Reports an error unless the probe timeout is shorter than the probe interval. Indirect pings are sent after the
- * timeout, and need the rest of the interval.
+ * Reports an error unless the probe timeout is shorter than the probe interval. Indirect pings are sent after
+ * the timeout, and need the rest of the interval.
  */
 export function checkGossipTiming(tree: SourceObject, problems: Problems): void {
   const profile = plainAt(tree, ['gossip_profile']) as GossipProfileName;

@@ -24,8 +24,8 @@ export const gossipSettings = {
     reload: 'live',
   }),
   /**
-   * How long this agent may stay shut down before the servers report its node as missing, which is a critical problem.
-   * Null for `never`.
+   * How long this agent may stay shut down before the servers report its node as missing, which is a critical
+   * problem. Null for `never`.
    */
   missingAfterMs: setting({
     key: 'missing_after',
@@ -40,7 +40,9 @@ export const gossipSettings = {
     convert: (value) => (value === 'never' ? null : toMs(value)),
     reload: 'restart',
   }),
-  /** Preset of gossip timings: `lan` within a site, `wan` between sites, `local` for many agents on one host. */
+  /**
+   * Preset of gossip timings: `lan` within a site, `wan` between sites, `local` for many agents on one host.
+   */
   gossipProfile: setting({
     key: 'gossip_profile',
     description:
@@ -52,8 +54,8 @@ export const gossipSettings = {
   }),
   gossipTiming: gossipTimingSetting,
   /**
-   * Label of all gossip packets, or '' for none. Packets with another label are dropped, so that two clusters cannot
-   * merge.
+   * Label of all gossip packets, or '' for none. Packets with another label are dropped, so that two clusters
+   * cannot merge.
    */
   gossipLabel: setting({
     key: 'gossip_label',

@@ -120,8 +120,8 @@ export const httpSettings = {
         key: 'limits.kv_max_store_size',
         description:
           'On servers: maximum size of the key/value store in bytes. The size of an entry is the size of its key and its value, plus 200 bytes.',
-        // The setting has an upper limit because deleting or reading all keys blocks the thread for a time that grows
-        // with the store. That time must stay far below the Raft election timeout.
+        // The setting has an upper limit because deleting or reading all keys blocks the thread for a time
+        // that grows with the store. That time must stay far below the Raft election timeout.
         schema: integer(1024 * 1024, 256 * 1024 * 1024),
         default: storeBytesDefault,
         reload: 'restart',

@@ -18,8 +18,8 @@ export const nodeSettings = {
     reload: 'restart',
   }),
   /**
-   * The UUID set with `node_id`. If it is null, the agent uses the id stored in its data directory, which it generates
-   * at the first start.
+   * The UUID set with `node_id`. If it is null, the agent uses the id stored in its data directory, which it
+   * generates at the first start.
    */
   nodeId: setting({
     key: 'node_id',

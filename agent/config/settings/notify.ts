@@ -1,6 +1,6 @@
 /**
- * The `notify` block: validates the rules that involve several of its keys, and converts it to the configuration that
- * the server uses. The schema is in `proto/schema/notify/settings.ts`.
+ * The `notify` block: validates the rules that involve several of its keys, and converts it to the
+ * configuration that the server uses. The schema is in `proto/schema/notify/settings.ts`.
  */
 
 import { reportNotifyMistakes } from '../../../proto/schema/notify/mistakes.ts';
@@ -35,7 +35,10 @@ export const notifySettings = {
     secret: (notify) => [...(notify?.receivers ?? []), notify?.heartbeat ?? {}].flatMap(secretsOf),
     reload: 'live',
   }),
-  /** The files that have notification rules. `page_url` does not count, because it also configures the HTTP API. */
+  /**
+   * The files that have notification rules. `page_url` does not count, because it also configures the HTTP
+   * API.
+   */
   notifyFiles: combined({
     key: 'notify',
     from: {},
@@ -47,8 +50,8 @@ export const notifySettings = {
     reload: 'live',
   }),
   /**
-   * Host name of `notify.page_url`, or ''. Client agents need it too, because links in notifications may lead to their
-   * HTTP API.
+   * Host name of `notify.page_url`, or ''. Client agents need it too, because links in notifications may lead
+   * to their HTTP API.
    */
   pageHost: combined({
     key: 'notify.page_url',

@@ -1,6 +1,7 @@
 /**
- * Limits of the servers' event log, and of the journal in which an agent stores changes while no server is reachable.
- * The servers remove the oldest events when the log exceeds either its count limit or its age limit.
+ * Limits of the servers' event log, and of the journal in which an agent stores changes while no server is
+ * reachable. The servers remove the oldest events when the log exceeds either its count limit or its age
+ * limit.
  */
 import { block, setting } from '../setting.ts';
 import { duration, integer, toMs } from './value-types.ts';

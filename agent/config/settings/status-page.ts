@@ -13,8 +13,8 @@ export interface StatusPageConfig {
   readonly groups: ReadonlyArray<{
     readonly name: string;
     /**
-     * The services and nodes of the group. `subject` is the name in the catalog, and `name` is the name shown on the
-     * page.
+     * The services and nodes of the group. `subject` is the name in the catalog, and `name` is the name shown
+     * on the page.
      */
     readonly services: ReadonlyArray<{
       readonly kind: 'service' | 'node';

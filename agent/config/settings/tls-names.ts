@@ -4,8 +4,8 @@ import { getCiphers } from 'node:tls';
 export type TlsVersion = 'TLSv1.2' | 'TLSv1.3';
 
 /**
- * Maps Consul's names of minimum TLS versions to those of Node.js. Names of versions before 1.2 are accepted, but mean
- * 1.2.
+ * Maps Consul's names of minimum TLS versions to those of Node.js. Names of versions before 1.2 are accepted,
+ * but mean 1.2.
  */
 export const tlsVersions: ReadonlyMap<string, TlsVersion> = new Map([
   ['TLSv1_0', 'TLSv1.2'],
@@ -19,8 +19,8 @@ export const tlsVersions: ReadonlyMap<string, TlsVersion> = new Map([
 ]);
 
 /**
- * The TLS 1.3 cipher suites, which are always enabled, as in Go. Node.js turns TLS 1.3 off if a cipher list has none of
- * them.
+ * The TLS 1.3 cipher suites, which are always enabled, as in Go. Node.js turns TLS 1.3 off if a cipher list
+ * has none of them.
  */
 const suitesOfTls13 = ['TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256', 'TLS_AES_128_GCM_SHA256'];
 

@@ -1,6 +1,6 @@
 /**
- * The `tls` block, as in Consul: `internal_rpc` and `https` override `defaults`. This file only handles paths and rules;
- * `agent/run/daemon/tls-reloader.ts` reads the certificates.
+ * The `tls` block, as in Consul: `internal_rpc` and `https` override `defaults`. This file only handles paths
+ * and rules; `agent/run/daemon/tls-reloader.ts` reads the certificates.
  */
 
 import { resolve as resolvePath } from 'node:path';
@@ -34,7 +34,10 @@ export interface TlsConfig {
   readonly ciphers: string;
   /** Domain in server certificates made for Consul: `server.DATACENTER.DOMAIN`. */
   readonly domain: string;
-  /** Whether the own certificate may have expired. The servers renew that of a remote agent even then. Default: false. */
+  /**
+   * Whether the own certificate may have expired. The servers renew that of a remote agent even then.
+   * Default: false.
+   */
   readonly mayBeExpired?: boolean;
 }
 
@@ -142,8 +145,8 @@ function certificates(tree: SourceObject, block: Block, folder: string): HttpsCo
 }
 
 /**
- * Reports an incomplete set of certificate files for server RPC. Do not call it when only some of the configuration
- * files are validated.
+ * Reports an incomplete set of certificate files for server RPC. Do not call it when only some of the
+ * configuration files are validated.
  */
 export function checkTls(tree: SourceObject, isServer: boolean, problems: Problems): void {
   const { has, needs, report } = rulesOf(tree, 'internal_rpc', problems);
@@ -166,8 +169,8 @@ export function checkTls(tree: SourceObject, isServer: boolean, problems: Proble
 }
 
 /**
- * Reports an HTTPS port without a certificate, and `tls.https` without a port. Do not call it when only some of the
- * configuration files are validated.
+ * Reports an HTTPS port without a certificate, and `tls.https` without a port. Do not call it when only some
+ * of the configuration files are validated.
  */
 export function checkHttps(tree: SourceObject, problems: Problems): void {
   const { has, needs } = rulesOf(tree, 'https', problems);

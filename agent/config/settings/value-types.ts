@@ -4,8 +4,8 @@ import { assert } from '../../../proto/assert.ts';
 import { durationRule, parseDuration } from '../../../proto/text/duration.ts';
 
 /**
- * Returns a schema for a string with its own validation. The function `wrong` returns an error message, or '' if the
- * string is valid. `noText` is the message for a value that is not a string.
+ * Returns a schema for a string with its own validation. The function `wrong` returns an error message, or ''
+ * if the string is valid. `noText` is the message for a value that is not a string.
  */
 export function text(wrong: (value: string) => string, noText?: string) {
   return z.string(noText).superRefine((value, context) => {
@@ -14,7 +14,10 @@ export function text(wrong: (value: string) => string, noText?: string) {
   });
 }
 
-/** Schema for a duration in Go's syntax of at least `minMs`. `min` is that minimum as text, for the error message. */
+/**
+ * Schema for a duration in Go's syntax of at least `minMs`. `min` is that minimum as text, for the error
+ * message.
+ */
 export function duration(minMs: number, min: string) {
   return text((value) => {
     const parsed = parseDuration(value);

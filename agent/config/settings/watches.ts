@@ -1,6 +1,6 @@
 /**
- * `watches`, as in Consul: a handler runs when the response of an API path has changed. Watches of features that
- * rollcall does not have are ignored with a warning.
+ * `watches`, as in Consul: a handler runs when the response of an API path has changed. Watches of features
+ * that rollcall does not have are ignored with a warning.
  */
 
 import { z } from 'zod';

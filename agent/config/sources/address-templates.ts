@@ -1,6 +1,6 @@
 /**
- * Resolves the go-sockaddr templates that Consul allows in addresses, such as `{{ GetInterfaceIP "eth0" }}`. Only the
- * forms shown in Consul's documentation are supported, and only for IPv4.
+ * Resolves the go-sockaddr templates that Consul allows in addresses, such as `{{ GetInterfaceIP "eth0" }}`.
+ * Only the forms shown in Consul's documentation are supported, and only for IPv4.
  */
 import { BlockList, isIPv4 } from 'node:net';
 import { isExpected } from '../../../proto/errors.ts';

@@ -7,7 +7,10 @@ import { serverNameOf, type TlsMaterial } from '../../../proto/rpc/tls.ts';
 import type { HttpsConfig, TlsConfig } from '../agent-config.ts';
 import { readText } from './files.ts';
 
-/** Reads and validates the certificate files. Returns their PEM texts, with '' for a file that is not configured. */
+/**
+ * Reads and validates the certificate files. Returns their PEM texts, with '' for a file that is not
+ * configured.
+ */
 export async function readCertificates(
   tls: HttpsConfig & Pick<TlsConfig, 'mayBeExpired'>,
   readPem = readText,
@@ -34,8 +37,8 @@ export async function readCertificates(
 }
 
 /**
- * Reads the certificates and returns them with the TLS options for server RPC. Rejects with BAD_REQUEST, naming the
- * file and the problem.
+ * Reads the certificates and returns them with the TLS options for server RPC. Rejects with BAD_REQUEST,
+ * naming the file and the problem.
  */
 export async function readTlsMaterial(
   tls: TlsConfig,

@@ -20,8 +20,8 @@ import {
 } from './source-tree.ts';
 
 /**
- * Keys whose value is a block. In a Consul file such a block may be written as a list with one map, which is treated as
- * that map. The same applies to the keys directly inside `tagged_addresses`.
+ * Keys whose value is a block. In a Consul file such a block may be written as a list with one map, which is
+ * treated as that map. The same applies to the keys directly inside `tagged_addresses`.
  */
 const blocks = new Set([
   'acl',
@@ -54,8 +54,8 @@ const plurals: ReadonlyArray<readonly [singular: string, plural: string]> = [
 ];
 
 /**
- * Normalizes one file. `known` is the set of valid top-level keys. Unknown keys keep their spelling, so that error
- * messages quote them as written.
+ * Normalizes one file. `known` is the set of valid top-level keys. Unknown keys keep their spelling, so that
+ * error messages quote them as written.
  */
 export function normalized(file: SourceObject, known: ReadonlySet<string>, problems: Problems): SourceObject {
   const named = withoutOldTlsKeys(unwrapped(withoutNulls(lowered(file, known, problems))));
@@ -104,8 +104,8 @@ function single(value: SourceNode): SourceNode {
 }
 
 /**
- * Merges `check` into `checks` and `service` into `services`. Error messages still name the key as it is written in the
- * file.
+ * Merges `check` into `checks` and `service` into `services`. Error messages still name the key as it is
+ * written in the file.
  */
 function gathered(file: SourceObject): SourceObject {
   const entries = new Map(file.entries);

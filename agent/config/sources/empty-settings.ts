@@ -1,4 +1,6 @@
-/** Treats "" as "not set" for some keys, because generated Consul files often write unused settings that way. */
+/**
+ * Treats "" as "not set" for some keys, because generated Consul files often write unused settings that way.
+ */
 import { type Path, plainAt, type SourceObject, without } from './source-tree.ts';
 
 const tlsFileKeys = ['ca_file', 'ca_path', 'cert_file', 'key_file'];
@@ -8,8 +10,9 @@ const optional: readonly Path[] = [
 ];
 
 /**
- * Removes the optional settings whose value is "". Call it before `${env:…}` and `${file:…}` references are resolved.
- * Otherwise an empty variable or file in `encrypt` would count as "not set" and turn encryption off.
+ * Removes the optional settings whose value is "". Call it before `${env:…}` and `${file:…}` references are
+ * resolved. Otherwise an empty variable or file in `encrypt` would count as "not set" and turn encryption
+ * off.
  */
 export function withoutEmptySettings(settings: SourceObject): SourceObject {
   const empty = optional.filter((path) => plainAt(settings, path) === '');

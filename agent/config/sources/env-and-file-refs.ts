@@ -108,16 +108,16 @@ async function fromFile(path: string, read = readText): Promise<Found> {
 }
 
 /**
- * Whether the value still contains a reference that could not be resolved. The failure has already been reported, and
- * the real value is unknown.
+ * Whether the value still contains a reference that could not be resolved. The failure has already been
+ * reported, and the real value is unknown.
  */
 export function hasUnresolvedRef(located: SourceNode | undefined): boolean {
   return located?.kind === 'scalar' && String(located.value).search(referenceMarks) !== -1;
 }
 
 /**
- * Returns the values of all resolved `${env:…}` and `${file:…}` references in the tree, so that they can be hidden in
- * output.
+ * Returns the values of all resolved `${env:…}` and `${file:…}` references in the tree, so that they can be
+ * hidden in output.
  */
 export function collectSecrets(located: SourceNode): readonly string[] {
   return scalarsIn(located).flatMap(({ secrets = [] }) => secrets);

@@ -13,13 +13,16 @@ const readsMax = 5;
 export interface ConfigFile {
   readonly path: string;
   readonly text: string;
-  /** True if the file was found in a folder instead of being named directly. It may then belong to another program. */
+  /**
+   * True if the file was found in a folder instead of being named directly. It may then belong to another
+   * program.
+   */
   readonly isInFolder: boolean;
 }
 
 /**
- * Reads a file that the configuration refers to, such as a key. `rollcall validate` uses its own implementation, which
- * handles systemd credentials.
+ * Reads a file that the configuration refers to, such as a key. `rollcall validate` uses its own
+ * implementation, which handles systemd credentials.
  */
 export type ReadText = (path: string) => Promise<string>;
 
@@ -30,9 +33,10 @@ export function isConfigName(name: string): boolean {
 }
 
 /**
- * Reads configuration files and folders. In a folder, every `.yaml`, `.yml`, `.json` and `.hcl` file is read, ordered
- * by name. Subfolders are skipped. Names that start with a dot are skipped too, because editors use them for temporary
- * files and Kubernetes for the data behind ConfigMap symlinks. An unreadable file is reported as an error.
+ * Reads configuration files and folders. In a folder, every `.yaml`, `.yml`, `.json` and `.hcl` file is read,
+ * ordered by name. Subfolders are skipped. Names that start with a dot are skipped too, because editors use
+ * them for temporary files and Kubernetes for the data behind ConfigMap symlinks. An unreadable file is
+ * reported as an error.
  */
 export async function readConfigFiles(paths: readonly string[], problems: Problems): Promise<ConfigFile[]> {
   const files: ConfigFile[] = [];
@@ -44,8 +48,8 @@ export async function readConfigFiles(paths: readonly string[], problems: Proble
 }
 
 /**
- * Reads the configuration files of a folder. If the folder changes during the read, it is read again, so that old and
- * new files are not mixed.
+ * Reads the configuration files of a folder. If the folder changes during the read, it is read again, so that
+ * old and new files are not mixed.
  */
 async function readFolder(path: string, problems: Problems): Promise<ConfigFile[]> {
   let signature = await signatureOf([path]);
@@ -71,7 +75,8 @@ async function readPath(path: string, problems: Problems): Promise<ConfigFile[]>
 }
 
 /**
- * Returns a fingerprint of the configuration files in `paths`, which changes when a file is added, removed or written.
+ * Returns a fingerprint of the configuration files in `paths`, which changes when a file is added, removed or
+ * written.
  */
 export async function signatureOf(paths: readonly string[]): Promise<string> {
   const parts: string[] = [];

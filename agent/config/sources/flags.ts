@@ -28,7 +28,10 @@ export interface AgentFlags {
   readonly logJson?: boolean;
 }
 
-/** The configuration key that each flag sets. `--dev` is not listed, because it selects a whole set of defaults. */
+/**
+ * The configuration key that each flag sets. `--dev` is not listed, because it selects a whole set of
+ * defaults.
+ */
 const keys: ReadonlyArray<readonly [keyof AgentFlags, string, string]> = [
   ['node', '--node', 'node_name'],
   ['datacenter', '--datacenter', 'datacenter'],

@@ -1,6 +1,6 @@
 /**
- * Recognizes files that are not an agent's configuration, so that the loader reports one error for the whole file
- * instead of one per key.
+ * Recognizes files that are not an agent's configuration, so that the loader reports one error for the whole
+ * file instead of one per key.
  */
 import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { suggest } from '../../../proto/text/suggest.ts';
@@ -21,8 +21,8 @@ interface ForeignFile {
 }
 
 /**
- * Explains why a file is not an agent configuration, judging by its top-level keys. `known` is the set of valid keys.
- * Returns null if the file looks like a configuration, even one whose keys are mostly typos.
+ * Explains why a file is not an agent configuration, judging by its top-level keys. `known` is the set of
+ * valid keys. Returns null if the file looks like a configuration, even one whose keys are mostly typos.
  */
 export function describeForeignFile(file: SourceObject, known: ReadonlySet<string>): ForeignFile | null {
   const keys = [...file.entries.keys()].map((key) => key.toLowerCase());
@@ -50,9 +50,9 @@ export function describeForeignFile(file: SourceObject, known: ReadonlySet<strin
 }
 
 /**
- * Guesses whether a file that cannot be parsed belongs to another program. The guess is cautious: if a rollcall
- * configuration key appears anywhere in the text, the file counts as rollcall's. Kubernetes manifests contain such
- * words too (`ports`), so in a manifest only words at the start of a line count.
+ * Guesses whether a file that cannot be parsed belongs to another program. The guess is cautious: if a
+ * rollcall configuration key appears anywhere in the text, the file counts as rollcall's. Kubernetes
+ * manifests contain such words too (`ports`), so in a manifest only words at the start of a line count.
  */
 export function isForeignText(text: string, known: ReadonlySet<string>): boolean {
   const lower = text.toLowerCase().replace(/^[ \t]*(#|\/\/).*/gm, '');

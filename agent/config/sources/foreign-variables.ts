@@ -1,14 +1,20 @@
 /**
- * Warns about variables in the syntax of a shell, Docker Compose or Nagios, such as `${PD_KEY}` or `$HOSTADDRESS$`.
- * rollcall replaces only `${env:NAME}` and `${file:/path}`, and would use any other form as plain text.
+ * Warns about variables in the syntax of a shell, Docker Compose or Nagios, such as `${PD_KEY}` or
+ * `$HOSTADDRESS$`. rollcall replaces only `${env:NAME}` and `${file:/path}`, and would use any other form as
+ * plain text.
  */
 import type { Problems } from '../problems.ts';
 import { type Path, pathInFile, type SourceNode } from './source-tree.ts';
 
-/** Keys whose values are free text or are given to a shell, and `templates`, where `${NAME}` is a parameter. */
+/**
+ * Keys whose values are free text or are given to a shell, and `templates`, where `${NAME}` is a parameter.
+ */
 const skippedKeys = /^(notes|text|script|handler|templates)$/i;
 const nagiosMacro = /\$(?:USER\d+|ARG\d+|_?(?:HOST|SERVICE)[A-Z]+)\$/;
-/** `${NAME}` or `${NAME:-default}`. Names in lower case are left out, because `for_each` and notifications use them. */
+/**
+ * `${NAME}` or `${NAME:-default}`. Names in lower case are left out, because `for_each` and notifications use
+ * them.
+ */
 const bracedVariable = /(?<!\$)\$\{([A-Z][A-Z\d_]*)(?::?[-?][^}]*)?\}/;
 const bareVariable = /^\$[A-Z][A-Z\d_]*$/;
 

@@ -43,7 +43,8 @@ export function thisHost(): HostFacts {
 function defaultInterface(): string {
   try {
     const routes = readFileSync('/proc/net/route', 'latin1').split('\n').slice(1);
-    // The columns are interface, destination, gateway and so on. The default route has the destination 0.0.0.0.
+    // The columns are interface, destination, gateway and so on. The default route has the destination
+    // 0.0.0.0.
     return routes.map((line) => line.split('\t')).find(([, to]) => to === '00000000')?.[0] ?? '';
   } catch {
     return '';

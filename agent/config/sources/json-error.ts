@@ -23,8 +23,8 @@ const messages: Readonly<Record<string, string>> = {
 };
 
 /**
- * Finds the first syntax error in a text, or returns null for valid JSON. It uses a second parser, because `JSON.parse`
- * often reports no position.
+ * Finds the first syntax error in a text, or returns null for valid JSON. It uses a second parser, because
+ * `JSON.parse` often reports no position.
  */
 export function findJsonError(text: string, allowTrailingComma = false): JsonError | null {
   try {

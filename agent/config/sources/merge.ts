@@ -4,7 +4,9 @@
  */
 import { list, map, type SourceNode, type SourceObject } from './source-tree.ts';
 
-/** Merges the settings of several sources, such as files, into one tree. Later sources override earlier ones. */
+/**
+ * Merges the settings of several sources, such as files, into one tree. Later sources override earlier ones.
+ */
 export function mergeLayers(layers: readonly SourceObject[]): SourceObject {
   return layers.reduce(mergeMaps);
 }

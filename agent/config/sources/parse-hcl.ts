@@ -1,7 +1,7 @@
 /**
- * Parses HCL 1, the syntax of Consul's configuration files. No library fits: HCL 2 parsers treat heredocs, repeated
- * blocks and `key = value` objects differently, and the JavaScript build of Consul's parser reports no positions.
- * Grammar: https://github.com/hashicorp/hcl/tree/hcl1
+ * Parses HCL 1, the syntax of Consul's configuration files. No library fits: HCL 2 parsers treat heredocs,
+ * repeated blocks and `key = value` objects differently, and the JavaScript build of Consul's parser reports
+ * no positions. Grammar: https://github.com/hashicorp/hcl/tree/hcl1
  */
 import { LineCounter } from 'yaml';
 import type { Problems } from '../problems.ts';
@@ -18,7 +18,10 @@ import {
 
 /** Maximum nesting depth, which limits the parser's recursion. */
 const depthMax = 64;
-/** Keys whose value is always a list. A block under such a key becomes a list item, even if it is the only block. */
+/**
+ * Keys whose value is always a list. A block under such a key becomes a list item, even if it is the only
+ * block.
+ */
 const listKeys: ReadonlySet<string> = new Set(['checks', 'services', 'watches']);
 
 /** Parses an HCL file. After a syntax error it reports only that first error and returns undefined. */
@@ -94,8 +97,8 @@ class HclParser {
   }
 
   /**
-   * Parses what follows a key: `= value`, `{ … }`, or `"label" { … }`. The last form becomes a map with the label as
-   * its key.
+   * Parses what follows a key: `= value`, `{ … }`, or `"label" { … }`. The last form becomes a map with the
+   * label as its key.
    */
   #entryValue(path: Path): SourceNode {
     const next = this.#next();
@@ -162,7 +165,8 @@ class HclParser {
   }
 
   /**
-   * Parses a quoted string. A `${…}` inside it is kept unchanged, including any quotes and newlines between the braces.
+   * Parses a quoted string. A `${…}` inside it is kept unchanged, including any quotes and newlines between
+   * the braces.
    */
   #string(): string {
     const start = this.#position;
@@ -206,8 +210,8 @@ class HclParser {
   }
 
   /**
-   * Parses a heredoc, from `<<NAME` to a line with only `NAME`. With `<<-NAME`, the indentation of that closing line is
-   * removed from every line, provided that all lines have it.
+   * Parses a heredoc, from `<<NAME` to a line with only `NAME`. With `<<-NAME`, the indentation of that
+   * closing line is removed from every line, provided that all lines have it.
    */
   #heredoc(): string {
     const start = this.#position;

@@ -37,8 +37,9 @@ const depthMax = 64;
 const nodesMax = 200_000;
 
 /**
- * Parses the text of one configuration file. Returns undefined if it has syntax errors. With `keepSpelling`, a YAML
- * number or boolean stays a string if it would otherwise be printed differently, such as `2.0`, `007` or `True`.
+ * Parses the text of one configuration file. Returns undefined if it has syntax errors. With `keepSpelling`,
+ * a YAML number or boolean stays a string if it would otherwise be printed differently, such as `2.0`, `007`
+ * or `True`.
  */
 export function parseConfigText(
   file: string,
@@ -126,7 +127,10 @@ function checkJson(
   return false;
 }
 
-/** Converts the nodes of the YAML parser to a tree with positions. It expands aliases and reports duplicate keys. */
+/**
+ * Converts the nodes of the YAML parser to a tree with positions. It expands aliases and reports duplicate
+ * keys.
+ */
 class Walk {
   readonly #document: Document;
   readonly #placeAt: (position: number) => Place;
@@ -169,8 +173,8 @@ class Walk {
   }
 
   /**
-   * Returns the node that an alias points to. Results are cached, because the parser searches the whole document for
-   * each alias.
+   * Returns the node that an alias points to. Results are cached, because the parser searches the whole
+   * document for each alias.
    */
   #resolve(alias: Alias): Node | undefined {
     let target = this.#targets.get(alias);

@@ -1,6 +1,6 @@
 /**
- * Warns about files in a configuration folder that the agent does not read. Somebody who writes `checks.conf`, for
- * example, expects its checks to run.
+ * Warns about files in a configuration folder that the agent does not read. Somebody who writes
+ * `checks.conf`, for example, expects its checks to run.
  */
 import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
@@ -8,25 +8,29 @@ import type { Problems } from '../problems.ts';
 import { type ConfigFile, configExtensions, isConfigName, isFolder } from './files.ts';
 import { placeOfSource } from './source-tree.ts';
 
-/** File names that cause no warning: tokens, keys, programs, documents, and files that were switched off on purpose. */
+/**
+ * File names that cause no warning: tokens, keys, programs, documents, and files that were switched off on
+ * purpose.
+ */
 export const notConfiguration =
   /\.(token|pem|crt|key|sh|py|pl|md|disabled|off|example|sample)$|^(README|LICENSE)(\.txt)?$|^lost\+found$/;
 /**
- * Suffixes that editors, package managers and Ansible add to a file name when they keep another version of the file.
+ * Suffixes that editors, package managers and Ansible add to a file name when they keep another version of
+ * the file.
  */
 const backupSuffix =
   /(\.\d+\.[\d@:-]+)?~$|#$|\.(bak|old|orig|save|tmp|swp|rpm(new|save|orig)|(dpkg|ucf)-\w+)$/;
 /**
- * Hidden names that programs create: Emacs lock files, macOS attribute files, and the version folders of a Kubernetes
- * ConfigMap.
+ * Hidden names that programs create: Emacs lock files, macOS attribute files, and the version folders of a
+ * Kubernetes ConfigMap.
  */
 const hiddenByProgram = /^\.[#_.]/;
 const warningsMax = 20;
 const subfolderDepthMax = 3;
 
 /**
- * Adds a warning for each file or subfolder that was probably skipped by mistake. `paths` are the configured files and
- * folders, and `files` are the files that were read from them.
+ * Adds a warning for each file or subfolder that was probably skipped by mistake. `paths` are the configured
+ * files and folders, and `files` are the files that were read from them.
  */
 export async function reportSkippedFiles(
   paths: readonly string[],
@@ -94,8 +98,8 @@ export function textWithoutComments(files: readonly ConfigFile[]): string {
 }
 
 /**
- * Whether `name` is a backup of one of the other files in its folder. A backup without its original may be the only
- * copy: rpm renames a changed file to `.rpmsave` when the package is removed.
+ * Whether `name` is a backup of one of the other files in its folder. A backup without its original may be
+ * the only copy: rpm renames a changed file to `.rpmsave` when the package is removed.
  */
 export function isBackup(name: string, siblings: readonly string[]): boolean {
   const original = name.replace(backupSuffix, '').replace(/^#/, '');

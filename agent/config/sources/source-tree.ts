@@ -7,16 +7,16 @@ import type { Path } from '../../../proto/text/key-path.ts';
 export { formatPath, type Path } from '../../../proto/text/key-path.ts';
 
 /**
- * A position in a configuration source. `line` and `column` start at 1. They are 0 for sources without lines, such as
- * flags and defaults.
+ * A position in a configuration source. `line` and `column` start at 1. They are 0 for sources without lines,
+ * such as flags and defaults.
  */
 export interface Place {
   readonly file: string;
   readonly line: number;
   readonly column: number;
   /**
-   * The value's path in its own file, if that differs from its path in the merged tree. They differ when lists from
-   * several files are concatenated, or when an old key is moved.
+   * The value's path in its own file, if that differs from its path in the merged tree. They differ when
+   * lists from several files are concatenated, or when an old key is moved.
    */
   readonly path?: Path;
 }
@@ -72,7 +72,10 @@ export function mapItems(node: SourceList, change: (item: SourceNode, index: num
   return list(node.items.map(change), node.at);
 }
 
-/** Returns a copy of the map in which `change` has replaced each value. A key is left out if `change` returns null. */
+/**
+ * Returns a copy of the map in which `change` has replaced each value. A key is left out if `change` returns
+ * null.
+ */
 export function mapValues(node: SourceObject, change: (value: SourceNode, key: string) => SourceNode | null) {
   const entries = new Map<string, SourceEntry>();
   for (const [key, { keyAt, value: before }] of node.entries) {
@@ -136,16 +139,16 @@ export function plainAt(root: SourceNode, path: Path): unknown {
 }
 
 /**
- * Returns the file position of the value at `path`. If that value does not exist, returns the position of its nearest
- * existing parent.
+ * Returns the file position of the value at `path`. If that value does not exist, returns the position of its
+ * nearest existing parent.
  */
 export function placeOfValue(root: SourceNode, path: Path): Place {
   return valueAt(root, path)?.at ?? placeOfValue(root, path.slice(0, -1));
 }
 
 /**
- * Returns the path that the value has in its own file, for error messages. `path`, its path in the merged tree, is the
- * fallback.
+ * Returns the path that the value has in its own file, for error messages. `path`, its path in the merged
+ * tree, is the fallback.
  */
 export function pathInFile(located: SourceNode | undefined, path: Path): Path {
   return located?.at.path ?? path;
@@ -156,7 +159,10 @@ export function withPath(located: SourceNode, path: Path): SourceNode {
   return { ...located, at: { ...located.at, path } };
 }
 
-/** Returns the position of the key at `path`. If the path does not end at a key, it falls back to `placeOfValue`. */
+/**
+ * Returns the position of the key at `path`. If the path does not end at a key, it falls back to
+ * `placeOfValue`.
+ */
 export function placeOfKey(root: SourceNode, path: Path): Place {
   const parent = valueAt(root, path.slice(0, -1));
   if (parent?.kind === 'map') {

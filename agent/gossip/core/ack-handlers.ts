@@ -1,4 +1,7 @@
-/** Pings that wait for an ack. As in memberlist, an ack is matched by its sequence number and not by its sender. */
+/**
+ * Pings that wait for an ack. As in memberlist, an ack is matched by its sequence number and not by its
+ * sender.
+ */
 import type { Endpoint, Random } from '../../../proto/runtime/host.ts';
 
 export interface AckHandler {
@@ -32,7 +35,9 @@ export class AckHandlers {
     return this.#last;
   }
 
-  /** Like `register`, but with a random sequence number, so that only the receiver of the ping can answer it. */
+  /**
+   * Like `register`, but with a random sequence number, so that only the receiver of the ping can answer it.
+   */
   registerSecret(handler: AckHandler, random: Pick<Random, 'unit'>): number {
     let seqNo = 1 + Math.floor(random.unit() * seqNoMax);
     while (this.#handlers.has(seqNo)) seqNo = (seqNo % seqNoMax) + 1;

@@ -1,20 +1,23 @@
 import { packetBytesDefault } from '../../../proto/gossip/packet.ts';
 
 /**
- * Timing and limits of gossip. The profiles are memberlist's: `lan` within a site, `wan` between sites, `local` for many agents
- * on one machine.
+ * Timing and limits of gossip. The profiles are memberlist's: `lan` within a site, `wan` between sites,
+ * `local` for many agents on one machine.
  */
 export interface GossipConfig {
   readonly probeIntervalMs: number;
   /** How long to wait for a direct ack before asking other members for an indirect ping. */
   readonly probeTimeoutMs: number;
   /**
-   * How long to wait for an ack before also pinging over TCP, where a refused connection shows that the process is
-   * gone. With 0, the TCP ping waits for `probeTimeoutMs` as in memberlist, and a refused connection does not speed up
-   * failure detection.
+   * How long to wait for an ack before also pinging over TCP, where a refused connection shows that the
+   * process is gone. With 0, the TCP ping waits for `probeTimeoutMs` as in memberlist, and a refused
+   * connection does not speed up failure detection.
    */
   readonly tcpPingDelayMs: number;
-  /** How long a member may refuse connections before it is declared failed. This gives its agent time to restart. */
+  /**
+   * How long a member may refuse connections before it is declared failed. This gives its agent time to
+   * restart.
+   */
   readonly restartGraceMs: number;
   /** Number of members that are asked for an indirect ping. */
   readonly indirectChecks: number;
@@ -23,18 +26,21 @@ export interface GossipConfig {
   /** Maximum suspicion timeout as a multiple of the minimum. */
   readonly suspicionMaxTimeoutMultiplier: number;
   /**
-   * Maximum factor by which this node lengthens its probe timeouts when its own health score (Lifeguard) is bad. The
-   * score itself is at most this value minus 1.
+   * Maximum factor by which this node lengthens its probe timeouts when its own health score (Lifeguard) is
+   * bad. The score itself is at most this value minus 1.
    */
   readonly awarenessMaxMultiplier: number;
   readonly gossipIntervalMs: number;
   /** Number of members that each round of gossip is sent to. */
   readonly gossipNodes: number;
-  /** How long gossip is still sent to dead members, so that a member that is actually alive can refute its death. */
+  /**
+   * How long gossip is still sent to dead members, so that a member that is actually alive can refute its
+   * death.
+   */
   readonly gossipToTheDeadMs: number;
   /**
-   * Interval between push/pull syncs in clusters of up to 32 members. Larger clusters sync less often. 0 switches
-   * push/pull off.
+   * Interval between push/pull syncs in clusters of up to 32 members. Larger clusters sync less often. 0
+   * switches push/pull off.
    */
   readonly pushPullIntervalMs: number;
   /** Timeout for opening a TCP stream, and for each side's message on it. */
@@ -44,8 +50,8 @@ export interface GossipConfig {
   /** Maximum number of members. Further members are rejected, and the rejections are counted. */
   readonly membersMax: number;
   /**
-   * How late a timer must fire for gossip to conclude that this process has stalled, that is, did not run for a while.
-   * Infinity switches this detection off, to compare the behavior with and without it.
+   * How late a timer must fire for gossip to conclude that this process has stalled, that is, did not run for
+   * a while. Infinity switches this detection off, to compare the behavior with and without it.
    */
   readonly stallMs: number;
   /** Whether a ping to a suspect also tells it about the suspicion (Lifeguard's buddy system). */
@@ -66,20 +72,22 @@ export interface GossipConfig {
   /** How long Serf's join and leave intents are kept for members that are not known yet. */
   readonly recentIntentTimeoutMs: number;
   readonly queryTimeoutMultiplier: number;
-  /** Maximum size of a user event in bytes. It applies both to the encoded event and to its name plus payload. */
+  /**
+   * Maximum size of a user event in bytes. It applies both to the encoded event and to its name plus payload.
+   */
   readonly userEventBytesMax: number;
   readonly queryBytesMax: number;
   readonly queryResponseBytesMax: number;
   /**
-   * Whether this host is enrolled, so that the gossip key proves nothing. Other members can then neither change this agent's keys, nor
-   * make it give up its name, nor forge the answer to a direct ping.
+   * Whether this host is enrolled, so that the gossip key proves nothing. Other members can then neither
+   * change this agent's keys, nor make it give up its name, nor forge the answer to a direct ping.
    */
   readonly isEnrolled: boolean;
   /** Number of Lamport times for which received events and queries are remembered, to detect duplicates. */
   readonly recentMessagesMax: number;
   /**
-   * Maximum length of each Serf broadcast queue. When a queue is full, the broadcasts that were sent most often are
-   * dropped first.
+   * Maximum length of each Serf broadcast queue. When a queue is full, the broadcasts that were sent most
+   * often are dropped first.
    */
   readonly queueMax: number;
   /** The tag that marks rollcall agents; its value is the version of the protocol extension. */

@@ -41,16 +41,16 @@ export class Dispatcher {
     counters.add('packet_bytes_received', packet.length);
     const { messages, errors } = decodePacket(packet, decryptOptions());
     for (const reason of errors) rejectedPackets.count(from, reason);
-    // If the sender suspects this node at an incarnation that it has already refuted, the sender has missed the
-    // refutation.
+    // If the sender suspects this node at an incarnation that it has already refuted, the sender has missed
+    // the refutation.
     const missedRefutation = messages.some(
       (message) =>
         message.type === 'suspect' &&
         message.node === localNode.name &&
         message.incarnation < localNode.incarnation,
     );
-    // Handle pings last. A ping to a suspect comes with the suspicion, and handling the suspicion first lets the
-    // refutation travel in the same packet as the ack.
+    // Handle pings last. A ping to a suspect comes with the suspicion, and handling the suspicion first lets
+    // the refutation travel in the same packet as the ack.
     for (const message of messages) if (message.type !== 'ping') this.#receive(from, message);
     for (const message of messages) if (message.type === 'ping') this.#ack(from, message, missedRefutation);
   }
@@ -111,8 +111,9 @@ export class Dispatcher {
     const ack: AckResp = { type: 'ackResp', seqNo: ping.seqNo, payload };
     peers.checkSource(ping.sourceNode, from);
     const refutation = missedRefutation && localNode.status === 'present' ? [localNode.aliveMessage()] : [];
-    // While this node is stopping, it sends a nack along with the ack. A server that has heard of this node's leave or
-    // exit pings it to verify that, and takes the nack as confirmation. Normal probes only look at the ack.
+    // While this node is stopping, it sends a nack along with the ack. A server that has heard of this node's
+    // leave or exit pings it to verify that, and takes the nack as confirmation. Normal probes only look at
+    // the ack.
     const leave = result === 'left' ? [{ type: 'nackResp' as const, seqNo: ping.seqNo }] : [];
     sender.send(replyTo(ping, from), ...leave, ack, ...refutation);
   }
@@ -138,7 +139,8 @@ export class Dispatcher {
   }
 
   /**
-   * Whether a ping is meant for this node. A ping without a node name is meant for whichever member has this address.
+   * Whether a ping is meant for this node. A ping without a node name is meant for whichever member has this
+   * address.
    */
   #isForLocalNode({ node }: Ping): boolean {
     return node === '' || node === this.#options.localNode.name;

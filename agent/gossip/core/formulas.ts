@@ -1,7 +1,7 @@
 /**
- * Formulas for how timeouts and retransmissions grow with the cluster. They are the same as in memberlist and Serf, so
- * that all members of a mixed cluster behave alike. `members` is always the length of the whole member list, including
- * this node and dead and left members.
+ * Formulas for how timeouts and retransmissions grow with the cluster. They are the same as in memberlist and
+ * Serf, so that all members of a mixed cluster behave alike. `members` is always the length of the whole
+ * member list, including this node and dead and left members.
  */
 
 /** How often one broadcast is sent: multiplier × ⌈log10(members + 1)⌉. */
@@ -10,8 +10,8 @@ export function transmitLimit(multiplier: number, members: number): number {
 }
 
 /**
- * Number of confirmations that reduce a suspicion timeout to its minimum. It is 0 if the cluster has too few other
- * members to confirm.
+ * Number of confirmations that reduce a suspicion timeout to its minimum. It is 0 if the cluster has too few
+ * other members to confirm.
  */
 export function confirmationsRequired(suspicionMultiplier: number, members: number): number {
   const required = suspicionMultiplier - 2;
@@ -26,8 +26,8 @@ export function suspicionMinMs(multiplier: number, members: number, probeInterva
 }
 
 /**
- * Suspicion timeout after `confirmations` by other members (LHA-Suspicion in the Lifeguard paper). It falls logarithmically from the maximum to
- * the minimum: the first confirmation counts most.
+ * Suspicion timeout after `confirmations` by other members (LHA-Suspicion in the Lifeguard paper). It falls
+ * logarithmically from the maximum to the minimum: the first confirmation counts most.
  */
 export function suspicionTimeoutMs(
   minMs: number,
@@ -41,8 +41,8 @@ export function suspicionTimeoutMs(
 }
 
 /**
- * Scales the push/pull interval with the cluster, because each push/pull gets larger: ×2 from 33 members on, ×3 from
- * 65, ×4 from 129 …
+ * Scales the push/pull interval with the cluster, because each push/pull gets larger: ×2 from 33 members on,
+ * ×3 from 65, ×4 from 129 …
  */
 export function pushPullIntervalMs(intervalMs: number, members: number): number {
   if (members <= 32) return intervalMs;
@@ -50,8 +50,9 @@ export function pushPullIntervalMs(intervalMs: number, members: number): number 
 }
 
 /**
- * Shortest delay of an extra push/pull, which memberlist does not have: a tenth of the unscaled interval. Beyond 500 members it
- * grows in proportion to the member list, so that the bytes per second of repeated push/pulls do not grow with the cluster.
+ * Shortest delay of an extra push/pull, which memberlist does not have: a tenth of the unscaled interval.
+ * Beyond 500 members it grows in proportion to the member list, so that the bytes per second of repeated
+ * push/pulls do not grow with the cluster.
  */
 export function extraPushPullDelayMs(intervalMs: number, members: number): number {
   return (intervalMs / 10) * Math.max(1, members / 500);
@@ -67,7 +68,9 @@ export function scaleTimeout(intervalMs: number, healthScore: number): number {
   return intervalMs * (healthScore + 1);
 }
 
-/** Probability that a reconnect round tries to reach a failed member: the ratio of failed to alive members. */
+/**
+ * Probability that a reconnect round tries to reach a failed member: the ratio of failed to alive members.
+ */
 export function reconnectChance(failed: number, alive: number): number {
   return Math.min(1, failed / Math.max(1, alive));
 }

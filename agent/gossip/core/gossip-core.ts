@@ -1,4 +1,7 @@
-/** The shared parts that nearly every class of the gossip core needs: member tables, senders, timers and settings. */
+/**
+ * The shared parts that nearly every class of the gossip core needs: member tables, senders, timers and
+ * settings.
+ */
 import type { DecryptOptions } from '../../../proto/gossip/packet.ts';
 import type { Random } from '../../../proto/runtime/host.ts';
 import type { AckHandlers } from './ack-handlers.ts';

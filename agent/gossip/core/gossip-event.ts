@@ -17,15 +17,15 @@ export type RespondToQuery = (payload: Uint8Array) => void;
 export type GossipEvent =
   | { readonly kind: 'change'; readonly change: MembershipChange }
   /**
-   * A member's entry changed without a membership change: the member became suspect, refuted a suspicion or is leaving,
-   * or this node has new tags.
+   * A member's entry changed without a membership change: the member became suspect, refuted a suspicion or
+   * is leaving, or this node has new tags.
    */
   | { readonly kind: 'member'; readonly member: Member }
   | { readonly kind: 'user-event'; readonly event: UserEvent }
   | { readonly kind: 'query'; readonly query: SerfQuery; readonly respond: RespondToQuery }
   /**
-   * A Serf query that manages the keyring has changed the gossip keys. `by` is the name that the query's sender claims
-   * to have; '' for old versions of Serf.
+   * A Serf query that manages the keyring has changed the gossip keys. `by` is the name that the query's
+   * sender claims to have; '' for old versions of Serf.
    */
   | { readonly kind: 'keys-changed'; readonly by: string }
   /** Another live agent already has this node's name, so this agent must stop. */
@@ -38,8 +38,8 @@ export type GossipEvent =
   /** A member that is alive in gossip does not answer this node directly. Repeated every 5 s. */
   | { readonly kind: 'unreachable'; readonly name: string }
   /**
-   * A probe failed, and none of the members that were asked for indirect pings replied. This node itself may be cut
-   * off.
+   * A probe failed, and none of the members that were asked for indirect pings replied. This node itself may
+   * be cut off.
    */
   | { readonly kind: 'no-replies' }
   /** This process did not run for `stallMs`. */

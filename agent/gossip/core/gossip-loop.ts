@@ -1,12 +1,12 @@
 /**
- * Sends queued broadcasts to other members in gossip rounds, each of which is one packet to each of a few members. A
- * round starts at once when a broadcast is queued, and then once per gossip interval until the queue is empty. All
- * rounds draw on one budget, which refills by one round per interval. Starting at once therefore makes packets earlier,
- * but not more numerous.
+ * Sends queued broadcasts to other members in gossip rounds, each of which is one packet to each of a few
+ * members. A round starts at once when a broadcast is queued, and then once per gossip interval until the
+ * queue is empty. All rounds draw on one budget, which refills by one round per interval. Starting at once
+ * therefore makes packets earlier, but not more numerous.
  *
- * The recipients are taken in turn from the member list, which every member keeps in its own random order. This spreads
- * a broadcast as well as random recipients do, and no member receives it from this node twice before all other members
- * have received it once.
+ * The recipients are taken in turn from the member list, which every member keeps in its own random order.
+ * This spreads a broadcast as well as random recipients do, and no member receives it from this node twice
+ * before all other members have received it once.
  */
 import type { Timer } from '../../../proto/runtime/host.ts';
 import type { GossipCore } from './gossip-core.ts';
@@ -14,8 +14,8 @@ import type { GossipCore } from './gossip-core.ts';
 /** Maximum number of gossip rounds that may be sent back to back. */
 const burstRounds = 3;
 /**
- * One in this many gossip rounds is also sent to a member that recently died or left, so that the member can refute
- * that if it is actually alive.
+ * One in this many gossip rounds is also sent to a member that recently died or left, so that the member can
+ * refute that if it is actually alive.
  */
 const deadEveryRounds = 4;
 
@@ -45,8 +45,8 @@ export class GossipLoop {
   }
 
   /**
-   * Schedules a gossip round after a broadcast was queued. The round runs from a timer, so that all broadcasts caused
-   * by one incoming packet are sent together.
+   * Schedules a gossip round after a broadcast was queued. The round runs from a timer, so that all
+   * broadcasts caused by one incoming packet are sent together.
    */
   onQueued(): void {
     if (!this.#started || this.#immediate) return;
@@ -70,8 +70,8 @@ export class GossipLoop {
     if (this.#rounds % deadEveryRounds === 0) targets.push(...this.#recentlyDead());
     this.#rounds += 1;
     for (const number of targets) sender.gossip(members.record(number));
-    // With no member to gossip to, no timer is needed. When the first member joins, its alive message is queued as a
-    // broadcast, which starts gossip again.
+    // With no member to gossip to, no timer is needed. When the first member joins, its alive message is
+    // queued as a broadcast, which starts gossip again.
     if (targets.length > 0 && sender.broadcasts.size > 0) {
       this.#timer = timers.after(config.gossipIntervalMs, this.#onRound);
     }

@@ -1,7 +1,7 @@
 /**
- * Entry point of the gossip core, a SWIM implementation that is compatible with Serf. The core opens no sockets and
- * reads no system clock. The code that creates the core provides both, passes incoming data to `receivePacket` and
- * `acceptStream`, and receives the core's events.
+ * Entry point of the gossip core, a SWIM implementation that is compatible with Serf. The core opens no
+ * sockets and reads no system clock. The code that creates the core provides both, passes incoming data to
+ * `receivePacket` and `acceptStream`, and receives the core's events.
  */
 
 import { ExpectedError } from '../../../proto/errors.ts';
@@ -67,8 +67,8 @@ export class Gossip {
   }
 
   /**
-   * Joins the cluster by a push/pull with each address. `onDone` receives one entry per address, in order: null for
-   * success, or the reason for the failure.
+   * Joins the cluster by a push/pull with each address. `onDone` receives one entry per address, in order:
+   * null for success, or the reason for the failure.
    */
   join(addresses: readonly Endpoint[], onDone: (failures: readonly (string | null)[]) => void): void {
     const { pushPulls, serf } = this.#parts;
@@ -87,8 +87,8 @@ export class Gossip {
   }
 
   /**
-   * Leaves the cluster as Serf does: broadcasts Serf's leave intent, then memberlist's dead message. Calls `onDone`
-   * when both have been sent.
+   * Leaves the cluster as Serf does: broadcasts Serf's leave intent, then memberlist's dead message. Calls
+   * `onDone` when both have been sent.
    */
   leave(onDone: () => void): void {
     const { config, localNode, localUpdates, pushPulls, serf, serfMembers, timers } = this.#parts;
@@ -110,8 +110,8 @@ export class Gossip {
   }
 
   /**
-   * Pings a member directly, whatever its state. If a failed member answers, this agent reconnects to it. Throws BUSY
-   * if too many pings are in progress.
+   * Pings a member directly, whatever its state. If a failed member answers, this agent reconnects to it.
+   * Throws BUSY if too many pings are in progress.
    */
   ping(name: string, to: Endpoint, onDone: (result: PingResult) => void): void {
     const { directPings, localNode } = this.#parts;
@@ -128,8 +128,8 @@ export class Gossip {
   }
 
   /**
-   * Probes a member at once, to find out whether its process has ended. Call it when a connection to the member has
-   * closed.
+   * Probes a member at once, to find out whether its process has ended. Call it when a connection to the
+   * member has closed.
    */
   probe(name: string): void {
     const { failureConfirmation, localNode, members, records } = this.#parts;
@@ -139,7 +139,8 @@ export class Gossip {
   }
 
   /**
-   * Marks a failed member as left. A member that is still alive refutes this. Returns false if there is no such member.
+   * Marks a failed member as left. A member that is still alive refutes this. Returns false if there is no
+   * such member.
    */
   forceLeave(name: string, prune: boolean): boolean {
     if (this.#parts.serfMembers.numberOf(name) === undefined) return false;
@@ -148,15 +149,17 @@ export class Gossip {
   }
 
   /**
-   * Changes this node's tags, and calls `onDone` when they have been broadcast. Throws BAD_REQUEST if the tags are too
-   * long.
+   * Changes this node's tags, and calls `onDone` when they have been broadcast. Throws BAD_REQUEST if the
+   * tags are too long.
    */
   setTags(tags: Readonly<Record<string, string>>, onDone: () => void): void {
     this.#parts.localNode.setMeta(encodeMeta(tags));
     this.#whenSent((onSent) => this.#parts.localUpdates.announce(onSent), onDone);
   }
 
-  /** Accepts no new members while the list has `max` members. `membersMax` of the configuration applies too. */
+  /**
+   * Accepts no new members while the list has `max` members. `membersMax` of the configuration applies too.
+   */
   limitMembers(max: number): void {
     this.#parts.memberUpdates.membersMax = Math.min(max, this.#parts.config.membersMax);
   }
@@ -166,12 +169,17 @@ export class Gossip {
     this.#parts.serf.fireEvent(name, payload, coalesce);
   }
 
-  /** Sends a Serf query. Throws BAD_REQUEST if it is invalid or too large, and BUSY if too many queries are open. */
+  /**
+   * Sends a Serf query. Throws BAD_REQUEST if it is invalid or too large, and BUSY if too many queries are
+   * open.
+   */
   query(request: QueryRequest, callbacks: QueryCallbacks): void {
     this.#parts.serf.query(request, callbacks);
   }
 
-  /** Runs a keyring operation on all members. `key` is empty for `list`. Throws the same errors as `query`. */
+  /**
+   * Runs a keyring operation on all members. `key` is empty for `list`. Throws the same errors as `query`.
+   */
   keys(operation: KeyringOperation, key: Uint8Array, onDone: (report: KeyReport) => void): void {
     queryAllKeys(this.#parts, operation, key, onDone);
   }
@@ -197,8 +205,8 @@ export class Gossip {
   }
 
   /**
-   * Returns the last used time of each of Serf's Lamport clocks. Pass the result as the option `lastClocks` after a
-   * restart.
+   * Returns the last used time of each of Serf's Lamport clocks. Pass the result as the option `lastClocks`
+   * after a restart.
    */
   clocks(): ClockTimes {
     const { members, events, queries } = this.#parts.serf.clocks;
@@ -229,8 +237,8 @@ export class Gossip {
 
   #addMembers(initialMembers: readonly MemberRecord[]): void {
     const { members, records, serfMembers, timers } = this.#parts;
-    // Reserve the space up front. A simulation runs thousands of `Gossip` instances in one process, and tables that
-    // grow step by step would fragment the heap.
+    // Reserve the space up front. A simulation runs thousands of `Gossip` instances in one process, and
+    // tables that grow step by step would fragment the heap.
     members.reserve(records.size);
     serfMembers.reserve(records.size);
     for (const record of initialMembers) {
@@ -240,8 +248,8 @@ export class Gossip {
   }
 
   /**
-   * Starts a push/pull with a failed member that has answered a ping. This happens at most once per probe interval,
-   * because one push/pull already brings back all members on the other side of a partition.
+   * Starts a push/pull with a failed member that has answered a ping. This happens at most once per probe
+   * interval, because one push/pull already brings back all members on the other side of a partition.
    */
   #reconnect(name: string, to: Endpoint): void {
     const { config, pushPulls, serfMembers, timers } = this.#parts;
@@ -257,7 +265,9 @@ export class Gossip {
     return members.order.every((number) => number === localNode.number || !members.isReachable(number));
   }
 
-  /** Queues a broadcast and waits until it was sent often enough, but no longer than Serf's broadcast timeout. */
+  /**
+   * Queues a broadcast and waits until it was sent often enough, but no longer than Serf's broadcast timeout.
+   */
   #whenSent(queue: (onSent: () => void) => void, onDone: () => void): void {
     const { config, timers } = this.#parts;
     let done = false;

@@ -1,7 +1,7 @@
 /**
- * The gossip encryption keys. The first key is the primary key, which encrypts everything that this agent sends. All
- * keys are tried for decryption. To rotate keys, install the new key on all members, make it the primary key on all
- * members, and then remove the old key.
+ * The gossip encryption keys. The first key is the primary key, which encrypts everything that this agent
+ * sends. All keys are tried for decryption. To rotate keys, install the new key on all members, make it the
+ * primary key on all members, and then remove the old key.
  */
 import { ExpectedError } from '../../../proto/errors.ts';
 import { isKey } from '../../../proto/gossip/encryption.ts';
@@ -19,18 +19,19 @@ export class Keyring {
   }
 
   /**
-   * Version of the keyring. It shows which of two members has the newer keys, for example after one of them was down
-   * during a key rotation. The version is the logical time of the last key operation, so it is equal on all members
-   * that took part. That time is the Lamport time of the operation's Serf query, or the leader's Raft index in a
-   * cluster whose hosts were enrolled with join tokens. The version is 0 before the first operation.
+   * Version of the keyring. It shows which of two members has the newer keys, for example after one of them
+   * was down during a key rotation. The version is the logical time of the last key operation, so it is equal
+   * on all members that took part. That time is the Lamport time of the operation's Serf query, or the
+   * leader's Raft index in a cluster whose hosts were enrolled with join tokens. The version is 0 before the
+   * first operation.
    */
   get version(): number {
     return this.#version;
   }
 
   /**
-   * Installs, uses or removes a key. `time` is the logical time of the operation (see `version`). If the operation is
-   * not possible, throws BAD_REQUEST and changes nothing.
+   * Installs, uses or removes a key. `time` is the logical time of the operation (see `version`). If the
+   * operation is not possible, throws BAD_REQUEST and changes nothing.
    */
   change(operation: Exclude<KeyringOperation, 'list'>, key: Uint8Array, time: number): void {
     if (operation === 'install') this.add(key);

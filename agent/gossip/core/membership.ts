@@ -1,7 +1,7 @@
 /**
  * The interface through which the rest of the agent uses gossip. Gossip runs in its own thread
- * (`agent/gossip/runtime/gossip-client.ts`), so requests to it return promises. `members` and `self` read a copy of the
- * member list that the thread keeps up to date.
+ * (`agent/gossip/runtime/gossip-client.ts`), so requests to it return promises. `members` and `self` read a
+ * copy of the member list that the thread keeps up to date.
  */
 import type { Coordinate } from '../../../proto/gossip/serf/coordinate.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
@@ -65,8 +65,8 @@ export interface QueryResult {
 
 export interface Membership {
   /**
-   * Returns all members. The returned array is never modified, and the same array is returned until a member changes,
-   * so callers can cache what they compute from it.
+   * Returns all members. The returned array is never modified, and the same array is returned until a member
+   * changes, so callers can cache what they compute from it.
    */
   members(): readonly Member[];
   member(name: string): Member | undefined;
@@ -75,12 +75,14 @@ export interface Membership {
   onChange(listener: (change: MembershipChange) => void): () => void;
   onUserEvent(listener: (event: UserEvent) => void): () => void;
   /**
-   * Joins the cluster through these addresses. Each address has the form `host`, `host:port`, `[::1]:port` or `::1`.
+   * Joins the cluster through these addresses. Each address has the form `host`, `host:port`, `[::1]:port` or
+   * `::1`.
    */
   join(addresses: readonly string[]): Promise<JoinResult>;
   /**
-   * Leaves the cluster and waits until the other members have been told. With `forGood`, the agent does not rejoin by
-   * itself on its next start. Otherwise it will try to rejoin through the members that it knows now.
+   * Leaves the cluster and waits until the other members have been told. With `forGood`, the agent does not
+   * rejoin by itself on its next start. Otherwise it will try to rejoin through the members that it knows
+   * now.
    */
   leave(options: { forGood: boolean }): Promise<void>;
   /** Marks a failed member as left. Resolves with false if there is no such member. */

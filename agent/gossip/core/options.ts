@@ -23,8 +23,8 @@ export interface GossipOptions {
   readonly streams: Streams;
   readonly onEvent: (event: GossipEvent) => void;
   /**
-   * Calls `onSaved` when all changes of the keyring so far are on disk, or when the disk has failed or hangs. By default, the keyring
-   * is not saved and the call is immediate.
+   * Calls `onSaved` when all changes of the keyring so far are on disk, or when the disk has failed or hangs.
+   * By default, the keyring is not saved and the call is immediate.
    */
   readonly afterKeysSaved?: (onSaved: () => void) => void;
   /** Runs the code for each packet, stream and timer. By default, exceptions are not caught. */
@@ -32,8 +32,8 @@ export interface GossipOptions {
   /** Lamport times from before the restart; older events and queries are not delivered again. */
   readonly lastClocks?: ClockTimes;
   /**
-   * The store for the names, addresses and tags of members. Simulations share one store among many agents to save
-   * memory. By default, each `Gossip` instance creates its own.
+   * The store for the names, addresses and tags of members. Simulations share one store among many agents to
+   * save memory. By default, each `Gossip` instance creates its own.
    */
   readonly records?: MemberRecords;
   /** Members that are alive from the start, for simulations that begin with a large cluster. */

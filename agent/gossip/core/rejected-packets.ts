@@ -1,4 +1,6 @@
-/** Counts packets and streams that could not be decrypted or decoded, and reports them at most once a minute. */
+/**
+ * Counts packets and streams that could not be decrypted or decoded, and reports them at most once a minute.
+ */
 import type { DecodeErrorReason } from '../../../proto/gossip/decode-error.ts';
 import type { Endpoint, Timer } from '../../../proto/runtime/host.ts';
 import type { Counters } from './counters.ts';
@@ -45,8 +47,8 @@ export class RejectedPackets {
     counters.add(`rejected_${reason}`);
     if (!reported.has(reason)) return;
     this.#reasons.set(reason, (this.#reasons.get(reason) ?? 0) + 1);
-    // Limit the number of tracked addresses, because source addresses can be forged. Further addresses are counted as
-    // "others".
+    // Limit the number of tracked addresses, because source addresses can be forged. Further addresses are
+    // counted as "others".
     const isNew = !this.#sources.has(from.host);
     const host = isNew && this.#sources.size >= sourcesMax ? 'others' : from.host;
     this.#sources.set(host, (this.#sources.get(host) ?? 0) + 1);

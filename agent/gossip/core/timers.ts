@@ -1,9 +1,9 @@
 /**
- * Keeps all timers of one gossip core in a heap, driven by a single timer of the clock.
- * The timers do not count time in which this process was not running, so that other members are not blamed for it. If
- * the earliest timer fires `stallMs` or more late, the process was suspended, starved of CPU or collecting garbage. All
- * timers are then postponed by that time, so that the acks waiting in the socket are read before any member is
- * suspected. `nowMs` therefore only counts the time in which the process ran.
+ * Keeps all timers of one gossip core in a heap, driven by a single timer of the clock. The timers do not
+ * count time in which this process was not running, so that other members are not blamed for it. If the
+ * earliest timer fires `stallMs` or more late, the process was suspended, starved of CPU or collecting
+ * garbage. All timers are then postponed by that time, so that the acks waiting in the socket are read before
+ * any member is suspected. `nowMs` therefore only counts the time in which the process ran.
  */
 import { assert } from '../../../proto/assert.ts';
 import type { Clock, Timer } from '../../../proto/runtime/host.ts';
@@ -46,14 +46,17 @@ export class Timers {
   #order = 0;
   #skippedMs = 0;
   /**
-   * Lower bound for `nowMs`. It keeps that time from going backwards when a pause of this process is detected and
-   * subtracted.
+   * Lower bound for `nowMs`. It keeps that time from going backwards when a pause of this process is detected
+   * and subtracted.
    */
   #floorMs = 0;
   #armed: Timer | null = null;
   #armedForMs = Number.POSITIVE_INFINITY;
   #yielded = false;
-  /** Whether due timers are being run. They may add new timers, so the clock's timer is only set once, at the end. */
+  /**
+   * Whether due timers are being run. They may add new timers, so the clock's timer is only set once, at the
+   * end.
+   */
   #running = false;
   #stopped = false;
 
@@ -71,8 +74,8 @@ export class Timers {
   }
 
   /**
-   * Returns the current time in milliseconds, not counting the time in which this process did not run. Such a pause is
-   * subtracted as soon as it is detected.
+   * Returns the current time in milliseconds, not counting the time in which this process did not run. Such a
+   * pause is subtracted as soon as it is detected.
    */
   nowMs(): number {
     return Math.max(this.#floorMs, this.#clock.nowMs() - this.#skippedMs);
@@ -96,8 +99,8 @@ export class Timers {
   }
 
   /**
-   * Checks whether this process has stalled, that is, did not run for a while, and postpones all timers if so. Call it
-   * before handling a packet or stream, so that `nowMs` is correct.
+   * Checks whether this process has stalled, that is, did not run for a while, and postpones all timers if
+   * so. Call it before handling a packet or stream, so that `nowMs` is correct.
    */
   detectStall(): void {
     const head = this.#heap.first;
@@ -105,8 +108,8 @@ export class Timers {
     const lateMs = this.#clock.nowMs() - this.#skippedMs - head.dueMs;
     if (lateMs < this.#stallMs) return;
     this.#floorMs = Math.max(this.#floorMs, head.dueMs);
-    // Postpone the timers by the length of the pause plus `stallMs`. The extra time lets the process read the acks that
-    // are waiting in the sockets.
+    // Postpone the timers by the length of the pause plus `stallMs`. The extra time lets the process read the
+    // acks that are waiting in the sockets.
     this.#skippedMs += lateMs + this.#stallMs;
     this.#yielded = false;
     this.#arm();
@@ -120,8 +123,8 @@ export class Timers {
   }
 
   /**
-   * Drops cancelled timers from the top of the heap, so that the process does not wake up for them. Most timers are
-   * cancelled, because the ack arrives in time.
+   * Drops cancelled timers from the top of the heap, so that the process does not wake up for them. Most
+   * timers are cancelled, because the ack arrives in time.
    */
   readonly #onCancelled = (): void => {
     if (this.#running || this.#yielded || this.#heap.first?.run !== null) return;
@@ -129,7 +132,10 @@ export class Timers {
     this.#arm();
   };
 
-  /** Limits the heap while a member starts and refutes suspicions in a loop. Each cancelled timer would otherwise stay until it is due. */
+  /**
+   * Limits the heap while a member starts and refutes suspicions in a loop. Each cancelled timer would
+   * otherwise stay until it is due.
+   */
   #dropCancelled(): void {
     const pending: PendingTimer[] = [];
     for (let head = this.#heap.first; head !== undefined; head = this.#heap.first) {
@@ -158,8 +164,8 @@ export class Timers {
     if (head === undefined) return;
     const lateMs = this.nowMs() - head.dueMs;
     if (lateMs >= toleranceMs && !this.#yielded && this.#stallMs !== Number.POSITIVE_INFINITY) {
-      // The timer is a little late, so the ack that it waits for may already be in the socket. Yield to the event loop
-      // once, so that the ack is read first.
+      // The timer is a little late, so the ack that it waits for may already be in the socket. Yield to the
+      // event loop once, so that the ack is read first.
       this.#yielded = true;
       this.#armedForMs = Number.NaN;
       this.#armed = this.#clock.after(0, this.#onTimer);

@@ -35,12 +35,15 @@ import { ConflictVote } from './serf/name-conflict.ts';
 import { Serf } from './serf/serf.ts';
 import { Timers } from './timers.ts';
 
-/** Maximum number of pings that can wait for an ack at the same time, including indirect pings for other members. */
+/**
+ * Maximum number of pings that can wait for an ack at the same time, including indirect pings for other
+ * members.
+ */
 const ackHandlersMax = 4_096;
 
 /**
- * Creates the shared parts of a gossip core, such as the member tables and senders. Throws BAD_REQUEST if the tags or
- * the label are too long.
+ * Creates the shared parts of a gossip core, such as the member tables and senders. Throws BAD_REQUEST if the
+ * tags or the label are too long.
  */
 export function makeCore(options: GossipOptions, onQueued: () => void): GossipCore {
   const { advertise, config, clock, random, keyring, name, onEvent, send, streams } = options;
@@ -123,7 +126,9 @@ export function makeCore(options: GossipOptions, onQueued: () => void): GossipCo
 
 export type GossipParts = ReturnType<typeof wireGossip>;
 
-/** Creates and connects all parts of a gossip core. Throws BAD_REQUEST if the tags or the label are too long. */
+/**
+ * Creates and connects all parts of a gossip core. Throws BAD_REQUEST if the tags or the label are too long.
+ */
 export function wireGossip(options: GossipOptions) {
   const { onEvent } = options;
   const core = makeCore(options, () => gossipLoop.onQueued());

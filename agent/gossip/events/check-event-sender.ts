@@ -1,8 +1,8 @@
 /**
- * Sends each status change of a local check as a gossip user event, so that all agents learn of it even when no server
- * is running. A change from pending to passing is not sent, because when a whole fleet starts, those events would crowd
- * out the events about failures. After a burst of five, at most one event per second is sent, so that a host on which
- * everything fails does not overload the cluster.
+ * Sends each status change of a local check as a gossip user event, so that all agents learn of it even when
+ * no server is running. A change from pending to passing is not sent, because when a whole fleet starts,
+ * those events would crowd out the events about failures. After a burst of five, at most one event per second
+ * is sent, so that a host on which everything fails does not overload the cluster.
  */
 import type { Clock, Timer } from '../../../proto/runtime/host.ts';
 import type { StatusTransition } from '../../../proto/schema/status-transition.ts';
@@ -16,11 +16,13 @@ export interface CheckEventSenderPorts {
 }
 
 /**
- * Maximum number of checks with a queued event. In a longer queue, events would be out of date by the time they are
- * sent.
+ * Maximum number of checks with a queued event. In a longer queue, events would be out of date by the time
+ * they are sent.
  */
 const queueMax = 256;
-/** Rate limit: up to `burst` events may be sent at once after a pause, and then one event per `intervalMs`. */
+/**
+ * Rate limit: up to `burst` events may be sent at once after a pause, and then one event per `intervalMs`.
+ */
 const burst = 5;
 const intervalMs = 1_000;
 
@@ -29,7 +31,8 @@ export class CheckEventSender {
   /** The newest unsent change of each check, keyed by check id, in sending order. */
   readonly #queue = new Map<string, StatusTransition>();
   /**
-   * Time at which the rate limit has fully recovered. Each sent event moves it `intervalMs` further into the future.
+   * Time at which the rate limit has fully recovered. Each sent event moves it `intervalMs` further into the
+   * future.
    */
   #freeAtMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | null = null;

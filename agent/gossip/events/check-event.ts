@@ -1,7 +1,7 @@
 /**
- * Encodes a check's status change as the payload of a user event. The payload is plain JSON, so that Serf's event
- * handlers can read it too. It uses the keys of the event log and omits empty values. The check's output is truncated
- * to fit into a user event.
+ * Encodes a check's status change as the payload of a user event. The payload is plain JSON, so that Serf's
+ * event handlers can read it too. It uses the keys of the event log and omits empty values. The check's
+ * output is truncated to fit into a user event.
  */
 
 import { isIntegerIn, isOneOf, isRecord, isStringOfLength } from '../../../proto/encoding/type-guards.ts';
@@ -27,7 +27,10 @@ export interface CheckEvent {
   readonly omitted: number;
 }
 
-/** Maximum size of the payload. A user event may have 512 bytes, of which its name and encoding take at most 64. */
+/**
+ * Maximum size of the payload. A user event may have 512 bytes, of which its name and encoding take at
+ * most 64.
+ */
 export const payloadBytesMax = 448;
 /** Limit for each string of a received event. */
 const textMax = 512;
@@ -37,7 +40,10 @@ const causes = ['check', 'ttl', 'stale', 'operator'] as const satisfies readonly
 /** The largest time value of a JavaScript `Date`. */
 const timeMsMax = 8_640_000_000_000_000;
 
-/** Encodes the payload of a check event. Returns undefined if the names and ids alone do not fit into a user event. */
+/**
+ * Encodes the payload of a check event. Returns undefined if the names and ids alone do not fit into a user
+ * event.
+ */
 export function encodeCheckEvent(event: CheckEvent): Uint8Array | undefined {
   const body = {
     Node: event.node,
@@ -55,7 +61,9 @@ export function encodeCheckEvent(event: CheckEvent): Uint8Array | undefined {
   return Buffer.from(JSON.stringify(output === '' ? body : { ...body, Output: output }), 'utf8');
 }
 
-/** Decodes the payload of a check event, ignoring unknown keys. Returns undefined if the payload is invalid. */
+/**
+ * Decodes the payload of a check event, ignoring unknown keys. Returns undefined if the payload is invalid.
+ */
 export function decodeCheckEvent(payload: Uint8Array): CheckEvent | undefined {
   const body = tryParseJson(payload);
   if (!isRecord(body)) return undefined;
@@ -86,8 +94,8 @@ export function decodeCheckEvent(payload: Uint8Array): CheckEvent | undefined {
 }
 
 /**
- * Truncates the output so that it takes at most `bytesMax` bytes as a JSON string, not counting the quotes. A truncated
- * output ends with `…`.
+ * Truncates the output so that it takes at most `bytesMax` bytes as a JSON string, not counting the quotes. A
+ * truncated output ends with `…`.
  */
 function truncate(output: string, bytesMax: number): string {
   if (output.length <= bytesMax && stringBytes(output) <= bytesMax) return output;

@@ -1,7 +1,7 @@
 /**
- * Keeps the changes that this agent learns from gossip: the check status changes of all agents, and the membership
- * changes that this agent sees. These events need no server, but may be incomplete. Only the servers' event log is
- * complete.
+ * Keeps the changes that this agent learns from gossip: the check status changes of all agents, and the
+ * membership changes that this agent sees. These events need no server, but may be incomplete. Only the
+ * servers' event log is complete.
  */
 
 import type { Clock } from '../../../proto/runtime/host.ts';
@@ -53,8 +53,8 @@ export class LocalEvents {
   }
 
   /**
-   * Yields new events until `signal` aborts. If the reader is too slow and events are dropped, it receives the number
-   * of missed events instead.
+   * Yields new events until `signal` aborts. If the reader is too slow and events are dropped, it receives
+   * the number of missed events instead.
    */
   async *follow(signal: AbortSignal): AsyncGenerator<LocalEvent | { readonly missed: number }> {
     let position = this.#received;

@@ -1,4 +1,6 @@
-/** Logs the changes of members, up to a limit per minute, because any member can forge any number of changes. */
+/**
+ * Logs the changes of members, up to a limit per minute, because any member can forge any number of changes.
+ */
 import type { Clock } from '../../../proto/runtime/host.ts';
 import { RefusalLog } from '../../../proto/runtime/listeners/refusal-log.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';

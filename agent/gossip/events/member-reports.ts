@@ -1,6 +1,7 @@
 /**
- * A gossip query with which a server asks other members about nodes that are missing from its own member list. A server
- * that has just started learns from gossip which members are alive, but not which failed or left before it started.
+ * A gossip query with which a server asks other members about nodes that are missing from its own member
+ * list. A server that has just started learns from gossip which members are alive, but not which failed or
+ * left before it started.
  */
 
 import { isIntegerIn, isOneOf, isRecord, isStringOfLength } from '../../../proto/encoding/type-guards.ts';
@@ -16,7 +17,10 @@ export const membersQuery = `${ownEventPrefix}members`;
 
 /** Maximum number of members that are asked. */
 const askedMax = 5;
-/** Limits for the node names in one query. They keep the query and its responses within Serf's limit of 1,024 bytes. */
+/**
+ * Limits for the node names in one query. They keep the query and its responses within Serf's limit of 1,024
+ * bytes.
+ */
 const namesMax = 6;
 const nameBytesMax = 400;
 const timeoutMs = 1_000;
@@ -24,7 +28,8 @@ const timeoutMs = 1_000;
 const states: readonly MemberState[] = ['alive', 'suspect', 'failed', 'leaving', 'left'];
 
 /**
- * Asks a few alive members what they know about these nodes. Members that do not respond within a second are ignored.
+ * Asks a few alive members what they know about these nodes. Members that do not respond within a second are
+ * ignored.
  */
 export async function queryMembers(
   membership: Pick<Membership, 'members' | 'self' | 'query'>,
@@ -81,15 +86,16 @@ async function queryOnce(
 }
 
 /**
- * Converts what the member `from` answered about the node `name` into an `Observation`, a report of the node's state.
- * Returns an empty list if the answer is invalid, or is null because the member does not know the node.
+ * Converts what the member `from` answered about the node `name` into an `Observation`, a report of the
+ * node's state. Returns an empty list if the answer is invalid, or is null because the member does not know
+ * the node.
  */
 function reportIn(value: unknown, name: string, from: string): Observation[] {
   if (!isRecord(value)) return [];
   const { id, state, incarnation, agoMs } = value;
   if (!isStringOfLength(id, 0, 128) || !isOneOf(state, states) || !isIntegerIn(agoMs, 0)) return [];
-  // Ignore answers that claim to come from the node that was asked about. The leader gives more weight to what a node
-  // says about itself, and any member can respond to a query under any name.
+  // Ignore answers that claim to come from the node that was asked about. The leader gives more weight to
+  // what a node says about itself, and any member can respond to a query under any name.
   if (!isIntegerIn(incarnation, 0) || from === name) return [];
   return [
     {

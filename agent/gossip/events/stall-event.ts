@@ -15,8 +15,8 @@ export interface StallEvent {
 const nameMax = 512;
 
 /**
- * Decodes a user event that says that an agent's main thread is blocked or runs again. Returns undefined for other user
- * events and for invalid payloads.
+ * Decodes a user event that says that an agent's main thread is blocked or runs again. Returns undefined for
+ * other user events and for invalid payloads.
  */
 export function decodeStallEvent({
   name,

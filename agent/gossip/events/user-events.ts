@@ -1,6 +1,6 @@
 /**
- * Keeps the newest user events for `/v1/event/list`, both events fired through the Consul API and plain Serf events.
- * Events whose filters do not match this node are left out.
+ * Keeps the newest user events for `/v1/event/list`, both events fired through the Consul API and plain Serf
+ * events. Events whose filters do not match this node are left out.
  */
 import { createHash } from 'node:crypto';
 import { isExpected } from '../../../proto/errors.ts';
@@ -17,8 +17,8 @@ import type { OwnService } from '../../../proto/schema/catalog.ts';
 import type { UserEvent } from '../core/membership.ts';
 
 /**
- * Name prefix of the user events that rollcall agents send each other. They are listed by `/v1/events/local` instead of
- * `/v1/event/list`.
+ * Name prefix of the user events that rollcall agents send each other. They are listed by `/v1/events/local`
+ * instead of `/v1/event/list`.
  */
 export const ownEventPrefix = 'rollcall:';
 
@@ -83,7 +83,9 @@ export class RecentUserEvents {
     return inner !== undefined && this.#matches(inner) ? shape(inner, ltime) : undefined;
   }
 
-  /** Whether the filters select this node. Filters that are invalid, or together too costly, select no node. */
+  /**
+   * Whether the filters select this node. Filters that are invalid, or together too costly, select no node.
+   */
   #matches({ nodeFilter, serviceFilter, tagFilter }: ConsulEvent): boolean {
     const effort = new RegexEffort();
     try {
@@ -104,8 +106,8 @@ export class RecentUserEvents {
 }
 
 /**
- * Computes the `X-Consul-Index` of the event list as Consul does: the XOR of the two halves of the last event's id, as
- * an unsigned number. It is 1 if there are no events.
+ * Computes the `X-Consul-Index` of the event list as Consul does: the XOR of the two halves of the last
+ * event's id, as an unsigned number. It is 1 if there are no events.
  */
 export function consulEventIndex(events: readonly ListedEvent[]): bigint {
   const digits = events.at(-1)?.ID.replaceAll('-', '') ?? '';
@@ -131,7 +133,8 @@ export function payloadText(payload: Uint8Array): string | null {
 }
 
 /**
- * Derives an id for a plain Serf event, which has none. The id is a hash of the event, so it is the same on all agents.
+ * Derives an id for a plain Serf event, which has none. The id is a hash of the event, so it is the same on
+ * all agents.
  */
 function idOf({ name, payload, ltime }: UserEvent): string {
   const hash = createHash('sha256').update(`${ltime} ${name}\0`).update(payload).digest('hex');

@@ -1,7 +1,8 @@
 /**
- * Limits the messages from the gossip thread that wait for the main thread. Node.js queues any number of them, so the gossip thread
- * sends more only when the main thread has acknowledged earlier ones. Each kind of message has its own queue in both threads, so that
- * a flood of user events does not hold up the results of pings or the changes of members.
+ * Limits the messages from the gossip thread that wait for the main thread. Node.js queues any number of
+ * them, so the gossip thread sends more only when the main thread has acknowledged earlier ones. Each kind of
+ * message has its own queue in both threads, so that a flood of user events does not hold up the results of
+ * pings or the changes of members.
  */
 import type { Clock } from '../../../proto/runtime/host.ts';
 import { MemberBacklog } from './member-backlog.ts';
@@ -73,7 +74,10 @@ export class Outbox {
   }
 }
 
-/** The main thread's side of the flow control. Returns a function that passes the messages of each queue to `listener` in order. */
+/**
+ * The main thread's side of the flow control. Returns a function that passes the messages of each queue to
+ * `listener` in order.
+ */
 export function acknowledgingListener(
   clock: Pick<Clock, 'nowMs'>,
   listener: (message: FromThread) => void,
@@ -101,7 +105,8 @@ function queueOf(message: FromThread): string {
   if ('userEvent' in message) return 'events';
   if ('query' in message) return 'queries';
   if ('message' in message) return message.message.kind;
-  // Other results stay behind the changes of members, so that the member list is complete when a join returns.
+  // Other results stay behind the changes of members, so that the member list is complete when a join
+  // returns.
   return 'result' in message && message.isUrgent ? 'urgent' : 'members';
 }
 

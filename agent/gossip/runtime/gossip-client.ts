@@ -1,6 +1,6 @@
 /**
- * The main thread's interface to the gossip thread. `members` and `self` read a local copy that the gossip thread keeps
- * up to date. The other calls send a message to the gossip thread and wait for its response.
+ * The main thread's interface to the gossip thread. `members` and `self` read a local copy that the gossip
+ * thread keeps up to date. The other calls send a message to the gossip thread and wait for its response.
  */
 
 import { Worker } from 'node:worker_threads';
@@ -50,7 +50,9 @@ export interface GossipMembership extends Membership, GossipCalls {
   ring(): KeyringCopy;
 }
 
-/** Imported lazily, because the main thread does not need the gossip core when gossip runs in its own thread. */
+/**
+ * Imported lazily, because the main thread does not need the gossip core when gossip runs in its own thread.
+ */
 export const loadGossipHost = lazyImport(() => import('./gossip-host.ts'));
 
 /** Options with which the simulator runs gossip in the calling thread, on a simulated host. */
@@ -92,10 +94,12 @@ function startWorker(settings: GossipSettings): Thread {
   const heartbeats = new Int32Array(new SharedArrayBuffer(4));
   const worker = new Worker(programFiles.gossipWorker, {
     workerData: { settings, heartbeats },
-    // Limit V8's young generation to save memory. By default it grows to 48 MiB, but gossip creates little garbage.
+    // Limit V8's young generation to save memory. By default it grows to 48 MiB, but gossip creates little
+    // garbage.
     resourceLimits: { maxYoungGenerationSizeMb: 3 },
   });
-  // Crash the agent: an error that no guard has caught has ended the gossip thread, and the agent cannot run without gossip.
+  // Crash the agent: an error that no guard has caught has ended the gossip thread, and the agent cannot run
+  // without gossip.
   worker.on('error', (error) => {
     throw error;
   });
@@ -244,8 +248,8 @@ class GossipClient implements GossipMembership {
   readonly stats = this.#inThread('stats');
 
   coordinates(): Promise<ReadonlyMap<string, Coordinate>> {
-    // Concurrent requests share one call, because copying the coordinates of 5,000 members from the gossip thread takes
-    // milliseconds.
+    // Concurrent requests share one call, because copying the coordinates of 5,000 members from the gossip
+    // thread takes milliseconds.
     this.#coordinates ??= this.#inThread('coordinates')().finally(() => {
       this.#coordinates = null;
     });

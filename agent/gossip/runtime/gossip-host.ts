@@ -1,4 +1,7 @@
-/** Runs the gossip core with real sockets, files and clock, and connects it to the main thread through a `ThreadChannel`. */
+/**
+ * Runs the gossip core with real sockets, files and clock, and connects it to the main thread through a
+ * `ThreadChannel`.
+ */
 
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
@@ -36,16 +39,16 @@ import {
 import { Transport, type TransportOptions } from './transport.ts';
 
 /**
- * Maximum number of members from the Serf snapshot that the agent tries to join after a restart. One successful join is
- * enough to learn about the rest.
+ * Maximum number of members from the Serf snapshot that the agent tries to join after a restart. One
+ * successful join is enough to learn about the rest.
  */
 const rejoinTriesMax = 8;
 /** Maximum number of received gossip queries that wait for the main thread's response. */
 const openQueriesMax = 256;
 
 /**
- * If the gossip thread was blocked for at least this long, that is reported to the main thread. Shorter pauses are only
- * counted.
+ * If the gossip thread was blocked for at least this long, that is reported to the main thread. Shorter
+ * pauses are only counted.
  */
 const stallReportMs = 1_000;
 
@@ -103,8 +106,8 @@ export class GossipHost {
   }
 
   /**
-   * Starts gossip and posts `ready` or `failed` to the main thread. Gossip then runs until the main thread calls
-   * `stop`.
+   * Starts gossip and posts `ready` or `failed` to the main thread. Gossip then runs until the main thread
+   * calls `stop`.
    */
   static async start(
     channel: ThreadChannel<FromThread, ToThread>,

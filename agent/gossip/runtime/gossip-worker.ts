@@ -1,4 +1,6 @@
-/** The gossip thread. Only gossip runs in it, so the rest of the agent cannot delay the response to a probe. */
+/**
+ * The gossip thread. Only gossip runs in it, so the rest of the agent cannot delay the response to a probe.
+ */
 import { parentPort, workerData } from 'node:worker_threads';
 import { assert } from '../../../proto/assert.ts';
 import { type Acknowledgement, Outbox } from './flow-control.ts';

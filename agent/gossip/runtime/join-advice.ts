@@ -1,6 +1,6 @@
 /**
- * Adds advice to the error message of a failed join. The common mistakes are a different gossip key, and a port that is
- * not the gossip port.
+ * Adds advice to the error message of a failed join. The common mistakes are a different gossip key, and a
+ * port that is not the gossip port.
  */
 
 /** The other default ports of rollcall and Consul, each with its purpose. */
@@ -14,7 +14,10 @@ const otherPorts: Readonly<Record<number, string>> = {
 /** Matches the errors that a join gets from a port that speaks another protocol. */
 const foreign = /^(?:invalid response|connection closed without a response)/;
 
-/** Returns `message`, the reason why a join at `port` failed, with advice appended where the cause can be guessed. */
+/**
+ * Returns `message`, the reason why a join at `port` failed, with advice appended where the cause can be
+ * guessed.
+ */
 export function withJoinAdvice(message: string, port: number, { isEnrolled = false } = {}): string {
   if (message.endsWith('another gossip key'))
     return isEnrolled ? message : `${message}: use the same \`encrypt\` on both`;

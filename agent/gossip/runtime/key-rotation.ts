@@ -3,11 +3,11 @@
  *
  *   install the new key → use it as primary key → remove the other keys
  *
- * The next step is always derived from the members' current keyrings. An interrupted rotation can therefore be resumed
- * at any point, and an abort is just a rotation back to the old key. The rotation waits for members that do not
- * respond, and for failed members, which would otherwise return without the new key. In a cluster that was set up with
- * `rollcall init`, it does not wait for failed members, because they fetch the key from the servers when they return
- * (`agent/link/enrollment/rejoin.ts`).
+ * The next step is always derived from the members' current keyrings. An interrupted rotation can therefore
+ * be resumed at any point, and an abort is just a rotation back to the old key. The rotation waits for
+ * members that do not respond, and for failed members, which would otherwise return without the new key. In a
+ * cluster that was set up with `rollcall init`, it does not wait for failed members, because they fetch the
+ * key from the servers when they return (`agent/link/enrollment/rejoin.ts`).
  */
 import { type ErrorCode, ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
 import { keyFromBase64, keyToBase64 } from '../../../proto/gossip/encryption.ts';
@@ -23,13 +23,13 @@ export interface SavedRotation {
   readonly to: string;
   readonly from: string;
   /**
-   * The keys that were installed when the rotation started. If a member later has a key that is neither in this list
-   * nor the new key, another key operation is running.
+   * The keys that were installed when the rotation started. If a member later has a key that is neither in
+   * this list nor the new key, another key operation is running.
    */
   readonly known: readonly string[];
   /**
-   * Whether all members already had the key `to` before the rotation began. The rotation then need not wait for failed
-   * members.
+   * Whether all members already had the key `to` before the rotation began. The rotation then need not wait
+   * for failed members.
    */
   readonly heldByAll?: boolean;
 }
@@ -56,8 +56,8 @@ export interface RotationStatus {
   /** The current step; null before the first step. */
   readonly step: RotationStep | null;
   /**
-   * Why the rotation is waiting or was interrupted, or what the operator must still do after it. '' if there is nothing
-   * to say.
+   * Why the rotation is waiting or was interrupted, or what the operator must still do after it. '' if there
+   * is nothing to say.
    */
   readonly reason: string;
   /** The new key (`to`) and the old key (`from`); '' if there is no rotation. */
@@ -96,9 +96,10 @@ export class KeyRotation {
   }
 
   /**
-   * Starts a rotation to the base64 key `to`, or to a random key if `to` is null. Rejects with BAD_REQUEST if a
-   * rotation is running, `to` is invalid, or the members do not all use the same primary key. Here and in `resume` and
-   * `abort`, `token` is the operator's ACL token, which is kept in memory until the rotation stops.
+   * Starts a rotation to the base64 key `to`, or to a random key if `to` is null. Rejects with BAD_REQUEST if
+   * a rotation is running, `to` is invalid, or the members do not all use the same primary key. Here and in
+   * `resume` and `abort`, `token` is the operator's ACL token, which is kept in memory until the rotation
+   * stops.
    */
   async start(to: string | null, token?: string): Promise<RotationStatus> {
     const { state } = this.#status;
@@ -132,8 +133,8 @@ export class KeyRotation {
     if (saved === null) throw badRequest('there is no key rotation to abort');
     await this.stop();
     const { to, from, known } = saved;
-    // If no member has removed the old key yet, the failed members still have it too. Rotating back to that key then
-    // need not wait for them.
+    // If no member has removed the old key yet, the failed members still have it too. Rotating back to that
+    // key then need not wait for them.
     const report = await this.#ports.keys('list', '', token);
     const heldByAll =
       missingResponses(report) === '' && Object.values(report.rings).every((ring) => ring.includes(from));
@@ -167,8 +168,8 @@ export class KeyRotation {
       while (!signal.aborted) {
         const step = await this.#advance(rotation, token).catch((error) => this.#waitForServers(error));
         if (step === null) break;
-        // Pause before retrying. The same step twice in a row means that it did not take effect on some member,
-        // although all reported success.
+        // Pause before retrying. The same step twice in a row means that it did not take effect on some
+        // member, although all reported success.
         if (step === '' || step === lastStep) await sleep(this.#ports.clock, retryMs, signal);
         lastStep = step;
       }
@@ -188,8 +189,8 @@ export class KeyRotation {
   }
 
   /**
-   * Runs the next step of the rotation and returns the step's name. Returns '' if the rotation has to wait, and null if
-   * it is complete. Throws if another command is changing the keys.
+   * Runs the next step of the rotation and returns the step's name. Returns '' if the rotation has to wait,
+   * and null if it is complete. Throws if another command is changing the keys.
    */
   async #advance(
     { heldByAll = false, known, to }: SavedRotation,
@@ -217,9 +218,9 @@ export class KeyRotation {
   }
 
   /**
-   * Makes the rotation wait and retry if the error means that the servers are unavailable, and rethrows all other
-   * errors. In a cluster that was set up with `rollcall init`, the leader runs each step, and an election should only
-   * delay the rotation.
+   * Makes the rotation wait and retry if the error means that the servers are unavailable, and rethrows all
+   * other errors. In a cluster that was set up with `rollcall init`, the leader runs each step, and an
+   * election should only delay the rotation.
    */
   #waitForServers(error: unknown): '' {
     if (!isExpected(error) || !serverErrors.includes(error.code)) throw error;
@@ -228,7 +229,10 @@ export class KeyRotation {
     return '';
   }
 
-  /** Returns why the rotation must wait before giving up the old key, or '' if that would lock out no failed member. */
+  /**
+   * Returns why the rotation must wait before giving up the old key, or '' if that would lock out no failed
+   * member.
+   */
   #reasonToWait(): string {
     const { members, isEnrolled } = this.#ports;
     const failed = members().flatMap(({ name, state }) => (state === 'failed' ? [name] : []));
@@ -237,12 +241,14 @@ export class KeyRotation {
   }
 
   /**
-   * Returns the final advice for the operator: what to do about members that missed the rotation, and about new agents.
+   * Returns the final advice for the operator: what to do about members that missed the rotation, and about
+   * new agents.
    */
   #closingAdvice({ rings }: KeyReport): string {
     const { members, isEnrolled, allowsGossipMembers } = this.#ports;
     const missed = members().flatMap(({ name }) => (Object.hasOwn(rings, name) ? [] : [name]));
-    // Gossip cannot tell the operator's own hosts from a stranger or a stolen host, so the advice never says to give the key to all of them.
+    // Gossip cannot tell the operator's own hosts from a stranger or a stolen host, so the advice never says
+    // to give the key to all of them.
     const advice = isEnrolled
       ? `Without the new key: ${joinNames(missed)}. Each enrolled host gets the key from the servers when it reaches one. Revoked hosts and strangers are locked out: do not give them the key.`
       : `Locked out: ${joinNames(missed)}. Do not give the key to a stolen or unknown host. On each host that you trust, set the key as "encrypt", delete the keyring file (local/gossip.keyring in the data directory of rollcall), and start the agent again.`;
@@ -263,8 +269,8 @@ export class KeyRotation {
 }
 
 /**
- * Derives the next step of a rotation to the key `to`, or returns null if `to` is the only key left. `rings` are the
- * keyrings of all members, each starting with its primary key.
+ * Derives the next step of a rotation to the key `to`, or returns null if `to` is the only key left. `rings`
+ * are the keyrings of all members, each starting with its primary key.
  */
 export function nextStep(
   rings: ReadonlyArray<readonly string[]>,
@@ -281,8 +287,8 @@ function keysOf({ rings }: KeyReport): string[] {
 }
 
 /**
- * Returns the primary key of the cluster. Throws BAD_REQUEST unless all members responded and have the same primary
- * key.
+ * Returns the primary key of the cluster. Throws BAD_REQUEST unless all members responded and have the same
+ * primary key.
  */
 function commonPrimary(report: KeyReport): string {
   const missing = missingResponses(report);

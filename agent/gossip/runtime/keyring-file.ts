@@ -1,6 +1,6 @@
 /**
- * Reads and writes the gossip keyring file. It has mode 0600 and contains the keys in base64 (primary key first), their
- * version and a checksum. Serf's format, a plain JSON list of keys, can be read too.
+ * Reads and writes the gossip keyring file. It has mode 0600 and contains the keys in base64 (primary key
+ * first), their version and a checksum. Serf's format, a plain JSON list of keys, can be read too.
  */
 import { dirname } from 'node:path';
 import { ExpectedError } from '../../../proto/errors.ts';
@@ -16,8 +16,8 @@ export function keyringPathIn(dataDir: string): string {
 }
 
 /**
- * Loads the keyring. If the file exists, it takes precedence over the configured keys, because the keys may have been
- * rotated since. Rejects with BAD_REQUEST for an invalid file or key.
+ * Loads the keyring. If the file exists, it takes precedence over the configured keys, because the keys may
+ * have been rotated since. Rejects with BAD_REQUEST for an invalid file or key.
  */
 export async function loadKeyring(
   disk: Disk,

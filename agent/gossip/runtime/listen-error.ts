@@ -1,7 +1,9 @@
 /** Separate from the transport, because the main thread needs only this error. */
 import { listenAdvice } from '../../startup-errors.ts';
 
-/** The gossip port could not be opened. `code` is the Node.js error code: EADDRINUSE, EADDRNOTAVAIL, EACCES … */
+/**
+ * The gossip port could not be opened. `code` is the Node.js error code: EADDRINUSE, EADDRNOTAVAIL, EACCES …
+ */
 export class ListenError extends Error {
   override readonly name = 'ListenError';
   readonly code: string;

@@ -1,6 +1,7 @@
 /**
- * Detects a blocked main thread. Other members would not notice it, because the gossip thread still answers probes. The
- * main thread therefore increments a shared counter, and the gossip thread sends a user event when the counter stops.
+ * Detects a blocked main thread. Other members would not notice it, because the gossip thread still answers
+ * probes. The main thread therefore increments a shared counter, and the gossip thread sends a user event
+ * when the counter stops.
  */
 import type { Gossip } from '../core/gossip.ts';
 import type { FromThread, ThreadChannel, ToThread } from './thread-messages.ts';
@@ -8,15 +9,15 @@ import type { FromThread, ThreadChannel, ToThread } from './thread-messages.ts';
 /** How often the main thread increments the counter, and how often the gossip thread checks it. */
 export const heartbeatIntervalMs = 1_000;
 /**
- * Number of missed heartbeats of the main thread after which the gossip thread announces that the main thread is
- * blocked. Suspending the whole process does not trigger this, because the gossip thread is then suspended too and sees
- * at most one missed heartbeat.
+ * Number of missed heartbeats of the main thread after which the gossip thread announces that the main thread
+ * is blocked. Suspending the whole process does not trigger this, because the gossip thread is then suspended
+ * too and sees at most one missed heartbeat.
  */
 const missedMax = 5;
 
 /**
- * Names of the user events that announce that an agent's main thread is blocked, or runs again. Their payload is JSON:
- * `{"Node": name, "Ms": duration}`.
+ * Names of the user events that announce that an agent's main thread is blocked, or runs again. Their payload
+ * is JSON: `{"Node": name, "Ms": duration}`.
  */
 export const stalledEvent = 'rollcall:agent-stalled';
 export const resumedEvent = 'rollcall:agent-resumed';
@@ -27,8 +28,8 @@ export function stallPayload(node: string, stallMs: number): Uint8Array {
 }
 
 /**
- * Starts the main thread's heartbeat, which increments the shared counter `heartbeats`, and returns a function that
- * stops it. Call it in the main thread.
+ * Starts the main thread's heartbeat, which increments the shared counter `heartbeats`, and returns a
+ * function that stops it. Call it in the main thread.
  */
 export function startHeartbeat(heartbeats: Int32Array): () => void {
   const timer = setInterval(() => Atomics.add(heartbeats, 0, 1), heartbeatIntervalMs);
@@ -37,8 +38,8 @@ export function startHeartbeat(heartbeats: Int32Array): () => void {
 }
 
 /**
- * Starts monitoring the main thread's heartbeat counter, and returns a function that stops monitoring. Call it in the
- * gossip thread.
+ * Starts monitoring the main thread's heartbeat counter, and returns a function that stops monitoring. Call
+ * it in the gossip thread.
  */
 export function monitorMainThread(options: {
   heartbeats: Int32Array;

@@ -1,6 +1,7 @@
 /**
- * The changes of members and of the keyring, and the results of calls, that wait for the main thread. These messages cannot be dropped,
- * because the main thread keeps a copy of the member list. A long backlog keeps only the newest state of each member instead.
+ * The changes of members and of the keyring, and the results of calls, that wait for the main thread. These
+ * messages cannot be dropped, because the main thread keeps a copy of the member list. A long backlog keeps
+ * only the newest state of each member instead.
  */
 import type { MembershipChange } from '../core/membership.ts';
 import type { FromThread } from './thread-messages.ts';

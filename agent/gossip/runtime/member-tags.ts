@@ -1,13 +1,15 @@
 /**
- * Builds and reads the gossip tags of an agent. In a Consul cluster, rollcall agents look like Consul client agents.
- * They never have the role `consul`, or a Consul leader would treat them as its servers. Tags that are specific to
- * rollcall begin with `rc_`.
+ * Builds and reads the gossip tags of an agent. In a Consul cluster, rollcall agents look like Consul client
+ * agents. They never have the role `consul`, or a Consul leader would treat them as its servers. Tags that
+ * are specific to rollcall begin with `rc_`.
  */
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { commandLevels, consulRevision, consulVersion } from '../../../proto/version.ts';
 import type { Member } from '../core/membership.ts';
 
-/** Version of rollcall's gossip extensions, sent in the tag `rc_gossip`. Only rollcall agents have this tag. */
+/**
+ * Version of rollcall's gossip extensions, sent in the tag `rc_gossip`. Only rollcall agents have this tag.
+ */
 const gossipLevel = '1';
 
 export interface LocalTags {
@@ -18,8 +20,8 @@ export interface LocalTags {
   /** Id of the node whose data directory was copied to this host. Default: none. */
   readonly copyOf?: string | undefined;
   /**
-   * HTTP port of a server, if other hosts can reach it. The web pages link to it when the agent that served them is
-   * gone. Default: none.
+   * HTTP port of a server, if other hosts can reach it. The web pages link to it when the agent that served
+   * them is gone. Default: none.
    */
   readonly httpPort?: number | undefined;
   /** Whether the agent enforces ACLs. As in Consul, this is announced in the tag `acls`. Default: false. */
@@ -59,8 +61,8 @@ export interface ServerTag {
 }
 
 /**
- * Reads a server's RPC address and `bootstrap_expect` from its tags. Returns null if the member is not a rollcall
- * server.
+ * Reads a server's RPC address and `bootstrap_expect` from its tags. Returns null if the member is not a
+ * rollcall server.
  */
 export function serverAddressFromTags(member: Pick<Member, 'tags' | 'address'>): ServerTag | null {
   const port = Number(member.tags.rc_port);
@@ -72,7 +74,10 @@ export function serverAddressFromTags(member: Pick<Member, 'tags' | 'address'>):
   };
 }
 
-/** Returns the version of rollcall in a member's tags, such as `1.0.0`, or null for an agent of Consul or Serf. */
+/**
+ * Returns the version of rollcall in a member's tags, such as `1.0.0`, or null for an agent of Consul or
+ * Serf.
+ */
 export function versionFromTags(tags: Readonly<Record<string, string | undefined>>): string | null {
   return /:rollcall-([\w.+-]{1,64})$/.exec(tags.build ?? '')?.[1] ?? null;
 }

@@ -1,7 +1,7 @@
 /**
- * Implements `retry_join` as in Consul: as long as gossip knows no server, the configured addresses are tried again and
- * again. The delay starts at one second and doubles up to the configured interval. The addresses of `start_join` are
- * tried once, before all others.
+ * Implements `retry_join` as in Consul: as long as gossip knows no server, the configured addresses are tried
+ * again and again. The delay starts at one second and doubles up to the configured interval. The addresses of
+ * `start_join` are tried once, before all others.
  */
 
 import { messageOf } from '../../../proto/errors.ts';
@@ -25,11 +25,14 @@ interface JoinConfig {
 export interface RetryJoinGossip {
   join(addresses: readonly string[]): Promise<JoinResult>;
   /**
-   * Whether gossip knows another server, or this agent is the only server and the leader. In both cases, no join is
-   * retried.
+   * Whether gossip knows another server, or this agent is the only server and the leader. In both cases, no
+   * join is retried.
    */
   hasServer(): boolean;
-  /** Explains why none of the joined members counts as a server for this agent; '' if no particular reason is known. */
+  /**
+   * Explains why none of the joined members counts as a server for this agent; '' if no particular reason is
+   * known.
+   */
   noServerReason?(): string;
 }
 
@@ -86,11 +89,14 @@ export class RetryJoin {
     }
   }
 
-  /** Joins the configured addresses if the agent knows no server. Resolves with the time to wait before the next call. */
+  /**
+   * Joins the configured addresses if the agent knows no server. Resolves with the time to wait before the
+   * next call.
+   */
   async #attempt(gossip: RetryJoinGossip): Promise<number> {
     let waitMs = firstRetryMs;
-    // Always make the first attempt, even if a server is known. That server may have restarted at the same time, and
-    // may not know the rest of the cluster yet.
+    // Always make the first attempt, even if a server is known. That server may have restarted at the same
+    // time, and may not know the rest of the cluster yet.
     if (this.#hasTried && gossip.hasServer()) {
       if (this.#wasAlone) this.#logger.info('found a server');
       this.#wasAlone = false;
@@ -104,8 +110,9 @@ export class RetryJoin {
   }
 
   /**
-   * Warns that this client agent has nothing to join. Otherwise an agent that was started before `rollcall enroll`
-   * would look healthy. Servers are skipped, because they log what they are waiting for elsewhere.
+   * Warns that this client agent has nothing to join. Otherwise an agent that was started before
+   * `rollcall enroll` would look healthy. Servers are skipped, because they log what they are waiting for
+   * elsewhere.
    */
   #logAlone(): void {
     const nowMs = this.#clock.nowMs();
@@ -123,8 +130,8 @@ export class RetryJoin {
     if (this.#stopping.signal.aborted || gossip.hasServer()) return;
     const wasAlone = this.#wasAlone;
     this.#wasAlone = true;
-    // Do not warn after the first successful join, because the joined members may need a moment to tell this agent
-    // about the servers.
+    // Do not warn after the first successful join, because the joined members may need a moment to tell this
+    // agent about the servers.
     if (failures.length === 0 && !wasAlone) return;
     const reasons = failures.map(({ address, message }) => `${address} (${message})`).join(', ');
     const why = gossip.noServerReason?.() || 'found no server';

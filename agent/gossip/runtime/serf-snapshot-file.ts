@@ -1,6 +1,6 @@
 /**
- * Maintains the Serf snapshot file, which lists the known members so that the agent can rejoin them after a restart.
- * After a disk error, the error is logged and gossip continues.
+ * Maintains the Serf snapshot file, which lists the known members so that the agent can rejoin them after a
+ * restart. After a disk error, the error is logged and gossip continues.
  */
 import { dirname } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -19,11 +19,14 @@ import {
 /** Minimum delay between a change and the write of the snapshot, so that several changes share one write. */
 const gatherMs = 500;
 /**
- * Minimum time between two writes, because each write stores all members. A crash loses the changes since the last
- * write.
+ * Minimum time between two writes, because each write stores all members. A crash loses the changes since the
+ * last write.
  */
 const intervalMs = 5_000;
-/** Maximum number of members in the file, which also has members of earlier runs. The oldest entry is dropped first. */
+/**
+ * Maximum number of members in the file, which also has members of earlier runs. The oldest entry is dropped
+ * first.
+ */
 export const snapshotMembersMax = 16_384;
 
 export interface SnapshotOptions {
@@ -49,7 +52,10 @@ export class SerfSnapshotFile {
     this.#alive = new Map(alive);
   }
 
-  /** Opens the snapshot, and also returns what it contained before this start. Rejects if the file cannot be read. */
+  /**
+   * Opens the snapshot, and also returns what it contained before this start. Rejects if the file cannot be
+   * read.
+   */
   static async open(options: SnapshotOptions): Promise<{ file: SerfSnapshotFile; content: SnapshotContent }> {
     const { disk, path } = options;
     await disk.makeFolder(dirname(path));
@@ -57,8 +63,8 @@ export class SerfSnapshotFile {
     const text = Buffer.from(bytes).toString('utf8');
     const isDamaged = text.startsWith('#') && text !== withChecksumLine(text.slice(text.indexOf('\n') + 1));
     if (isDamaged) options.onError(`the gossip snapshot ${path} is damaged: using only its addresses`);
-    // From a damaged file, keep the addresses but not the clocks. A wrong address just does not answer, but a wrong
-    // Lamport time would hide events.
+    // From a damaged file, keep the addresses but not the clocks. A wrong address just does not answer, but a
+    // wrong Lamport time would hide events.
     const content = {
       ...readSnapshot(text),
       ...(isDamaged && { clocks: { member: 0, event: 0, query: 0 } }),

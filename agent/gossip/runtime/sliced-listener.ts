@@ -1,13 +1,17 @@
 /**
- * Handles the messages of the gossip thread in time slices. One push/pull can change thousands of members, and Node.js would
- * deliver all these messages before it runs a timer or reads a socket. `flow-control.ts` limits how many messages can wait.
+ * Handles the messages of the gossip thread in time slices. One push/pull can change thousands of members,
+ * and Node.js would deliver all these messages before it runs a timer or reads a socket. `flow-control.ts`
+ * limits how many messages can wait.
  */
 import type { Clock } from '../../../proto/runtime/host.ts';
 
 /** Time for messages in one turn of the event loop. */
 export const sliceMs = 10;
 
-/** Returns a function that passes each message to `listener` in order: at once, or in a later turn if this turn's time is used up. */
+/**
+ * Returns a function that passes each message to `listener` in order: at once, or in a later turn if this
+ * turn's time is used up.
+ */
 export function slicedListener<Message>(
   clock: Pick<Clock, 'nowMs'>,
   listener: (message: Message) => void,

@@ -1,4 +1,7 @@
-/** Messages between the main thread and the gossip thread. They are plain data, because threads can only exchange copies. */
+/**
+ * Messages between the main thread and the gossip thread. They are plain data, because threads can only
+ * exchange copies.
+ */
 import { type ErrorCode, ExpectedError, errorCodes } from '../../../proto/errors.ts';
 import type { KeyReport, KeyringOperation } from '../../../proto/gossip/keyring-operations.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
@@ -20,14 +23,19 @@ export interface GossipSettings {
   readonly profile: GossipProfileName;
   /** Overrides settings of the profile. */
   readonly config: Partial<GossipConfig>;
-  /** The gossip keys in base64, starting with the primary key. If the list is empty, gossip is not encrypted. */
+  /**
+   * The gossip keys in base64, starting with the primary key. If the list is empty, gossip is not encrypted.
+   */
   readonly keys: readonly string[];
   /**
-   * Whether this host was enrolled with a join token. Such a host gets its gossip keys from the servers. It therefore
-   * refuses Serf's keyring queries, and its error messages must not suggest setting `encrypt`.
+   * Whether this host was enrolled with a join token. Such a host gets its gossip keys from the servers. It
+   * therefore refuses Serf's keyring queries, and its error messages must not suggest setting `encrypt`.
    */
   readonly isEnrolled: boolean;
-  /** Whether an exception in the code for a gossip message is only reported. Default: true if gossip has its own thread. */
+  /**
+   * Whether an exception in the code for a gossip message is only reported. Default: true if gossip has its
+   * own thread.
+   */
   readonly catchesErrors: boolean;
   /** memberlist's label, which separates clusters; '' for none. */
   readonly label: string;
@@ -35,13 +43,16 @@ export interface GossipSettings {
   readonly defaultPort: number;
   /** File with the known members, which are joined again after a restart; null for none. */
   readonly snapshotPath: string | null;
-  /** Path of the keyring file (mode 0600), or null for none. If the file exists, it takes precedence over `keys`. */
+  /**
+   * Path of the keyring file (mode 0600), or null for none. If the file exists, it takes precedence over
+   * `keys`.
+   */
   readonly keyringPath: string | null;
 }
 
 /**
- * A change to the gossip keyring that a server has requested. `server` is that server's name, and `key` is in base64.
- * `version` is the logical time of the change, see `Keyring.version`.
+ * A change to the gossip keyring that a server has requested. `server` is that server's name, and `key` is in
+ * base64. `version` is the logical time of the change, see `Keyring.version`.
  */
 export interface KeyringChange {
   readonly operation: Exclude<KeyringOperation, 'list'>;
@@ -62,13 +73,13 @@ export interface GossipCalls
   /** Changes the keyring of this agent only, and stores it. Rejects with BAD_REQUEST. */
   changeKeyring(change: KeyringChange): Promise<void>;
   /**
-   * Replaces the whole keyring of this agent only, and stores it. `keys` are in base64, starting with the primary key.
-   * Rejects with BAD_REQUEST.
+   * Replaces the whole keyring of this agent only, and stores it. `keys` are in base64, starting with the
+   * primary key. Rejects with BAD_REQUEST.
    */
   replaceKeyring(keys: readonly string[], version: number, server: string): Promise<void>;
   /**
-   * Runs a key operation on all members with a gossip query. Hosts that were enrolled with a join token refuse such
-   * queries, because they get their keys from the servers. `key` is in base64, or '' for `list`.
+   * Runs a key operation on all members with a gossip query. Hosts that were enrolled with a join token
+   * refuse such queries, because they get their keys from the servers. `key` is in base64, or '' for `list`.
    */
   keys(operation: KeyringOperation, key: string): Promise<KeyReport>;
 }
@@ -78,7 +89,10 @@ export type ToThread =
   /** The main thread's response to a gossip query. A null payload means that no response is sent. */
   | { readonly responseTo: number; readonly payload: Uint8Array | null };
 
-/** The start of the packet with which a restored server invites a client agent; see `agent/link/enrollment/invitations.ts`. */
+/**
+ * The start of the packet with which a restored server invites a client agent; see
+ * `agent/link/enrollment/invitations.ts`.
+ */
 export const invitationPrefix = 'rollcall-invitation-1 ';
 
 /** Reports from the gossip thread that are meant for operators, other than membership changes. */
@@ -99,7 +113,8 @@ export type GossipThreadMessage =
   /** The main thread was blocked, but not the gossip thread. */
   | { readonly kind: 'main-stall'; readonly stallMs: number }
   /**
-   * Keys were added or removed, or the primary key changed. `source` says who requested it, such as "the server s1".
+   * Keys were added or removed, or the primary key changed. `source` says who requested it, such as "the
+   * server s1".
    */
   | {
       readonly kind: 'keyring-changed';
@@ -154,7 +169,8 @@ export interface WireError {
 }
 
 /**
- * Converts an expected error to plain data for the other thread. Any other error is rethrown, which crashes the agent.
+ * Converts an expected error to plain data for the other thread. Any other error is rethrown, which crashes
+ * the agent.
  */
 export function serializeError(error: unknown): WireError {
   if (error instanceof ExpectedError || error instanceof ListenError) {

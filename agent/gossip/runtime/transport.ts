@@ -1,6 +1,6 @@
 /**
- * The gossip port (8301 by default), which carries both UDP packets and TCP streams. It limits the number and the
- * duration of connections.
+ * The gossip port (8301 by default), which carries both UDP packets and TCP streams. It limits the number and
+ * the duration of connections.
  */
 
 import type { RemoteInfo, Socket as UdpSocket } from 'node:dgram';
@@ -25,16 +25,22 @@ import { reachableFrom, udpSocketFor } from './udp-socket.ts';
 /** Size of the UDP receive buffer, as in memberlist. It absorbs bursts of packets. */
 const receiveBufferBytes = 2 * 1024 * 1024;
 /**
- * Limits for all incoming gossip streams together. A stream must be buffered completely before it can be authenticated,
- * so the byte limit must leave room for the largest valid stream.
+ * Limits for all incoming gossip streams together. A stream must be buffered completely before it can be
+ * authenticated, so the byte limit must leave room for the largest valid stream.
  */
 const incomingLimits = {
   connectionsMax: connectionLimit.reserved(512),
   bytesMax: streamLimits.bytesMax + 4 * 1024 * 1024,
 };
-/** Maximum total size of the replies on open streams. A small request can ask for the whole member list and never read it. */
+/**
+ * Maximum total size of the replies on open streams. A small request can ask for the whole member list and
+ * never read it.
+ */
 const replyBytesMax = 128 * 1024 * 1024;
-/** The part of `replyBytesMax` that one address may use, so that one member cannot keep the others from joining. */
+/**
+ * The part of `replyBytesMax` that one address may use, so that one member cannot keep the others from
+ * joining.
+ */
 const sourceReplyBytesMax = replyBytesMax / 2;
 /** Replies up to this size, such as acks, are sent even beyond these limits. */
 const smallReplyBytes = 4_096;
@@ -50,8 +56,8 @@ export interface TransportOptions {
   readonly streamTimeoutMs: number;
   readonly onPacket: (from: Endpoint, packet: Uint8Array) => void;
   /**
-   * Returns the reader for a new incoming stream. The reader must copy any bytes that it wants to keep, because their
-   * buffer is freed afterwards.
+   * Returns the reader for a new incoming stream. The reader must copy any bytes that it wants to keep,
+   * because their buffer is freed afterwards.
    */
   readonly onStream: (from: Endpoint) => StreamReader;
   /** Called when a stream is closed because of a limit. */
@@ -178,7 +184,8 @@ export class Transport implements Streams {
       if (!isFinished) reader.fail(reason);
       isFinished = true;
     };
-    // The timeout covers the whole stream, so that the other side cannot keep it open by sending a byte now and then.
+    // The timeout covers the whole stream, so that the other side cannot keep it open by sending a byte now
+    // and then.
     let limit = setTimeout(() => {
       this.counters.streams_timed_out += 1;
       fail('timeout');
@@ -259,7 +266,8 @@ async function bindUdp(local: Endpoint): Promise<UdpSocket> {
   try {
     socket.setRecvBufferSize(receiveBufferBytes);
   } catch {
-    // The system does not allow such a large buffer. Gossip still works, but may lose more packets in a burst.
+    // The system does not allow such a large buffer. Gossip still works, but may lose more packets in a
+    // burst.
   }
   return socket;
 }

@@ -14,8 +14,8 @@ export function udpSocketFor(localHost: string): Socket {
 }
 
 /**
- * Returns the address to use for sending to `host` from a socket bound to `localHost`, for example `::ffff:10.0.0.1` on
- * a dual-stack socket. Returns undefined if the socket cannot reach that address family.
+ * Returns the address to use for sending to `host` from a socket bound to `localHost`, for example
+ * `::ffff:10.0.0.1` on a dual-stack socket. Returns undefined if the socket cannot reach that address family.
  */
 export function reachableFrom(localHost: string, host: string): string | undefined {
   if (isIPv4(host) === isIPv4(localHost)) return host;

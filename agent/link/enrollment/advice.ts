@@ -1,6 +1,6 @@
 /**
- * Advice texts with the commands that repair an enrolled host. The log, `rollcall doctor` and `rollcall enroll` all use
- * them.
+ * Advice texts with the commands that repair an enrolled host. The log, `rollcall doctor` and
+ * `rollcall enroll` all use them.
  */
 import { dirname, join } from 'node:path';
 import type { RejoinRefusal } from '../../../proto/enrollment/exchange.ts';
@@ -33,8 +33,8 @@ export function enrollAgain({ role }: Pick<HostSetup, 'role'>): string {
 }
 
 /**
- * Advice for a host whose cluster no longer exists. The data directory must be emptied, because its node id, keys and
- * unsent changes are useless in another cluster.
+ * Advice for a host whose cluster no longer exists. The data directory must be emptied, because its node id,
+ * keys and unsent changes are useless in another cluster.
  */
 export function moveToNewCluster({ dataDir }: Pick<HostSetup, 'dataDir'>): string {
   return `stop its agent, empty its data directory with \`${deleteCommand(dataDir)}\` as root, and run \`rollcall enroll TOKEN\` with a token of the new cluster`;
@@ -53,7 +53,9 @@ export function explainRefusal(refusal: RejoinRefusal, setup: HostSetup): { reas
   return { reason: refusalReasons[refusal], advice: `to monitor this host again, ${repair}` };
 }
 
-/** Advice for a host that was cloned from an enrolled host, and so has the original's name, keys and tokens. */
+/**
+ * Advice for a host that was cloned from an enrolled host, and so has the original's name, keys and tokens.
+ */
 export function enrollCopy({ configDir, dataDir, role }: HostSetup): string {
   const files = [enrollmentFileName, adminTokenNames[role]].map((name) => join(configDir, name));
   return `stop its agent, delete the copied identity with \`${deleteCommand(dataDir, ...files)}\` as root, and run \`rollcall enroll TOKEN --node NEW-NAME\``;
@@ -65,15 +67,18 @@ export function otherNameAdvice(owner: string, setup: HostSetup): string {
 }
 
 /**
- * Advice for a host whose node name is used by another running agent. In an enrolled cluster, one of the two must be a
- * copy, because the servers enroll only one host per name.
+ * Advice for a host whose node name is used by another running agent. In an enrolled cluster, one of the two
+ * must be a copy, because the servers enroll only one host per name.
  */
 export function nameConflictAdvice(config: Parameters<typeof setupOf>[0]): string {
   if (config.enrollment === null) return 'choose another node_name for one of them';
   return `one host is a copy of the other. On the copy, ${enrollCopy(setupOf(config))}`;
 }
 
-/** Advice for a server that has stopped because its disk is outdated. The server must join again as a new server. */
+/**
+ * Advice for a server that has stopped because its disk is outdated. The server must join again as a new
+ * server.
+ */
 export function outdatedServerAdvice(
   config: Parameters<typeof setupOf>[0] & Pick<AgentConfig, 'nodeName'>,
 ): string {
@@ -87,9 +92,9 @@ export function outdatedServerAdvice(
 }
 
 /**
- * Returns a command that empties the data directory and deletes `files`. The directory itself is kept, because it has
- * the right owner and may be a mount point. The command starts its own shell, because the user's shell could not expand
- * `*` in that directory for `sudo`.
+ * Returns a command that empties the data directory and deletes `files`. The directory itself is kept,
+ * because it has the right owner and may be a mount point. The command starts its own shell, because the
+ * user's shell could not expand `*` in that directory for `sudo`.
  */
 function deleteCommand(dataDir: string, ...files: string[]): string {
   return `sh -c ${quoted(['rm -rf', `${quoted(dataDir)}/*`, ...files.map(quoted)].join(' '))}`;

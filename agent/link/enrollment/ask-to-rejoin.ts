@@ -1,6 +1,6 @@
 /**
- * Asks the servers for the current gossip keys and the list of servers, authenticated by this host's certificate. If
- * that fails, it explains why.
+ * Asks the servers for the current gossip keys and the list of servers, authenticated by this host's
+ * certificate. If that fails, it explains why.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import {
@@ -26,15 +26,18 @@ export interface EnrolledHost extends HostSetup, Credentials {
   readonly rpcAddress?: string | undefined;
   /** Version of the gossip keyring that this host has. Default: 0. */
   readonly keyringVersion?: number;
-  /** The addresses that only gossip has named. No advice is based on an unverified answer from there. Default: none. */
+  /**
+   * The addresses that only gossip has named. No advice is based on an unverified answer from there. Default:
+   * none.
+   */
   readonly onlyInGossip?: readonly string[];
   readonly secretHashes?: RejoinRequest['secretHashes'];
 }
 
 /**
- * The reasons for which a host may be unable to rejoin its cluster, by priority. If the servers give different reasons,
- * the earliest in this list is reported. `otherCluster` ranks low, because an old server address may simply have been
- * reused by another cluster.
+ * The reasons for which a host may be unable to rejoin its cluster, by priority. If the servers give
+ * different reasons, the earliest in this list is reported. `otherCluster` ranks low, because an old server
+ * address may simply have been reused by another cluster.
  */
 const causes = ['removed', 'clock', 'certificate', 'unavailable', 'otherCluster', 'unreachable'] as const;
 
@@ -51,17 +54,17 @@ export interface Lockout {
 const nextServerMs = 500;
 
 /**
- * Whether the reason why the servers refuse this host lies with the host itself, so that it needs fixing even while the
- * agent is still connected.
+ * Whether the reason why the servers refuse this host lies with the host itself, so that it needs fixing even
+ * while the agent is still connected.
  */
 export function needsRepair({ cause }: Lockout): boolean {
   return cause === 'removed' || cause === 'clock' || cause === 'certificate';
 }
 
 /**
- * Asks the servers at these RPC addresses, in order, to let this host rejoin. It stops asking when a server that has a
- * leader answers with gossip keys at least as new as this host's. If several servers accept the host, the answer with
- * the newest keys wins. Never rejects.
+ * Asks the servers at these RPC addresses, in order, to let this host rejoin. It stops asking when a server
+ * that has a leader answers with gossip keys at least as new as this host's. If several servers accept the
+ * host, the answer with the newest keys wins. Never rejects.
  */
 export async function askToRejoin(
   addresses: readonly string[],
@@ -97,8 +100,8 @@ export async function askToRejoin(
   if (best !== undefined) return best;
   const [worst] = [...lockouts].sort((a, b) => causes.indexOf(a.cause) - causes.indexOf(b.cause));
   const silent = lockouts.filter(({ cause }) => cause === 'unreachable');
-  // Also mention the servers that did not answer. This host's own servers may just be down, while one old address was
-  // given to another cluster.
+  // Also mention the servers that did not answer. This host's own servers may just be down, while one old
+  // address was given to another cluster.
   if (worst?.cause === 'otherCluster' && silent.length > 0) {
     const message = `${worst.message} No answer came from ${silent.map((each) => each.message).join(', ')}.`;
     return { ...worst, message, advice: `If those servers still exist, start them. ${worst.advice}` };
@@ -124,8 +127,8 @@ async function ask(address: string, host: EnrolledHost, signal: AbortSignal): Pr
   } catch (error) {
     const unreachable = lockout('unreachable', `${address} (${reasonOf(error)})`, '');
     if (isExpected(error) || host.onlyInGossip?.includes(address)) return unreachable;
-    // The TLS handshake failed. Read the server's greeting without verification to find out why. The greeting cannot be
-    // trusted, so it is only used for this explanation.
+    // The TLS handshake failed. Read the server's greeting without verification to find out why. The greeting
+    // cannot be trusted, so it is only used for this explanation.
     const greeting = await readGreeting(address, signal).catch(() => null);
     if (greeting === null) return unreachable;
     if (pinnedCa(greeting.ca, fingerprintOf(host.ca)) === null) return otherCluster(address, host);
@@ -142,8 +145,8 @@ async function ask(address: string, host: EnrolledHost, signal: AbortSignal): Pr
 }
 
 /**
- * Turns a server's refusal into an explanation with advice. Throws PROTOCOL for an answer that this version does not
- * know.
+ * Turns a server's refusal into an explanation with advice. Throws PROTOCOL for an answer that this version
+ * does not know.
  */
 function explainRefusal(
   answer: Exclude<RejoinAnswer, Admission> | undefined,
@@ -212,7 +215,10 @@ function clockProblem(address: string, serverWallMs: number): Lockout | null {
   );
 }
 
-/** Checks locally whether this host's certificate has expired or is not valid yet. Returns null if it is valid. */
+/**
+ * Checks locally whether this host's certificate has expired or is not valid yet. Returns null if it is
+ * valid.
+ */
 function ownCertificateProblem(host: EnrolledHost): Lockout | null {
   const { fromWallMs, untilWallMs } = validityOf(host.cert);
   const now = timeText(Date.now());

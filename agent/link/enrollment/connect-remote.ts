@@ -1,4 +1,7 @@
-/** Opens the enrollment connection to a remote port (see `proto/enrollment/exchange.ts`), and asks the servers to enroll a host again. */
+/**
+ * Opens the enrollment connection to a remote port (see `proto/enrollment/exchange.ts`), and asks the servers
+ * to enroll a host again.
+ */
 import {
   type Greeting,
   type ReadmitAnswer,
@@ -17,12 +20,16 @@ import type { Credentials } from './renewal.ts';
 
 export type EnrollmentDialer = Pick<RemoteDialer, 'dialEnrollment'>;
 
-/** How long the greeting and the answer may take together. It covers a slow link, and the 7 s that a server waits for a leader. */
+/**
+ * How long the greeting and the answer may take together. It covers a slow link, and the 7 s that a server
+ * waits for a leader.
+ */
 const answerTimeoutMs = 30_000;
 
 /**
- * Connects to the remote port at `url`, reads its greeting, runs `work` and closes the connection. Without `credentials.ca`, the server is
- * not verified. Rejects with a `RemoteDialError`, or with another `ExpectedError` if no answer comes in time.
+ * Connects to the remote port at `url`, reads its greeting, runs `work` and closes the connection. Without
+ * `credentials.ca`, the server is not verified. Rejects with a `RemoteDialError`, or with another
+ * `ExpectedError` if no answer comes in time.
  */
 export async function withRemoteServer<T>(
   dialer: EnrollmentDialer,
@@ -48,8 +55,9 @@ export async function withRemoteServer<T>(
 }
 
 /**
- * Asks the server at `url` to enroll this remote host again by its certificate. That is needed after the servers were restored from a backup
- * that is older than the host's enrollment, and changes nothing otherwise. A failed connection results in `unavailable`.
+ * Asks the server at `url` to enroll this remote host again by its certificate. That is needed after the
+ * servers were restored from a backup that is older than the host's enrollment, and changes nothing
+ * otherwise. A failed connection results in `unavailable`.
  */
 export async function askToReadmit(
   dialer: EnrollmentDialer,

@@ -1,6 +1,6 @@
 /**
- * Opens the enrollment connection to a server (see `proto/enrollment/exchange.ts`), for `rollcall enroll` and for an
- * agent that rejoins.
+ * Opens the enrollment connection to a server (see `proto/enrollment/exchange.ts`), for `rollcall enroll` and
+ * for an agent that rejoins.
  */
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
@@ -19,8 +19,8 @@ const connectTimeoutMs = 5_000;
 /** How long to wait for a server's answer. It must cover the up to 7 s that a server waits for a leader. */
 const answerTimeoutMs = 15_000;
 /**
- * Largest tolerated difference between the clocks of a host and a server. It equals the time by which `rollcall init`
- * backdates the CA certificate.
+ * Largest tolerated difference between the clocks of a host and a server. It equals the time by which
+ * `rollcall init` backdates the CA certificate.
  */
 export const clockDifferenceMsMax = 5 * 60_000;
 
@@ -38,8 +38,8 @@ export function readGreeting(server: string, signal?: AbortSignal): Promise<Gree
 }
 
 /**
- * Returns the first certificate in `pem` if it has this fingerprint, and null otherwise. Only that certificate is
- * returned, so that further certificates in the text do not become trusted.
+ * Returns the first certificate in `pem` if it has this fingerprint, and null otherwise. Only that
+ * certificate is returned, so that further certificates in the text do not become trusted.
  */
 export function pinnedCa(pem: string, fingerprint: string): string | null {
   try {
@@ -69,8 +69,9 @@ export function reasonOf(error: unknown): string {
 }
 
 /**
- * Connects to `server` (`HOST:PORT`), reads its greeting, runs `work` and closes the connection. Rejects with an `ExpectedError` if
- * there is no connection or no answer in time, and with the error of Node.js if TLS fails.
+ * Connects to `server` (`HOST:PORT`), reads its greeting, runs `work` and closes the connection. Rejects with
+ * an `ExpectedError` if there is no connection or no answer in time, and with the error of Node.js if TLS
+ * fails.
  */
 export async function withServer<T>(
   server: string,

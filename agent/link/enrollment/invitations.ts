@@ -1,8 +1,9 @@
 /**
- * Tells client agents where to find a server that was restored from a backup. The clients know only the addresses of the lost servers,
- * and may have a newer gossip key than the backup, so the restored server cannot rely on gossip. It sends each client an invitation: one
- * UDP packet to the gossip port, with the server's RPC address, signed with the key of the CA. A client that is cut off then asks that
- * server to let it rejoin, over TLS as usual (see `rejoin.ts`).
+ * Tells client agents where to find a server that was restored from a backup. The clients know only the
+ * addresses of the lost servers, and may have a newer gossip key than the backup, so the restored server
+ * cannot rely on gossip. It sends each client an invitation: one UDP packet to the gossip port, with the
+ * server's RPC address, signed with the key of the CA. A client that is cut off then asks that server to let
+ * it rejoin, over TLS as usual (see `rejoin.ts`).
  *
  *     "rollcall-invitation-1 ADDRESS SIGNATURE"
  */
@@ -25,7 +26,9 @@ export interface InvitationList {
   readonly clients: ReadonlyArray<Endpoint & { readonly name: string }>;
 }
 
-/** How long a restored server invites the clients that have not returned, because a host may be off for weeks. */
+/**
+ * How long a restored server invites the clients that have not returned, because a host may be off for weeks.
+ */
 export const invitingMs = 30 * 24 * 3_600_000;
 const firstIntervalMs = 500;
 const intervalMsMax = 5_000;
@@ -58,8 +61,8 @@ export interface InvitationPorts {
 }
 
 /**
- * Invites the clients of the backup that are not alive in gossip, until `signal` aborts or the time for invitations has passed. Returns
- * at once on a server that was not restored.
+ * Invites the clients of the backup that are not alive in gossip, until `signal` aborts or the time for
+ * invitations has passed. Returns at once on a server that was not restored.
  */
 export async function inviteClients(ports: InvitationPorts, signal: AbortSignal): Promise<void> {
   const { clock, disk, logger, bindHost } = ports;
@@ -72,7 +75,8 @@ export async function inviteClients(ports: InvitationPorts, signal: AbortSignal)
     ports.address,
     Buffer.from((await disk.readFile(files.caKey))!).toString(),
   );
-  // An invitation that cannot be sent is sent again in the next round. A client that never returns is reported as failed.
+  // An invitation that cannot be sent is sent again in the next round. A client that never returns is
+  // reported as failed.
   const socket = udpSocketFor(bindHost).on('error', () => {});
   socket.bind(0, bindHost);
   try {

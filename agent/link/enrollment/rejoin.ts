@@ -1,8 +1,8 @@
 /**
- * Brings an enrolled host back into its cluster when gossip cannot, because the host was off during a key rotation or
- * the members that it knew are gone. The agent asks the servers after it starts, and repeatedly while it is cut off. It
- * then adopts their gossip keys, saves their addresses and joins them. If no server admits the agent, it logs the cause
- * and the command that fixes it.
+ * Brings an enrolled host back into its cluster when gossip cannot, because the host was off during a key
+ * rotation or the members that it knew are gone. The agent asks the servers after it starts, and repeatedly
+ * while it is cut off. It then adopts their gossip keys, saves their addresses and joins them. If no server
+ * admits the agent, it logs the cause and the command that fixes it.
  */
 
 import type { Admission } from '../../../proto/enrollment/exchange.ts';
@@ -23,15 +23,21 @@ export interface RejoinPorts {
   readonly logger: Logger;
   readonly gossip: Pick<GossipMembership, 'ring' | 'replaceKeyring' | 'join' | 'members'>;
   /**
-   * Whether this agent is cut off: gossip knows no server, or the agent has no connection to a server. A server also
-   * counts as cut off while it has no leader.
+   * Whether this agent is cut off: gossip knows no server, or the agent has no connection to a server. A
+   * server also counts as cut off while it has no leader.
    */
   isCutOff(): boolean;
-  /** Whether this host is the only voter of its cluster. Such a server has no leader for 2 s after its start, and needs no other server. */
+  /**
+   * Whether this host is the only voter of its cluster. Such a server has no leader for 2 s after its start,
+   * and needs no other server.
+   */
   isOnlyServer(): boolean;
   /** RPC addresses of the other servers that are alive in gossip. */
   serversInGossip(): readonly string[];
-  /** Those of `serversInGossip` that a server has confirmed. Only they are saved, so that invented servers cannot displace them. */
+  /**
+   * Those of `serversInGossip` that a server has confirmed. Only they are saved, so that invented servers
+   * cannot displace them.
+   */
   confirmedServers(): readonly string[];
   /** Reads the saved server addresses, see `server-list.ts`. */
   readServers(): Promise<readonly string[]>;
@@ -46,8 +52,8 @@ export interface RejoinPorts {
  */
 const lookMs = 1_000;
 /**
- * Maximum delay between attempts, which doubles up to this value. It is scaled with the cluster, for example to 70 s
- * with 5,000 members.
+ * Maximum delay between attempts, which doubles up to this value. It is scaled with the cluster, for example
+ * to 70 s with 5,000 members.
  */
 const retryMsMax = 10_000;
 /** How long the agent waits before it logs the same reason for a failed rejoin again. */
@@ -57,7 +63,10 @@ export class Rejoin {
   readonly #ports: RejoinPorts;
   #logged: { readonly cause: Lockout['cause']; readonly atMs: number } | null = null;
   #lastSeenServers = '';
-  /** Whether a server with a leader has answered since the start, and since the last time that no server answered. */
+  /**
+   * Whether a server with a leader has answered since the start, and since the last time that no server
+   * answered.
+   */
   #isConfirmed = false;
 
   #isInvited = false;
@@ -69,19 +78,23 @@ export class Rejoin {
   }
 
   /**
-   * Ends the wait for the next attempt, because a restored server has invited this host. If the backup has an older gossip key, the
-   * clients must all take that key at about the same time. Otherwise the first would report the others as failed.
+   * Ends the wait for the next attempt, because a restored server has invited this host. If the backup has an
+   * older gossip key, the clients must all take that key at about the same time. Otherwise the first would
+   * report the others as failed.
    */
   askNow(): void {
     this.#isInvited = true;
     this.#invited.notify();
   }
 
-  /** Keeps asking the servers to let this host rejoin whenever that is needed, until the AbortSignal fires. */
+  /**
+   * Keeps asking the servers to let this host rejoin whenever that is needed, until the AbortSignal fires.
+   */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, random, gossip, isCutOff, serversInGossip } = this.#ports;
-    // After a start, ask for the gossip keys until a server with a leader has answered, even if this host is not cut
-    // off. The host may have missed the last step of a key rotation, and would otherwise keep accepting the old key.
+    // After a start, ask for the gossip keys until a server with a leader has answered, even if this host is
+    // not cut off. The host may have missed the last step of a key rotation, and would otherwise keep
+    // accepting the old key.
     const hasReason = () => isCutOff() || (!this.#isConfirmed && serversInGossip().length > 0);
     const backoff = new Backoff({ firstMs: lookMs, random });
     let isDue = true;
@@ -107,14 +120,15 @@ export class Rejoin {
     const reply = await ask(signal);
     if (signal.aborted) return;
     if (reply.outcome === 'lockedOut') {
-      // The next server that this host finds may be a restored one, which does not know the host until the host has asked.
+      // The next server that this host finds may be a restored one, which does not know the host until the
+      // host has asked.
       if (isCutOff()) this.#isConfirmed = false;
       if ((isCutOff() && !isOnlyServer()) || needsRepair(reply)) this.#log(reply);
       return;
     }
     try {
-      // Only take the keys if the keyring has not changed during the request. A key operation that arrived meanwhile is
-      // newer than the answer.
+      // Only take the keys if the keyring has not changed during the request. A key operation that arrived
+      // meanwhile is newer than the answer.
       if (gossip.ring() === before) {
         await this.#takeKeys(reply, before);
         this.#isConfirmed ||= reply.hasLeader;
@@ -136,8 +150,8 @@ export class Rejoin {
   }
 
   /**
-   * Saves the addresses of servers that appear in gossip. By the time this host needs to ask again, all the servers
-   * that it enrolled with may have been replaced.
+   * Saves the addresses of servers that appear in gossip. By the time this host needs to ask again, all the
+   * servers that it enrolled with may have been replaced.
    */
   async #rememberNewServers(): Promise<void> {
     const addresses = this.#ports.confirmedServers();
@@ -165,10 +179,10 @@ export class Rejoin {
 }
 
 /**
- * Whether the server's gossip keys should replace this host's keys. Normally the newer keyring wins, because the server
- * may be the one that missed a rotation. As an exception, a host that is cut off accepts older keys from a server with
- * a leader, if it cannot gossip with that server using its own keys. This happens after the servers were restored from
- * a backup.
+ * Whether the server's gossip keys should replace this host's keys. Normally the newer keyring wins, because
+ * the server may be the one that missed a rotation. As an exception, a host that is cut off accepts older
+ * keys from a server with a leader, if it cannot gossip with that server using its own keys. This happens
+ * after the servers were restored from a backup.
  */
 function hasCurrentKeys(
   { gossipKeys, keyringVersion, hasLeader }: Admission,

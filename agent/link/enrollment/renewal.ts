@@ -1,7 +1,7 @@
 /**
- * Renews the certificate of an enrolled host. The private key stays the same, so a single atomic write replaces the
- * certificate. Open connections are not affected. What happens depends on how much of the certificate's lifetime has
- * passed:
+ * Renews the certificate of an enrolled host. The private key stays the same, so a single atomic write
+ * replaces the certificate. Open connections are not affected. What happens depends on how much of the
+ * certificate's lifetime has passed:
  *
  *     1/3 ──▶ renew, and retry    1/2 ──▶ `_agent_certificate` warns    9/10 ──▶ it is critical
  */
@@ -32,12 +32,13 @@ export interface OwnCertificate {
   /** Returns the validity period of the current certificate. */
   validity(): Validity;
   /**
-   * Signs a new certificate and resolves with it as PEM. It is null on a client agent, which must ask a server instead.
+   * Signs a new certificate and resolves with it as PEM. It is null on a client agent, which must ask a
+   * server instead.
    */
   readonly sign: (() => Promise<string>) | null;
   /**
-   * Stores a new certificate and uses it for new connections. Rejects without changing anything if the certificate does
-   * not match this host's key and CA.
+   * Stores a new certificate and uses it for new connections. Rejects without changing anything if the
+   * certificate does not match this host's key and CA.
    */
   install(certificate: string): Promise<void>;
 }
@@ -55,8 +56,8 @@ export interface RenewalPorts {
 
 const intervalMsMax = 60_000;
 /**
- * Number of failed renewals in a row before the problem is reported. The first attempts of a host that was off for a
- * long time fail only because it has no connection yet.
+ * Number of failed renewals in a row before the problem is reported. The first attempts of a host that was
+ * off for a long time fail only because it has no connection yet.
  */
 const failuresUntilReport = 4;
 const firstRetryMs = 3_000;
@@ -78,8 +79,8 @@ export function usedPart({ fromWallMs, untilWallMs }: Validity, nowWallMs: numbe
 }
 
 /**
- * Whether a certificate should be renewed: a third of its lifetime has passed, or it is not valid yet because the
- * signer's clock was ahead.
+ * Whether a certificate should be renewed: a third of its lifetime has passed, or it is not valid yet because
+ * the signer's clock was ahead.
  */
 export function isDue(validity: Validity, nowWallMs: number): boolean {
   return nowWallMs < validity.fromWallMs || usedPart(validity, nowWallMs) >= 1 / 3;
@@ -110,8 +111,8 @@ async function renew({ clock, logger, certificate, askServer }: RenewalPorts): P
     if (untilWallMs === before.untilWallMs && fromWallMs >= before.fromWallMs)
       return 'the CA expires at that time';
     const isOld = isDue({ fromWallMs, untilWallMs }, clock.wallMs());
-    // By this host's clock, the new certificate may already be due for renewal. Install it anyway if it lasts longer
-    // than the current certificate, because the servers judge it by their own clocks.
+    // By this host's clock, the new certificate may already be due for renewal. Install it anyway if it lasts
+    // longer than the current certificate, because the servers judge it by their own clocks.
     if (fromWallMs <= clock.wallMs() && (!isOld || untilWallMs > before.untilWallMs))
       await certificate.install(next);
     if (isOld) return 'the clocks of this host and of its server differ, see `rollcall doctor`';

@@ -1,7 +1,7 @@
 /**
- * The addresses at which an enrolled host looks for its servers. `rollcall enroll` and the agent keep them in the file
- * `enrollment/servers` of the data directory, one RPC address on each line. The agent reads the file for each attempt, so a repeated
- * `rollcall enroll` helps without a restart.
+ * The addresses at which an enrolled host looks for its servers. `rollcall enroll` and the agent keep them in
+ * the file `enrollment/servers` of the data directory, one RPC address on each line. The agent reads the file
+ * for each attempt, so a repeated `rollcall enroll` helps without a restart.
  */
 import { isExpected } from '../../../proto/errors.ts';
 import type { Disk } from '../../../proto/runtime/host.ts';
@@ -12,8 +12,8 @@ import { filesIn } from '../../config/enrollment-paths.ts';
 import type { KnownServer } from '../servers/server-pool.ts';
 
 /**
- * Maximum number of saved addresses. A cluster has three or five servers, and the rest of the list holds servers that
- * were replaced.
+ * Maximum number of saved addresses. A cluster has three or five servers, and the rest of the list holds
+ * servers that were replaced.
  */
 const addressesMax = 16;
 const defaultRpcPort = 8300;
@@ -25,8 +25,8 @@ export function formatServerList(addresses: readonly string[]): string {
 }
 
 /**
- * Reads the saved server addresses. Returns an empty list if the host is not enrolled, or the file is missing or
- * unreadable.
+ * Reads the saved server addresses. Returns an empty list if the host is not enrolled, or the file is missing
+ * or unreadable.
  */
 export async function readServerList(
   disk: Pick<Disk, 'readFile'>,
@@ -38,7 +38,10 @@ export async function readServerList(
   return (lines.match(/\S+/g) ?? []).slice(0, addressesMax);
 }
 
-/** Returns the servers for the first start of the agent. Only their addresses are known. Invalid lines of the file are skipped. */
+/**
+ * Returns the servers for the first start of the agent. Only their addresses are known. Invalid lines of the
+ * file are skipped.
+ */
 export async function serversAtEnrollment(
   disk: Pick<Disk, 'readFile'>,
   config: Pick<AgentConfig, 'enrollment'>,
@@ -60,9 +63,9 @@ export function writeServerList(disk: Disk, directory: string, addresses: readon
 }
 
 /**
- * Returns the RPC addresses at which this host asks to rejoin: the `known` addresses, plus the default RPC port of
- * every other host in `retry_join`, because an operator may have added a server there. A server leaves out its own
- * address.
+ * Returns the RPC addresses at which this host asks to rejoin: the `known` addresses, plus the default RPC
+ * port of every other host in `retry_join`, because an operator may have added a server there. A server
+ * leaves out its own address.
  */
 export function addressesToAsk(config: ListConfig, known: readonly string[]): string[] {
   const hosts = new Set(known.map((address) => address.slice(0, address.lastIndexOf(':'))));

@@ -59,7 +59,8 @@ export interface CertificateAuthority {
 
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 /**
- * How far certificates are backdated, so that they are valid at once on hosts whose clock is up to five minutes slow.
+ * How far certificates are backdated, so that they are valid at once on hosts whose clock is up to five
+ * minutes slow.
  */
 const backdateMs = 5 * 60_000;
 const dayMs = 86_400_000;
@@ -91,8 +92,8 @@ export async function issueCertificate(
 }
 
 /**
- * Issues the certificate of an enrolled host, as PEM. The node name is never added as a DNS name, because the host
- * chooses that name itself, and the DNS names prove who is a server.
+ * Issues the certificate of an enrolled host, as PEM. The node name is never added as a DNS name, because the
+ * host chooses that name itself, and the DNS names prove who is a server.
  */
 export async function issueNodeCertificate(
   ca: CertificateAuthority,
@@ -115,8 +116,8 @@ export async function issueNodeCertificate(
 }
 
 /**
- * Creates the two certificates of a remote port, which name neither the server nor the cluster. Their keys are never
- * stored, so they last as long as the CA.
+ * Creates the two certificates of a remote port, which name neither the server nor the cluster. Their keys
+ * are never stored, so they last as long as the CA.
  */
 export async function issuePortCertificates(
   ca: CertificateAuthority,
@@ -130,8 +131,8 @@ export async function issuePortCertificates(
 }
 
 /**
- * Creates a self-signed certificate for a private key (PEM). An enrolling host presents it in TLS to prove that it owns
- * the key.
+ * Creates a self-signed certificate for a private key (PEM). An enrolling host presents it in TLS to prove
+ * that it owns the key.
  */
 export async function selfSign(key: string): Promise<string> {
   const name = [{ CN: ['enrolling host'] }];

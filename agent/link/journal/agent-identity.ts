@@ -36,7 +36,8 @@ export function agentIdentity(
   return {
     node: nodeName,
     nodeId,
-    // Nobody can reach a remote host. The servers demand an IP address here, and then keep none for a remote host.
+    // Nobody can reach a remote host. The servers demand an IP address here, and then keep none for a remote
+    // host.
     address: remote === null ? host : '0.0.0.0',
     datacenter,
     taggedAddresses:

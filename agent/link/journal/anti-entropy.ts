@@ -1,16 +1,17 @@
 /**
- * Keeps the catalog in sync with this agent. Every local change is written to the journal, an on-disk queue, and is
- * sent at once, in order, until the servers acknowledge it. In addition, the agent compares all its services and checks
- * with the catalog at intervals and after each new connection to a server. This repairs what the journal cannot, such
- * as an entry that an API client deleted, or a catalog that was restored from an old snapshot. A comparison sends a
- * digest first. Only if the digests differ does it send the services and checks, which costs a Raft entry.
+ * Keeps the catalog in sync with this agent. Every local change is written to the journal, an on-disk queue,
+ * and is sent at once, in order, until the servers acknowledge it. In addition, the agent compares all its
+ * services and checks with the catalog at intervals and after each new connection to a server. This repairs
+ * what the journal cannot, such as an entry that an API client deleted, or a catalog that was restored from
+ * an old snapshot. A comparison sends a digest first. Only if the digests differ does it send the services
+ * and checks, which costs a Raft entry.
  *
  *   journal has records ──▶ send a batch ──▶ acknowledged: next batch
  *   journal is empty and a comparison is due ──▶ compare
  *   either fails ──▶ retry after a growing delay, or after the next connection
  *
- * Only one request is in flight at a time, because a comparison that overtook a batch would briefly set the catalog
- * back.
+ * Only one request is in flight at a time, because a comparison that overtook a batch would briefly set the
+ * catalog back.
  */
 
 import { ExpectedError, isExpected, retryAfterMsOf } from '../../../proto/errors.ts';
@@ -36,18 +37,18 @@ const batchRecordsMin = 8;
 const retryMsMin = 250;
 const retryMsMax = 15_000;
 /**
- * Number of failed attempts in a row after which a warning is logged. These attempts take at least 8 s, which is longer
- * than a join or an election.
+ * Number of failed attempts in a row after which a warning is logged. These attempts take at least 8 s, which
+ * is longer than a join or an election.
  */
 const failuresBeforeWarning = 6;
 /**
- * Maximum random delay between connecting to a server and comparing this agent's services and checks with the catalog.
- * It keeps all agents from querying a new server at once.
+ * Maximum random delay between connecting to a server and comparing this agent's services and checks with the
+ * catalog. It keeps all agents from querying a new server at once.
  */
 const reconnectSpreadMs = 3_000;
 /**
- * Delay before the agent compares its services and checks with the catalog again after it found a difference. The delay
- * doubles with each further difference in a row.
+ * Delay before the agent compares its services and checks with the catalog again after it found a difference.
+ * The delay doubles with each further difference in a row.
  */
 const verifyMs = 3_000;
 
@@ -71,16 +72,19 @@ export interface AntiEntropyPorts {
   readonly logger: Logger;
   readonly identity: AgentIdentity;
   /**
-   * Called with the changes that the servers refused as invalid. These changes are removed from the journal and not
-   * sent again.
+   * Called with the changes that the servers refused as invalid. These changes are removed from the journal
+   * and not sent again.
    */
   setAside?(refused: readonly RefusedRecord[]): void;
   /**
-   * Called for each check before the first comparison overwrites a catalog that may be newer than this agent's saved state, so
-   * that the agent can take the catalog's status instead.
+   * Called for each check before the first comparison overwrites a catalog that may be newer than this
+   * agent's saved state, so that the agent can take the catalog's status instead.
    */
   onCatalogStatus?(check: CatalogStatus): void;
-  /** Returns the shortest time between two comparisons, to which a random time of up to the same length is added. Default: a minute. */
+  /**
+   * Returns the shortest time between two comparisons, to which a random time of up to the same length is
+   * added. Default: a minute.
+   */
   compareIntervalMs?(): number;
   /** Calls `listener` after each new connection to a server. Returns a function that unsubscribes. */
   onConnected(listener: () => void): () => void;
@@ -110,13 +114,14 @@ export class AntiEntropy {
   /** Whether the servers have rate-limited a request since the agent last had no changes left to send. */
   #isThrottled = false;
   /**
-   * The journal revision that the catalog must reach before the servers accept the next batch of changes. Only set
-   * while the catalog lacks earlier changes, which the agent then makes up for by sending all services and checks.
+   * The journal revision that the catalog must reach before the servers accept the next batch of changes.
+   * Only set while the catalog lacks earlier changes, which the agent then makes up for by sending all
+   * services and checks.
    */
   #resyncBefore: number | null = null;
   /**
-   * Size of the next batch. The servers may apply only the start of a large node's batch, but charge its rate limit for
-   * the whole batch, so the size follows what they have applied.
+   * Size of the next batch. The servers may apply only the start of a large node's batch, but charge its rate
+   * limit for the whole batch, so the size follows what they have applied.
    */
   #batchRecords = batchRecordsMax;
   readonly #stopping = new AbortController();
@@ -129,7 +134,10 @@ export class AntiEntropy {
     this.#sender = new BatchSender(ports, (text) => this.#onServiceRefusal(text));
   }
 
-  /** The servers' message about the services that this host may not register; '' if the agent has no such service. */
+  /**
+   * The servers' message about the services that this host may not register; '' if the agent has no such
+   * service.
+   */
   get serviceRefusal(): string {
     return this.#serviceRefusal;
   }
@@ -145,8 +153,8 @@ export class AntiEntropy {
   }
 
   /**
-   * Stops syncing. It does not wait for the request in progress, which may hang without a leader. The changes in that
-   * request are sent again after the next start.
+   * Stops syncing. It does not wait for the request in progress, which may hang without a leader. The changes
+   * in that request are sent again after the next start.
    */
   stop(): void {
     this.#stopping.abort();
@@ -155,7 +163,10 @@ export class AntiEntropy {
     this.#retryTimer?.cancel();
   }
 
-  /** Requests a comparison with the catalog, which runs as soon as the servers have acknowledged all queued changes. */
+  /**
+   * Requests a comparison with the catalog, which runs as soon as the servers have acknowledged all queued
+   * changes.
+   */
   compareSoon(): void {
     this.#compareDue = true;
     this.#kick();
@@ -202,9 +213,10 @@ export class AntiEntropy {
   }
 
   /**
-   * Whether there are changes to send, or a comparison with the catalog to run. A comparison must wait until the
-   * journal (the queue of changes) is empty, because the services and checks that it sends include the newest change.
-   * The servers would otherwise log that change as a correction, without the time at which it was observed.
+   * Whether there are changes to send, or a comparison with the catalog to run. A comparison must wait until
+   * the journal (the queue of changes) is empty, because the services and checks that it sends include the
+   * newest change. The servers would otherwise log that change as a correction, without the time at which it
+   * was observed.
    */
   #hasWork(): boolean {
     const { journal } = this.#ports;
@@ -212,8 +224,8 @@ export class AntiEntropy {
   }
 
   async #work(): Promise<void> {
-    // The journal announces changes that reached the disk together one by one, so wait until it has announced them all.
-    // Otherwise a service could be sent without its checks, and would count as passing.
+    // The journal announces changes that reached the disk together one by one, so wait until it has announced
+    // them all. Otherwise a service could be sent without its checks, and would count as passing.
     await Promise.resolve();
     try {
       while (!this.#stopped && this.#hasWork()) {
@@ -228,7 +240,10 @@ export class AntiEntropy {
     }
   }
 
-  /** Returns the next changes to send. It looks beyond the batch, to see whether checks of its services follow. */
+  /**
+   * Returns the next changes to send. It looks beyond the batch, to see whether checks of its services
+   * follow.
+   */
   #nextBatch(): readonly JournalRecord[] {
     const records = this.#ports.journal.pending(2 * batchRecordsMax);
     return records.slice(0, batchLength(records, this.#batchRecords, batchRecordsMax) ?? batchRecordsMax);
@@ -245,8 +260,8 @@ export class AntiEntropy {
       this.#compareDue = true;
     }
     if (revision > before) {
-      // The revision that the servers acknowledge may be higher than the last one in this batch, or even higher than
-      // any that this journal ever wrote. `Journal.acknowledge` handles both cases.
+      // The revision that the servers acknowledge may be higher than the last one in this batch, or even
+      // higher than any that this journal ever wrote. `Journal.acknowledge` handles both cases.
       journal.acknowledge(revision);
       const applied = revision < records.at(-1)!.revision ? revision - before : this.#batchRecords;
       this.#batchRecords = Math.min(batchRecordsMax, Math.max(batchRecordsMin, 2 * applied));
@@ -262,9 +277,10 @@ export class AntiEntropy {
   }
 
   /**
-   * Sends all services and checks to bring the catalog up to the journal revision `before`. This is needed when the
-   * catalog lacks earlier changes, because the servers then reject all later changes. If this request fails, only this
-   * request is retried: also resending the rejected changes on every attempt would use up the node's rate limit.
+   * Sends all services and checks to bring the catalog up to the journal revision `before`. This is needed
+   * when the catalog lacks earlier changes, because the servers then reject all later changes. If this
+   * request fails, only this request is retried: also resending the rejected changes on every attempt would
+   * use up the node's rate limit.
    */
   async #resyncUpTo(before: number): Promise<void> {
     this.#resyncBefore = before;
@@ -302,13 +318,13 @@ export class AntiEntropy {
         this.#comparedAtWallMs = clock.wallMs();
         this.#differences = 0;
       }
-      // Services or checks changed during the call, so they no longer match `revision`. Send these changes first, and
-      // then compare again.
+      // Services or checks changed during the call, so they no longer match `revision`. Send these changes
+      // first, and then compare again.
       else if (journal.lastRevision !== revision) this.#compareDue = true;
       else {
         const held = await this.#compare(revision);
-        // The servers ignore a comparison that is older than their last record. If the disk has lost records that an
-        // earlier run sent, continue after those records and compare again.
+        // The servers ignore a comparison that is older than their last record. If the disk has lost records
+        // that an earlier run sent, continue after those records and compare again.
         if (held > revision) {
           if (journal.lastRevision === revision) journal.acknowledge(held);
           this.#compareDue = true;
@@ -316,16 +332,16 @@ export class AntiEntropy {
         this.#verifyLater();
       }
     } catch (error) {
-      // Retry the comparison unless the servers found it invalid. They would refuse the same data again, and every
-      // retry would delay new changes.
+      // Retry the comparison unless the servers found it invalid. They would refuse the same data again, and
+      // every retry would delay new changes.
       this.#compareDue = !isInvalid(error);
       throw error;
     }
   }
 
   /**
-   * Schedules an early comparison after the catalog was repaired, because a new leader may overwrite the repair with an
-   * older status that it learned from gossip.
+   * Schedules an early comparison after the catalog was repaired, because a new leader may overwrite the
+   * repair with an older status that it learned from gossip.
    */
   #verifyLater(): void {
     const delayMs = verifyMs * 2 ** this.#differences;
@@ -334,8 +350,8 @@ export class AntiEntropy {
   }
 
   /**
-   * Sends all services and checks, so that the servers can repair the catalog. Returns the journal revision that the
-   * catalog is at afterwards.
+   * Sends all services and checks, so that the servers can repair the catalog. Returns the journal revision
+   * that the catalog is at afterwards.
    */
   async #compare(revision: number): Promise<number> {
     const { rpc, journal, state, identity, logger, clock } = this.#ports;
@@ -363,7 +379,10 @@ export class AntiEntropy {
     this.#serviceRefusal = text;
   }
 
-  /** The leader writes this warning. The agent logs it too, because a person who sets up the host looks at the log first. */
+  /**
+   * The leader writes this warning. The agent logs it too, because a person who sets up the host looks at the
+   * log first.
+   */
   #onReachabilityWarning(text: string): void {
     if (text !== '' && text !== this.#reachabilityWarning) this.#ports.logger.warn(text);
     this.#reachabilityWarning = text;
@@ -382,11 +401,11 @@ export class AntiEntropy {
     const { clock, logger } = this.#ports;
     const earlierFailures = this.#backoff.failures;
     const backoffMs = this.#backoff.nextMs();
-    // Wait at most `retryMsMax`, even if the server asks for longer. A new leader or a raised rate limit may allow the
-    // request sooner.
+    // Wait at most `retryMsMax`, even if the server asks for longer. A new leader or a raised rate limit may
+    // allow the request sooner.
     const retryMs = Math.min(retryMsMax, Math.max(retryMsMin, retryAfterMsOf(error) ?? backoffMs));
-    // A name conflict, a missing permission or invalid data needs an operator, so it is logged at once. Other errors
-    // often go away by themselves.
+    // A name conflict, a missing permission or invalid data needs an operator, so it is logged at once. Other
+    // errors often go away by themselves.
     const isRefused = error.code === 'NAME_TAKEN' || error.status === 403 || isInvalid(error);
     if (error.code === 'RATE_LIMITED') {
       if (!this.#isThrottled) logger.warn(error.message);

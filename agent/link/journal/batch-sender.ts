@@ -1,6 +1,6 @@
 /**
- * Sends one batch of this agent's queued changes (journal records) to the servers. It tells the leader how old each
- * change is, and makes sure that a change that the leader refuses does not block the rest.
+ * Sends one batch of this agent's queued changes (journal records) to the servers. It tells the leader how
+ * old each change is, and makes sure that a change that the leader refuses does not block the rest.
  */
 
 import { isExpected } from '../../../proto/errors.ts';
@@ -12,9 +12,10 @@ import type { AgentIdentity, JournalRecord } from '../../../proto/schema/journal
 import type { Journal } from './journal.ts';
 
 /**
- * Number of attempts to deliver a batch that include the send time, `sentAtWallMs`. That time lets the leader reject a
- * request that was delayed on the way, which would make its event times inexact. A single delayed request costs three
- * attempts. Further attempts omit the time, because inexact event times are better than no delivery.
+ * Number of attempts to deliver a batch that include the send time, `sentAtWallMs`. That time lets the leader
+ * reject a request that was delayed on the way, which would make its event times inexact. A single delayed
+ * request costs three attempts. Further attempts omit the time, because inexact event times are better than
+ * no delivery.
  */
 const timedAttemptsMax = 4;
 
@@ -32,7 +33,8 @@ export interface BatchSenderOptions {
 }
 
 /**
- * Whether the error means that the request itself is invalid or too large, so that the servers would refuse it again.
+ * Whether the error means that the request itself is invalid or too large, so that the servers would refuse
+ * it again.
  */
 export function isInvalid(error: unknown): boolean {
   return isExpected(error, 'BAD_REQUEST') || isExpected(error, 'TOO_LARGE');
@@ -44,17 +46,19 @@ export class BatchSender {
   #offsetMs = 0;
   readonly #onServiceRefusal: (text: string) => void;
 
-  /** `onServiceRefusal` gets the servers' message while the agent has services that its host may not register. */
+  /**
+   * `onServiceRefusal` gets the servers' message while the agent has services that its host may not register.
+   */
   constructor(options: BatchSenderOptions, onServiceRefusal: (text: string) => void) {
     this.#onServiceRefusal = onServiceRefusal;
     this.#options = options;
   }
 
   /**
-   * Sends a batch of journal records. Returns the last revision that the servers have stored, and the records that the
-   * servers refused. If the batch is invalid or too large, only its first half is sent. A record that is refused on its
-   * own is replaced by a placeholder of kind `lost`. Rejects if the call fails for a reason other than a particular
-   * record.
+   * Sends a batch of journal records. Returns the last revision that the servers have stored, and the records
+   * that the servers refused. If the batch is invalid or too large, only its first half is sent. A record
+   * that is refused on its own is replaced by a placeholder of kind `lost`. Rejects if the call fails for a
+   * reason other than a particular record.
    */
   async send(batch: readonly JournalRecord[]): Promise<{ revision: number; refused: RefusedRecord[] }> {
     const records = [...batch];
@@ -63,8 +67,8 @@ export class BatchSender {
     for (;;) {
       try {
         const applied = await this.#deliver(journalId, records);
-        // An earlier run may have sent more records than the disk has kept. Later runs have used their revisions again,
-        // so the response says nothing about the records after this batch.
+        // An earlier run may have sent more records than the disk has kept. Later runs have used their
+        // revisions again, so the response says nothing about the records after this batch.
         const last = records.at(-1)!;
         const revision = this.#options.journal.isOwn(last) ? applied : Math.min(applied, last.revision);
         return { revision, refused: refused.filter(({ record }) => record.revision <= revision) };
@@ -76,7 +80,8 @@ export class BatchSender {
           continue;
         }
         const record = records[0]!;
-        // If the servers refuse even the placeholder, the record was not the reason, and it stays in the journal.
+        // If the servers refuse even the placeholder, the record was not the reason, and it stays in the
+        // journal.
         if (record.kind === 'lost') throw error;
         refused.push({ record, reason: error.message });
         const { revision, run, observedAtWallMs } = record;
@@ -93,8 +98,8 @@ export class BatchSender {
   }
 
   /**
-   * Calls `journal.deliver`. If the leader answers that the send time `sentAtWallMs` is too far from its own clock,
-   * corrects the estimated clock offset and repeats the call. See `sentAtWallMs` of that call.
+   * Calls `journal.deliver`. If the leader answers that the send time `sentAtWallMs` is too far from its own
+   * clock, corrects the estimated clock offset and repeats the call. See `sentAtWallMs` of that call.
    */
   async #deliver(journalId: string, records: readonly JournalRecord[]): Promise<number> {
     const { clock, rpc, identity, journal } = this.#options;

@@ -1,6 +1,6 @@
 /**
- * Sends all services and checks of this agent to the servers, which correct the catalog. A large node sends several
- * requests, because a server does nothing else while it decodes and applies one request.
+ * Sends all services and checks of this agent to the servers, which correct the catalog. A large node sends
+ * several requests, because a server does nothing else while it decodes and applies one request.
  */
 import { encode, isWithin } from '../../../proto/encoding/codec.ts';
 import { ExpectedError, isExpected, retryAfterMsOf } from '../../../proto/errors.ts';
@@ -31,22 +31,33 @@ export interface ComparisonPorts {
   readonly signal: AbortSignal;
 }
 
-/** Size of all rows above which check outputs are shortened, so that a comparison fits into the node's rate limit. */
+/**
+ * Size of all rows above which check outputs are shortened, so that a comparison fits into the node's rate
+ * limit.
+ */
 const fullOutputsBytesMax = 8 * 1024 * 1024;
 const shortOutputLength = 200;
-/** The rows of one request stay well below the servers' limits, which leaves room for the identity of the node. */
+/**
+ * The rows of one request stay well below the servers' limits, which leaves room for the identity of the
+ * node.
+ */
 const partBytesMax = inputLimits.usual.bytesMax / 4;
 /** At most half of the values are keys. */
 const partValuesMax = 1.5 * inputLimits.usual.keysMax;
-/** Maximum wait for the rate limit between two requests, because a new leader may allow the request sooner. */
+/**
+ * Maximum wait for the rate limit between two requests, because a new leader may allow the request sooner.
+ */
 const waitMsMax = 15_000;
 
-/** Sends the rows, and returns the sum of the corrections. Rejects if a request fails; the caller then starts again. */
+/**
+ * Sends the rows, and returns the sum of the corrections. Rejects if a request fails; the caller then starts
+ * again.
+ */
 export async function sendComparison(ports: ComparisonPorts, whole: Request): Promise<Answer> {
   const { services } = whole;
   const isTooLarge = estimateBytes(whole, fullOutputsBytesMax) > fullOutputsBytesMax;
-  // Shortening the outputs loses little: the servers only take an output if the catalog lacks the check or has a
-  // different status for it.
+  // Shortening the outputs loses little: the servers only take an output if the catalog lacks the check or
+  // has a different status for it.
   const checks = isTooLarge
     ? whole.checks.map((check) => ({ ...check, output: check.output.slice(0, shortOutputLength) }))
     : whole.checks;
@@ -75,9 +86,10 @@ export async function sendComparison(ports: ComparisonPorts, whole: Request): Pr
 }
 
 /**
- * Returns the parts in such a form that a failing service never counts as healthy between two of them. The catalog's worst check of a
- * service is removed together with the arrival of that service. The worst check of the node affects all services, so it is removed,
- * or gets a better status, only after all services have arrived. Another critical check of the node replaces it at once.
+ * Returns the parts in such a form that a failing service never counts as healthy between two of them. The
+ * catalog's worst check of a service is removed together with the arrival of that service. The worst check of
+ * the node affects all services, so it is removed, or gets a better status, only after all services have
+ * arrived. Another critical check of the node replaces it at once.
  */
 function replacingWorstChecks(parts: readonly Rows[], worstChecks: WorstChecks): Part[] {
   const worst = new Map(worstChecks);
@@ -102,7 +114,10 @@ function replacingWorstChecks(parts: readonly Rows[], worstChecks: WorstChecks):
   return improved === undefined ? all : [...all, { checks: [improved], isLast: true }];
 }
 
-/** Waits for the rate limit instead of failing, because a comparison that always started again might never end. */
+/**
+ * Waits for the rate limit instead of failing, because a comparison that always started again might never
+ * end.
+ */
 async function sendWithinRateLimit(
   { clock, rpc, signal }: ComparisonPorts,
   request: Request,
@@ -119,8 +134,8 @@ async function sendWithinRateLimit(
 }
 
 /**
- * Groups each service with its checks, after the checks of the node. A service must not arrive before these checks,
- * because it would count as passing. For the same reason, failing checks come first in a group.
+ * Groups each service with its checks, after the checks of the node. A service must not arrive before these
+ * checks, because it would count as passing. For the same reason, failing checks come first in a group.
  */
 function byService(services: Request['services'], checks: Request['checks']): Rows[] {
   const ofNode: Rows = { services: [], checks: [] };
@@ -131,7 +146,10 @@ function byService(services: Request['services'], checks: Request['checks']): Ro
   return [ofNode, ...groups.values()];
 }
 
-/** Halves the groups until each half fits into one request. A group is divided only if it is too large by itself. */
+/**
+ * Halves the groups until each half fits into one request. A group is divided only if it is too large by
+ * itself.
+ */
 function split(groups: readonly Rows[]): Rows[] {
   const services = groups.flatMap((group) => group.services);
   const checks = groups.flatMap((group) => group.checks);
@@ -141,7 +159,10 @@ function split(groups: readonly Rows[]): Rows[] {
   return halves(checks).flatMap((half, at) => split([{ services: at === 0 ? services : [], checks: half }]));
 }
 
-/** Divides the ids of the rows into ranges that each fit into one request, and together cover every possible id. */
+/**
+ * Divides the ids of the rows into ranges that each fit into one request, and together cover every possible
+ * id.
+ */
 function idRanges(rows: ReadonlyArray<{ id: string }>): IdRange[] {
   const divide = (range: IdRange): IdRange[] => {
     if (range.ids.length <= 1 || isSmall(range)) return [range];

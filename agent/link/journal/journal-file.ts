@@ -1,6 +1,7 @@
 /**
- * The file format of the journal, the agent's on-disk queue of changes for the servers, and the in-memory state that is
- * built from the file's records. The same code updates that state when a record is written and when it is read back.
+ * The file format of the journal, the agent's on-disk queue of changes for the servers, and the in-memory
+ * state that is built from the file's records. The same code updates that state when a record is written and
+ * when it is read back.
  */
 
 import { assert } from '../../../proto/assert.ts';
@@ -16,8 +17,8 @@ const recordType = { entry: 1, acknowledged: 2, lost: 3, begin: 4 } as const;
 export type DroppedRecords = Extract<JournalRecord, { kind: 'lost' }>;
 
 /**
- * The journal's state at the beginning of a segment file. It allows reading the journal after earlier segments were
- * deleted.
+ * The journal's state at the beginning of a segment file. It allows reading the journal after earlier
+ * segments were deleted.
  */
 export interface JournalHeader {
   readonly id: string;
@@ -82,8 +83,8 @@ export class JournalState {
   }
 
   /**
-   * Reads the header of a segment file. Only the first segment's header is used, because replaying the records yields
-   * the state at the start of each later segment.
+   * Reads the header of a segment file. Only the first segment's header is used, because replaying the
+   * records yields the state at the start of each later segment.
    */
   readHeader(bytes: Uint8Array): void {
     if (!this.#headSeen && bytes.length > 0) this.#head = decode(bytes) as JournalHeader;
@@ -91,8 +92,8 @@ export class JournalState {
   }
 
   /**
-   * Applies one record of the file to the state. Returns the journal record in it, or null for bookkeeping records such
-   * as acknowledgements.
+   * Applies one record of the file to the state. Returns the journal record in it, or null for bookkeeping
+   * records such as acknowledgements.
    */
   apply({ type, body, position }: StoredRecord): JournalRecord | null {
     switch (type) {

@@ -1,14 +1,14 @@
 /**
- * The journal stores, on disk and in order, the changes on this host that the servers have not yet acknowledged. Its
- * records are numbered 1, 2, 3 … under the journal's id.
- * A record is numbered at once, but only sent after it is on disk. Otherwise, after a crash, the agent would not know a
- * change that the servers have already applied. If the disk fails, the journal continues in memory and still sends
- * everything, because an agent that reports nothing is worse than one that may lose records.
- * While the disk hangs, records are also sent without waiting for it. They are written when the disk responds again.
- * After such a fault, or after the restore of an older disk image, the next run uses numbers that the servers have
- * already seen. So each record also names the run that wrote it, and the servers apply each number once for each run.
- * The journal's size is limited. When it is full, the oldest records are dropped, and one `lost` record tells the
- * servers how many.
+ * The journal stores, on disk and in order, the changes on this host that the servers have not yet
+ * acknowledged. Its records are numbered 1, 2, 3 … under the journal's id.
+ * A record is numbered at once, but only sent after it is on disk. Otherwise, after a crash, the agent would
+ * not know a change that the servers have already applied. If the disk fails, the journal continues in memory
+ * and still sends everything, because an agent that reports nothing is worse than one that may lose records.
+ * While the disk hangs, records are also sent without waiting for it. They are written when the disk responds
+ * again. After such a fault, or after the restore of an older disk image, the next run uses numbers that the
+ * servers have already seen. So each record also names the run that wrote it, and the servers apply each
+ * number once for each run. The journal's size is limited. When it is full, the oldest records are dropped,
+ * and one `lost` record tells the servers how many.
  */
 
 import type { ExpectedError } from '../../../proto/errors.ts';
@@ -52,8 +52,8 @@ export class Journal {
   /** Called when the disk has failed and the journal continues in memory. */
   onFault: ((error: ExpectedError) => void) | null = null;
   /**
-   * The newest index that the leader has sent to this agent; null before the first. The agent sends it back, so that the
-   * leader notices if the servers have lost entries. It is saved with each acknowledgement.
+   * The newest index that the leader has sent to this agent; null before the first. The agent sends it back,
+   * so that the leader notices if the servers have lost entries. It is saved with each acknowledgement.
    */
   seenIndex: SignedIndex | null;
 
@@ -65,16 +65,23 @@ export class Journal {
   readonly #damage: LogCorruption | null;
   readonly #listeners = new Set<() => void>();
   /**
-   * Revision of the newest record at the time the journal was opened. All later records were written by this process.
+   * Revision of the newest record at the time the journal was opened. All later records were written by this
+   * process.
    */
   #openedAt: number;
-  /** ID of this run: the journal's id if this process began the journal, otherwise chosen with the first record. */
+  /**
+   * ID of this run: the journal's id if this process began the journal, otherwise chosen with the first
+   * record.
+   */
   #run: string | null = null;
   /** Revision of the newest record that is on disk, and may therefore be sent. */
   #durable: number;
   #fault: ExpectedError | null = null;
   #written: Promise<void> = Promise.resolve();
-  /** Creation time of each unacknowledged record that this process wrote, as `#elapsedMs` gives it, keyed by revision. */
+  /**
+   * Creation time of each unacknowledged record that this process wrote, as `#elapsedMs` gives it, keyed by
+   * revision.
+   */
   readonly #madeMs = new Map<number, number>();
 
   constructor(ports: JournalPorts, options: JournalOptions, log: SegmentLog, state: JournalState) {
@@ -91,8 +98,9 @@ export class Journal {
   }
 
   /**
-   * Opens the journal or begins one. Rejects with CANNOT_WRITE, or with DISK_DAMAGED when the disk reports an error. If the
-   * content is corrupt, `damage` is set, and a new journal begins with one `lost` record for the content of the old one.
+   * Opens the journal or begins one. Rejects with CANNOT_WRITE, or with DISK_DAMAGED when the disk reports an
+   * error. If the content is corrupt, `damage` is set, and a new journal begins with one `lost` record for
+   * the content of the old one.
    */
   static async open(ports: JournalPorts, folder: string, options: JournalOptions = {}): Promise<Journal> {
     const { disk, clock } = ports;
@@ -135,7 +143,10 @@ export class Journal {
     return this.#damage;
   }
 
-  /** Assigns the next revision to a record and writes it. `pending` only returns the record once it is on disk. */
+  /**
+   * Assigns the next revision to a record and writes it. `pending` only returns the record once it is on
+   * disk.
+   */
   append(draft: JournalDraft): JournalRecord {
     this.#run ??= makeUuid(this.#ports.random).slice(-12);
     const run = this.#run === this.id ? {} : { run: this.#run };
@@ -152,8 +163,8 @@ export class Journal {
   }
 
   /**
-   * Returns the age of a record in milliseconds. For a record from before a restart, the age can only be computed from
-   * the wall clock.
+   * Returns the age of a record in milliseconds. For a record from before a restart, the age can only be
+   * computed from the wall clock.
    */
   ageMs({ revision, observedAtWallMs }: JournalRecord): number {
     const { clock } = this.#ports;
@@ -162,9 +173,9 @@ export class Journal {
   }
 
   /**
-   * Returns up to `limit` of the oldest records that are on disk and not yet acknowledged. If records were dropped
-   * because the journal was full, a placeholder of kind `lost` comes first. The placeholder stands for `count` dropped
-   * records and has the revision and run of the last of them.
+   * Returns up to `limit` of the oldest records that are on disk and not yet acknowledged. If records were
+   * dropped because the journal was full, a placeholder of kind `lost` comes first. The placeholder stands
+   * for `count` dropped records and has the revision and run of the last of them.
    */
   pending(limit: number): readonly JournalRecord[] {
     const { head, waiting } = this.#state;
@@ -178,10 +189,10 @@ export class Journal {
   }
 
   /**
-   * Records that the servers have applied everything up to `revision`. A revision higher than this journal ever wrote
-   * means that the journal has lost records. An empty journal then continues after `revision`. Otherwise the servers
-   * have taken the waiting records for duplicates, which happens if a virtual machine was restored together with its
-   * memory, so the records are renumbered in a new journal.
+   * Records that the servers have applied everything up to `revision`. A revision higher than this journal
+   * ever wrote means that the journal has lost records. An empty journal then continues after `revision`.
+   * Otherwise the servers have taken the waiting records for duplicates, which happens if a virtual machine
+   * was restored together with its memory, so the records are renumbered in a new journal.
    */
   acknowledge(revision: number): void {
     if (revision > this.lastRevision && this.length > 0) {
@@ -194,9 +205,9 @@ export class Journal {
   }
 
   /**
-   * Begins a new journal, with a new id, when the file turns out to be a copy or an outdated version. Only the records
-   * that this process wrote are kept. Older records are dropped, because the agent that wrote them is responsible for
-   * sending them.
+   * Begins a new journal, with a new id, when the file turns out to be a copy or an outdated version. Only
+   * the records that this process wrote are kept. Older records are dropped, because the agent that wrote
+   * them is responsible for sending them.
    */
   restart(): void {
     const own = this.#state.waiting.filter(({ record }) => this.isOwn(record));
@@ -228,8 +239,8 @@ export class Journal {
   #write(records: readonly LogRecord[]): Promise<void> {
     const head = this.#state.encodeHead();
     let position = this.#log.next;
-    // After a disk failure, nothing more is written to the file. The records are still assigned positions in the file,
-    // but nothing uses those positions.
+    // After a disk failure, nothing more is written to the file. The records are still assigned positions in
+    // the file, but nothing uses those positions.
     const stored = this.#fault ? null : this.#log.append(records, head);
     for (const record of records) this.#state.apply(withKeys(record, { position: position++ }));
     const { id, last } = this.#state.head;
@@ -273,8 +284,8 @@ export class Journal {
   }
 
   /**
-   * Begins a new journal after the old one was found corrupt. All records of the old journal are reported as lost,
-   * because it is unknown which of them reached the servers.
+   * Begins a new journal after the old one was found corrupt. All records of the old journal are reported as
+   * lost, because it is unknown which of them reached the servers.
    */
   async #beginAfter(damage: LogCorruption): Promise<void> {
     const { waiting, head } = this.#state;
@@ -293,8 +304,8 @@ export class Journal {
   #keepBounds(): void {
     const { waiting, bytes, head } = this.#state;
     if (waiting.length <= this.#recordsMax && bytes <= this.#bytesMax) return;
-    // The journal is full. Drop 1 % more records than necessary, because each drop is itself written to the file.
-    // Otherwise every new record would cause such an extra write.
+    // The journal is full. Drop 1 % more records than necessary, because each drop is itself written to the
+    // file. Otherwise every new record would cause such an extra write.
     const recordsKept = Math.floor(this.#recordsMax * 0.99);
     const bytesKept = this.#bytesMax * 0.99;
     let count = 0;

@@ -1,6 +1,6 @@
 /**
- * Tells `Views`, the agent's cache of large query results, how to apply changes to a catalog result. A change replaces
- * all rows of one node or, in the list of service names, the row of one service.
+ * Tells `Views`, the agent's cache of large query results, how to apply changes to a catalog result. A change
+ * replaces all rows of one node or, in the list of service names, the row of one service.
  */
 import type { CatalogRows } from '../../../proto/rpc/rpc.ts';
 import type { RowFormat } from './views.ts';
@@ -34,8 +34,8 @@ export const catalogRows: RowFormat<CatalogRows> = {
 };
 
 /**
- * Returns `rows` with the rows for `keys` replaced by `added`, and appends the replaced rows to `removed`. `rows`,
- * `keys` and `added` must be sorted by key.
+ * Returns `rows` with the rows for `keys` replaced by `added`, and appends the replaced rows to `removed`.
+ * `rows`, `keys` and `added` must be sorted by key.
  */
 function replaceSorted<Row>(
   rows: readonly Row[],

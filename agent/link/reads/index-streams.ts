@@ -1,8 +1,8 @@
 /**
- * Wakes blocking queries when their result has changed. For each distinct query, the agent opens one RPC stream in
- * which the server reports the result's new indexes. All equal blocking queries share that stream. A stream can go
- * silent without an error, for example on a server that has stopped applying Raft entries. The indexes of all streams
- * are therefore compared with the leader's from time to time.
+ * Wakes blocking queries when their result has changed. For each distinct query, the agent opens one RPC
+ * stream in which the server reports the result's new indexes. All equal blocking queries share that stream.
+ * A stream can go silent without an error, for example on a server that has stopped applying Raft entries.
+ * The indexes of all streams are therefore compared with the leader's from time to time.
  */
 import { isExpected } from '../../../proto/errors.ts';
 import type { IndexChange, ReadAnswer } from '../../../proto/rpc/rpc.ts';
@@ -10,19 +10,23 @@ import type { Clock, Random, Timer } from '../../../proto/runtime/host.ts';
 import { Notifier, sleep } from '../../../proto/runtime/tasks/notifier.ts';
 
 /**
- * How long a stream stays open without waiting queries, because a client that got an answer usually sends its next
- * query soon.
+ * How long a stream stays open without waiting queries, because a client that got an answer usually sends its
+ * next query soon.
  */
 const idleMs = 10_000;
 /**
- * Number of streams above which an idle stream is closed at once, because clients may ask for a new name every time.
+ * Number of streams above which an idle stream is closed at once, because clients may ask for a new name
+ * every time.
  */
 const streamsMax = 1_000;
-/** Maximum random delay before the queries of a failed stream are repeated, so that not all streams retry at once. */
+/**
+ * Maximum random delay before the queries of a failed stream are repeated, so that not all streams retry at
+ * once.
+ */
 const retryMs = 500;
 /**
- * How often the indexes that the streams have reported are compared with the leader's, to detect streams that are
- * stuck.
+ * How often the indexes that the streams have reported are compared with the leader's, to detect streams that
+ * are stuck.
  */
 const compareMs = 10_000;
 
@@ -31,7 +35,9 @@ type OpenStream<Rows> = (signal: AbortSignal) => AsyncIterable<IndexChange<Rows>
 interface IndexStreamsHost<Query> {
   readonly clock: Clock;
   readonly random: Random;
-  /** Returns the leader's index for each query, in order. The list is shorter if the leader does not answer. */
+  /**
+   * Returns the leader's index for each query, in order. The list is shorter if the leader does not answer.
+   */
   leaderVersions(queries: Query[]): Promise<ReadonlyArray<{ readonly index: number }>>;
 }
 
@@ -62,9 +68,9 @@ export class IndexStreams<Query, Rows> {
   }
 
   /**
-   * Waits until the query's result may have an index above `index`, which is the index of the caller's result. It also
-   * returns after `waitMs`, or when `signal` aborts. Resolves with the newer result if the server has just sent it, and
-   * with undefined otherwise.
+   * Waits until the query's result may have an index above `index`, which is the index of the caller's
+   * result. It also returns after `waitMs`, or when `signal` aborts. Resolves with the newer result if the
+   * server has just sent it, and with undefined otherwise.
    */
   async waitForChange(
     key: string,
@@ -109,8 +115,9 @@ export class IndexStreams<Query, Rows> {
     const versions = await this.#leaderVersions(streams.map(([, { query }]) => query));
     for (const [at, { index }] of versions.entries()) {
       const [key, stream] = streams[at]!;
-      // A stream only counts as stuck if it has not even reached the index that the leader had at the previous
-      // comparison. The leader's current index proves nothing, because it may still be on its way to this agent.
+      // A stream only counts as stuck if it has not even reached the index that the leader had at the
+      // previous comparison. The leader's current index proves nothing, because it may still be on its way to
+      // this agent.
       const isStuck = stream.index < stream.leaderIndex;
       if (isStuck) this.#close(key, stream);
       stream.leaderIndex = index;
@@ -145,11 +152,12 @@ export class IndexStreams<Query, Rows> {
       }
     } catch (error) {
       if (!isExpected(error)) throw error;
-      // The token that opened the stream was deleted. Retry at once, so that queries with other tokens are not delayed.
+      // The token that opened the stream was deleted. Retry at once, so that queries with other tokens are
+      // not delayed.
       if (error.status === 403) delayMs = 0;
     }
-    // The stream has ended, because the server is lost or has no leader. Wake the queries, which are then repeated on
-    // the next server, or fail.
+    // The stream has ended, because the server is lost or has no leader. Wake the queries, which are then
+    // repeated on the next server, or fail.
     await sleep(this.#clock, this.#random.unit() * delayMs, signal);
     this.#close(key, stream);
     stream.changes.notify();

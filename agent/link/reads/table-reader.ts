@@ -1,9 +1,10 @@
 /**
- * Reads one table, such as the catalog or the KV store, from the servers on behalf of many API clients. The servers
- * filter the rows by token. This agent only shares calls and streams between clients that have the same query and equal
- * permissions. A shared call carries the token of its first client, and that token may have been changed or deleted
- * since the agent cached its permissions. The other clients therefore only use the answer if the server has labeled it
- * with their own permissions, and otherwise ask again with their own tokens.
+ * Reads one table, such as the catalog or the KV store, from the servers on behalf of many API clients. The
+ * servers filter the rows by token. This agent only shares calls and streams between clients that have the
+ * same query and equal permissions. A shared call carries the token of its first client, and that token may
+ * have been changed or deleted since the agent cached its permissions. The other clients therefore only use
+ * the answer if the server has labeled it with their own permissions, and otherwise ask again with their own
+ * tokens.
  */
 import type { Access } from '../../../proto/acl/access.ts';
 import { type ReadTable, readRights } from '../../../proto/acl/read-rights.ts';
@@ -24,7 +25,10 @@ import { IndexStreams } from './index-streams.ts';
 import { currentVersions } from './versions.ts';
 import { type RowFormat, Views } from './views.ts';
 
-/** Pause before a blocking query asks the server again, if the last answer had the same index as the answer before. */
+/**
+ * Pause before a blocking query asks the server again, if the last answer had the same index as the answer
+ * before.
+ */
 const repeatMs = 100;
 
 type Types = {
@@ -57,8 +61,8 @@ export interface Blocking<Found> {
   readonly index: bigint;
   readonly waitMs: number;
   /**
-   * Returns a digest of the HTTP response for an answer. If the digest is unchanged, the blocking query keeps waiting
-   * although the index has risen. Without a digest, each new index counts as a change.
+   * Returns a digest of the HTTP response for an answer. If the digest is unchanged, the blocking query keeps
+   * waiting although the index has risen. Without a digest, each new index counts as a change.
    */
   readonly digestOf: ((answer: Found) => Promise<string> | string | undefined) | undefined;
 }
@@ -79,7 +83,9 @@ export class TableReader<Table extends ReadTable> {
   readonly #host: TableReaderHost;
   readonly #streams: IndexStreams<Query<Table>, Rows<Table>>;
   readonly #views: Views<Rows<Table>> | undefined;
-  /** The calls that were requested in the current turn of the event loop. They are sent when the turn ends. */
+  /**
+   * The calls that were requested in the current turn of the event loop. They are sent when the turn ends.
+   */
   #turn: { readonly end: Promise<void>; readonly calls: Map<string, SharedCall<Table>> } | null = null;
 
   constructor(table: Table, host: TableReaderHost) {
@@ -97,8 +103,8 @@ export class TableReader<Table extends ReadTable> {
   }
 
   /**
-   * Runs a query for a client. `earlier` is a previous result of the same query, which lets the server send only the
-   * changes. Rejects with the servers' error, such as NO_LEADER or TOKEN_UNKNOWN.
+   * Runs a query for a client. `earlier` is a previous result of the same query, which lets the server send
+   * only the changes. Rejects with the servers' error, such as NO_LEADER or TOKEN_UNKNOWN.
    */
   async query(
     client: ReadClient,
@@ -118,8 +124,9 @@ export class TableReader<Table extends ReadTable> {
   }
 
   /**
-   * Runs a blocking query. It returns when `waitMs` is over, or when the result has a higher index than the client's.
-   * If `digestOf` shows that the response is still the same as at the client's index, it keeps waiting.
+   * Runs a blocking query. It returns when `waitMs` is over, or when the result has a higher index than the
+   * client's. If `digestOf` shows that the response is still the same as at the client's index, it keeps
+   * waiting.
    */
   async block(
     client: ReadClient,
@@ -139,14 +146,14 @@ export class TableReader<Table extends ReadTable> {
       if (BigInt(answer.index) > index) {
         if (clientDigest === undefined || clientDigest !== (await digestOf?.(answer))) return answer;
       }
-      // Pause if the index has not moved. A stale read can lag behind the change that the stream reported, and would
-      // otherwise be repeated in a tight loop.
+      // Pause if the index has not moved. A stale read can lag behind the change that the stream reported,
+      // and would otherwise be repeated in a tight loop.
       if (answer.index === indexBefore) await sleep(clock, Math.min(leftMs, repeatMs), client.signal);
       indexBefore = answer.index;
       const sent = await this.#waitForChange(client, query, answer.index, leftMs);
       await client.renewAccess();
-      // The result from the stream is fresh enough even if it comes from a follower. Its index is higher than the
-      // leader's earlier answer, so the change was committed during this request.
+      // The result from the stream is fresh enough even if it comes from a follower. Its index is higher than
+      // the leader's earlier answer, so the change was committed during this request.
       const isFresh = sent?.knownLeader && options.mode !== 'consistent' && options.maxStaleMs === null;
       const key = keyOf(this.#groupOf(client, query), query, options);
       const isUsable = isFresh && this.#isFor(client, query, sent);
@@ -158,10 +165,10 @@ export class TableReader<Table extends ReadTable> {
   }
 
   /**
-   * Returns the key of the group of API clients that may share an answer. Normally the key is derived from the client's
-   * permissions. A client that seems unrestricted is grouped by its token instead: with `down_policy: allow`, this
-   * agent treats any secret as unrestricted while the servers are unreachable, and such a client must not receive
-   * answers meant for other tokens.
+   * Returns the key of the group of API clients that may share an answer. Normally the key is derived from
+   * the client's permissions. A client that seems unrestricted is grouped by its token instead: with
+   * `down_policy: allow`, this agent treats any secret as unrestricted while the servers are unreachable, and
+   * such a client must not receive answers meant for other tokens.
    */
   #groupOf(client: ReadClient, query: Query<Table>): string {
     const service = this.#table === 'catalog' && 'name' in query ? query.name : undefined;
@@ -183,8 +190,8 @@ export class TableReader<Table extends ReadTable> {
   }
 
   /**
-   * Returns the call for a query, shared with equal queries in the same turn of the event loop. A later query needs its
-   * own call, or it could miss a change that was made before it arrived.
+   * Returns the call for a query, shared with equal queries in the same turn of the event loop. A later query
+   * needs its own call, or it could miss a change that was made before it arrived.
    */
   #call(
     group: string,
@@ -224,9 +231,9 @@ export class TableReader<Table extends ReadTable> {
 }
 
 /**
- * Builds the key under which a call is shared or its result is cached. The key includes the consistency mode, because a
- * follower that serves a stale read cannot send the changes to a cached result that is newer than the follower's own
- * state.
+ * Builds the key under which a call is shared or its result is cached. The key includes the consistency mode,
+ * because a follower that serves a stale read cannot send the changes to a cached result that is newer than
+ * the follower's own state.
  */
 function keyOf(group: string, query: unknown, { mode, maxStaleMs }: ReadOptions): string {
   return JSON.stringify([query, mode, maxStaleMs]) + group;

@@ -10,7 +10,8 @@ const timeoutMs = 2_000;
 type CurrentVersion = ReadVersion & Pick<ReadMetadata, 'knownLeader' | 'lastContactMs'>;
 
 /**
- * Returns the current version of each query's result, in the order of `queries`. The list is cut short if a call fails.
+ * Returns the current version of each query's result, in the order of `queries`. The list is cut short if a
+ * call fails.
  */
 export async function currentVersions(
   rpc: Rpc,

@@ -1,7 +1,7 @@
 /**
- * Views are this agent's cached copies of large results that are watched or read repeatedly. A view never answers a
- * read by itself. Each read sends the view's version to the server, which applies the consistency mode and the token as
- * usual, and returns only the rows that have changed since that version.
+ * Views are this agent's cached copies of large results that are watched or read repeatedly. A view never
+ * answers a read by itself. Each read sends the view's version to the server, which applies the consistency
+ * mode and the token as usual, and returns only the rows that have changed since that version.
  */
 import { LRUCache } from 'lru-cache';
 import { assert } from '../../../proto/assert.ts';
@@ -16,31 +16,32 @@ export interface RowFormat<Rows> {
   count(rows: Rows): number;
   list(rows: Rows): readonly unknown[];
   /**
-   * Returns `rows` with the rows for the sorted `keys` replaced by `added`, along with the removed rows. It does not
-   * modify its arguments.
+   * Returns `rows` with the rows for the sorted `keys` replaced by `added`, along with the removed rows. It
+   * does not modify its arguments.
    */
   replace(rows: Rows, keys: readonly string[], added: Rows): { rows: Rows; removed: readonly unknown[] };
 }
 
 /**
- * Minimum number of rows for which a query result is cached. For smaller results, sending the whole result costs little
- * more than sending its changes.
+ * Minimum number of rows for which a query result is cached. For smaller results, sending the whole result
+ * costs little more than sending its changes.
  */
 const rowsMin = 32;
 /**
- * Maximum estimated size of all cached query results together. Beyond it, the least recently used results are dropped.
+ * Maximum estimated size of all cached query results together. Beyond it, the least recently used results are
+ * dropped.
  */
 const viewBytesMax = 96 * 1024 * 1024;
 /** How long an unused query result stays in the cache: at least this long, and at most twice as long. */
 const idleMs = 30_000;
 /**
- * Size limit for the list of recent queries, measured as the total length of their keys. The list shows which queries
- * are repeated, because only their results are cached.
+ * Size limit for the list of recent queries, measured as the total length of their keys. The list shows which
+ * queries are repeated, because only their results are cached.
  */
 const askedSizeMax = 256 * 1024;
 /**
- * How long a read waits for an equal read that is already in progress and may be loading a large result. Once that
- * result has arrived, the waiting read only has to fetch the changes.
+ * How long a read waits for an equal read that is already in progress and may be loading a large result. Once
+ * that result has arrived, the waiting read only has to fetch the changes.
  */
 const loadWaitMs = 2_000;
 
@@ -58,9 +59,9 @@ export class Views<Rows extends object> {
   /** Estimated size in bytes of each set of rows that is or was cached. */
   readonly #bytes = new WeakMap<Rows, number>();
   /**
-   * Maps the changes that a server has streamed to the complete result after applying them, so that they are applied
-   * only once for all blocking queries. The reference is weak, because an idle stream keeps its last changes and must
-   * not keep the whole result alive.
+   * Maps the changes that a server has streamed to the complete result after applying them, so that they are
+   * applied only once for all blocking queries. The reference is weak, because an idle stream keeps its last
+   * changes and must not keep the whole result alive.
    */
   readonly #applied = new WeakMap<ReadAnswer<Rows>, WeakRef<ReadAnswer<Rows>>>();
   #expiry: Timer | null = null;
@@ -72,8 +73,8 @@ export class Views<Rows extends object> {
   }
 
   /**
-   * Makes one call to the server and resolves with the complete result. `key` identifies the query. `earlier` is a
-   * previous result of this query that the caller still has.
+   * Makes one call to the server and resolves with the complete result. `key` identifies the query. `earlier`
+   * is a previous result of this query that the caller still has.
    */
   async read(key: string, call: Call<Rows>, earlier?: ReadAnswer<Rows>): Promise<ReadAnswer<Rows>> {
     let base = this.#views.get(key)?.answer ?? earlier;
@@ -86,9 +87,9 @@ export class Views<Rows extends object> {
   }
 
   /**
-   * Applies the changes `sent`, which a server has streamed for a blocking query, to the earlier result `base`, and
-   * returns the complete result. Returns undefined if `base` is too old for these changes, or was read with other
-   * permissions.
+   * Applies the changes `sent`, which a server has streamed for a blocking query, to the earlier result
+   * `base`, and returns the complete result. Returns undefined if `base` is too old for these changes, or was
+   * read with other permissions.
    */
   async update(
     key: string,
@@ -133,8 +134,8 @@ export class Views<Rows extends object> {
     const { changes, ...answer } = sent;
     if (base?.epoch !== sent.epoch || base.rights !== sent.rights) return undefined;
     if (base.index < changes.after || base.index > sent.index) return undefined;
-    // Once ACLs have hidden rows of a result, it stays marked as filtered, because the changes do not show whether the
-    // last hidden row was removed.
+    // Once ACLs have hidden rows of a result, it stays marked as filtered, because the changes do not show
+    // whether the last hidden row was removed.
     answer.isFiltered ||= base.isFiltered;
     answer.rows = changes.keys.length === 0 ? base.rows : this.#replace(base.rows, changes.keys, sent.rows);
     return answer;
@@ -142,8 +143,8 @@ export class Views<Rows extends object> {
 
   #replace(before: Rows, keys: readonly string[], added: Rows): Rows {
     const { rows, removed } = this.#format.replace(before, keys, added);
-    // Return the same rows object if nothing changed, so that the HTTP response need not be encoded again. This is
-    // common when ACLs hide the rows that changed.
+    // Return the same rows object if nothing changed, so that the HTTP response need not be encoded again.
+    // This is common when ACLs hide the rows that changed.
     if (removed.length === 0 && this.#format.count(added) === 0) return before;
     const bytes = this.#bytes.get(before);
     if (bytes !== undefined)

@@ -1,4 +1,7 @@
-/** Logs what happens to the connection of a remote agent without flooding the log, and keeps what `rollcall doctor` reports about it. */
+/**
+ * Logs what happens to the connection of a remote agent without flooding the log, and keeps what
+ * `rollcall doctor` reports about it.
+ */
 import type { ExpectedError } from '../../../proto/errors.ts';
 import { RemoteDialError } from '../../../proto/remote/network.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
@@ -7,7 +10,10 @@ import type { Logger } from '../../../proto/runtime/logger.ts';
 export interface EndedConnection {
   /** For how long the connection was used. */
   readonly ageMs: number;
-  /** Whether the agent gave the connection up because no data arrived. Otherwise the other side, or a proxy, closed it. */
+  /**
+   * Whether the agent gave the connection up because no data arrived. Otherwise the other side, or a proxy,
+   * closed it.
+   */
   readonly wasSilent: boolean;
   /** When it ended, on the monotonic clock. */
   readonly endedMs: number;

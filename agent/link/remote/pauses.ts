@@ -1,6 +1,6 @@
 /**
- * Notices when a remote agent has not run: its process was stopped or blocked, or its host was suspended. A remote agent has no second
- * thread that would answer for it meanwhile, so each of these is an absence.
+ * Notices when a remote agent has not run: its process was stopped or blocked, or its host was suspended. A
+ * remote agent has no second thread that would answer for it meanwhile, so each of these is an absence.
  */
 import type { Clock } from '../../../proto/runtime/host.ts';
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
@@ -15,7 +15,10 @@ export interface PausePorts {
 
 const intervalMs = 1_000;
 
-/** Returns a function that looks for a pause at once, so that a report can include a pause that has only just ended. */
+/**
+ * Returns a function that looks for a pause at once, so that a report can include a pause that has only just
+ * ended.
+ */
 export function monitorPauses({ clock, suspendedMs, onPause }: PausePorts, signal: AbortSignal): () => void {
   let last = { ms: clock.nowMs(), suspendedMs: suspendedMs() };
   const look = () => {

@@ -4,8 +4,9 @@ import type { ResultOf } from '../../../proto/rpc/rpc.ts';
 import type { Clock, Timer } from '../../../proto/runtime/host.ts';
 
 /**
- * `silent`: no data has arrived for two ping intervals. `noLeader`: two answers in a row had no leader, and the server has had none for a
- * ping interval. After a shorter time an election is probably under way, which the handshakes of all agents would only delay.
+ * `silent`: no data has arrived for two ping intervals. `noLeader`: two answers in a row had no leader, and
+ * the server has had none for a ping interval. After a shorter time an election is probably under way, which
+ * the handshakes of all agents would only delay.
  */
 export type Health = 'good' | 'silent' | 'noLeader';
 
@@ -21,8 +22,8 @@ export interface PingerPorts {
 /** The time between two pings while the server has no leader. Most elections are over after this time. */
 const electionMs = 2_500;
 /**
- * In a large cluster, such pings would keep the servers from electing a leader. So an agent sends at most this many within `spreadMs`,
- * which grows with the cluster: one in 10 s with 20,000 nodes.
+ * In a large cluster, such pings would keep the servers from electing a leader. So an agent sends at most
+ * this many within `spreadMs`, which grows with the cluster: one in 10 s with 20,000 nodes.
  */
 const quickPingsPerSpread = 3;
 /** The number of such pings in a row, so that a long outage does not multiply the traffic. */
@@ -47,7 +48,10 @@ export class Pinger {
     return this.#health;
   }
 
-  /** Counts the connection as silent until the next answer. Call it when the connection is probably lost, as after a suspend. */
+  /**
+   * Counts the connection as silent until the next answer. Call it when the connection is probably lost, as
+   * after a suspend.
+   */
   doubt(): void {
     this.#set('silent');
     this.#pingIn(0);
@@ -59,7 +63,10 @@ export class Pinger {
     this.#contactTimer?.cancel();
   }
 
-  /** Other data does not delay a ping: it shows neither that the server hears this agent, nor that the server has a leader. */
+  /**
+   * Other data does not delay a ping: it shows neither that the server hears this agent, nor that the server
+   * has a leader.
+   */
   #pingIn(delayMs: number): void {
     const { clock, intervalMs, ping } = this.#ports;
     this.#pingTimer?.cancel();

@@ -48,7 +48,10 @@ interface Current {
   readonly sinceMs: number;
 }
 
-/** These calls say how things are right now, and their callers repeat them. So they do not wait for a connection. */
+/**
+ * These calls say how things are right now, and their callers repeat them. So they do not wait for a
+ * connection.
+ */
 const currentReports: readonly CallMethod[] = ['cron.ping', 'targets.report', 'remote.ping'];
 
 export class RemoteLink implements ServerLink {
@@ -80,14 +83,19 @@ export class RemoteLink implements ServerLink {
     this.#lost = { ms: ports.clock.nowMs(), wallMs: ports.clock.wallMs() };
   }
 
-  /** Connects without a delay, unless there is a connection that answers. From then on, the link reconnects by itself. */
+  /**
+   * Connects without a delay, unless there is a connection that answers. From then on, the link reconnects by
+   * itself.
+   */
   connectNow(): void {
     if (this.#current !== undefined && this.#current.pinger.health !== 'silent') return;
     this.#stopSearch();
     this.#startSearch(0, this.#current?.url);
   }
 
-  /** Looks for a new connection until the current one answers. Call it when the current one is probably lost. */
+  /**
+   * Looks for a new connection until the current one answers. Call it when the current one is probably lost.
+   */
   doubt(): void {
     this.#current?.pinger.doubt();
     this.connectNow();
@@ -122,8 +130,9 @@ export class RemoteLink implements ServerLink {
   }
 
   /**
-   * Makes sure that the servers can be reached right now, and rejects otherwise. Resolves with the last time at which they could not, on
-   * the monotonic clock. A connection that a proxy has closed, and that was replaced at the first attempt, does not count.
+   * Makes sure that the servers can be reached right now, and rejects otherwise. Resolves with the last time
+   * at which they could not, on the monotonic clock. A connection that a proxy has closed, and that was
+   * replaced at the first attempt, does not count.
    */
   async lastOutageMs(): Promise<number> {
     this.#hurry();
@@ -285,9 +294,10 @@ export class RemoteLink implements ServerLink {
   }
 
   /**
-   * The longest delay after a closed connection. A proxy that reloads or a server that stops closes the connections of many agents at
-   * once, and their handshakes must leave room for the agents that have something to report. The agent is back before it has been silent
-   * for half of `failed_after`, because the servers then begin to judge its site.
+   * The longest delay after a closed connection. A proxy that reloads or a server that stops closes the
+   * connections of many agents at once, and their handshakes must leave room for the agents that have
+   * something to report. The agent is back before it has been silent for half of `failed_after`, because the
+   * servers then begin to judge its site.
    */
   #idleMsMax({ receivedMs }: RpcConnection): number {
     const { clock, failedAfterMs } = this.#ports;

@@ -1,8 +1,9 @@
 /**
- * Tries to connect until it is stopped. A round of attempts begins after each random delay. An attempt that is in progress gets the longest
- * delay unless the search is urgent, because a second attempt would only add to the work of servers that are busy with handshakes.
- * Within a round, a failed attempt is followed at once by one at the next URL. A server that answers without a leader ends the round,
- * because handshakes burden servers that try to elect one. The rounds do not become rarer: the other servers may elect a leader at any
+ * Tries to connect until it is stopped. A round of attempts begins after each random delay. An attempt that
+ * is in progress gets the longest delay unless the search is urgent, because a second attempt would only add
+ * to the work of servers that are busy with handshakes. Within a round, a failed attempt is followed at once
+ * by one at the next URL. A server that answers without a leader ends the round, because handshakes burden
+ * servers that try to elect one. The rounds do not become rarer: the other servers may elect a leader at any
  * time, and behind a shared URL the agent then needs several attempts to find them before its host fails.
  */
 import { type ExpectedError, isExpected } from '../../../proto/errors.ts';
@@ -20,7 +21,10 @@ export interface SearchPorts {
   readonly delayMsMax: number;
   /** Whether the search is urgent from the start, because the current server is broken. Default: false. */
   readonly isUrgent?: boolean;
-  /** Aborts when a call needs the connection. That ends the first delay, and adds a few early rounds. Default: never. */
+  /**
+   * Aborts when a call needs the connection. That ends the first delay, and adds a few early rounds. Default:
+   * never.
+   */
   readonly needed?: AbortSignal | undefined;
   /** Makes one attempt. An attempt that succeeds aborts the signal of the search. */
   attempt(url: string): Promise<void>;
@@ -33,11 +37,15 @@ const roundsMax = 16;
 /** The delays before the early rounds. An early round also waits until the round before it has ended. */
 const earlyDelaysMs = [250, 500, 1_000];
 /**
- * For this many of the longest delays, a search has twice as many rounds. The host is then about to be failed, and behind a shared URL
- * each attempt may reach the broken server again: among thousands of agents, a few would miss the other servers seven times in a row.
+ * For this many of the longest delays, a search has twice as many rounds. The host is then about to be
+ * failed, and behind a shared URL each attempt may reach the broken server again: among thousands of agents,
+ * a few would miss the other servers seven times in a row.
  */
 const urgentDelays = 4;
-/** After this many of the longest delays, every search becomes urgent. Before that, the agents that connect at once need time. */
+/**
+ * After this many of the longest delays, every search becomes urgent. Before that, the agents that connect at
+ * once need time.
+ */
 const patientDelays = 3;
 
 export async function search(ports: SearchPorts, firstMs: number, signal: AbortSignal): Promise<void> {

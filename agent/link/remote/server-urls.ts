@@ -1,4 +1,6 @@
-/** The URLs that a remote agent tries: first those that the servers have sent, and then always `remote.urls`. */
+/**
+ * The URLs that a remote agent tries: first those that the servers have sent, and then always `remote.urls`.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { hashOfUrls } from '../../../proto/remote/ping.ts';
 import type { Random, StoredValue } from '../../../proto/runtime/host.ts';
@@ -30,7 +32,10 @@ export class ServerUrls {
     if (!isDeepStrictEqual(urls, this.#sent.read())) this.#sent.write(urls);
   }
 
-  /** Begins a new order, which is random so that the agents spread over the servers. `avoided` comes last among its kind. */
+  /**
+   * Begins a new order, which is random so that the agents spread over the servers. `avoided` comes last
+   * among its kind.
+   */
   shuffle(avoided?: string): void {
     const shuffled = (urls: readonly string[]) =>
       urls

@@ -1,7 +1,7 @@
 /**
- * Spreads client agents evenly over the servers without any coordination: every agent computes the same assignment from
- * the gossip member list. It uses rendezvous hashing with a limit per server, so that few agents change their server
- * when a member joins or fails.
+ * Spreads client agents evenly over the servers without any coordination: every agent computes the same
+ * assignment from the gossip member list. It uses rendezvous hashing with a limit per server, so that few
+ * agents change their server when a member joins or fails.
  */
 import { createHash } from 'node:crypto';
 import { isReachable } from '../../../proto/schema/member-report.ts';
@@ -9,8 +9,8 @@ import type { Membership } from '../../gossip/core/membership.ts';
 import { knownServers } from './known-servers.ts';
 
 /**
- * Largest number of client agents for which each server is limited to an equal share of the agents. With more agents,
- * hashing alone spreads them evenly enough.
+ * Largest number of client agents for which each server is limited to an equal share of the agents. With more
+ * agents, hashing alone spreads them evenly enough.
  */
 const limitedClientsMax = 200;
 

@@ -1,4 +1,7 @@
-/** Offset of the wall clock of this host from that of the leader, measured with the fastest of a few requests (Cristian's algorithm, 1989). */
+/**
+ * Offset of the wall clock of this host from that of the leader, measured with the fastest of a few requests
+ * (Cristian's algorithm, 1989).
+ */
 import type { ClockOffset, LeaderClock } from '../../../checks/types/clock.ts';
 import { isExpected } from '../../../proto/errors.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
@@ -22,7 +25,8 @@ export function leaderClock(rpc: Rpc, clock: Clock): LeaderClock {
           const roundTripMs = clock.nowMs() - sentMs;
           if (roundTripMs >= shortestMs) continue;
           shortestMs = roundTripMs;
-          // The leader read its clock about halfway through the request, but may have done so at its start or end.
+          // The leader read its clock about halfway through the request, but may have done so at its start or
+          // end.
           const offsetMs = clock.wallMs() - roundTripMs / 2 - wallMs;
           best = { offsetMs, certainMs: Math.max(0, Math.abs(offsetMs) - roundTripMs / 2) };
         }

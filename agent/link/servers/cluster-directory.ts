@@ -1,6 +1,6 @@
 /**
- * Keeps what an enrolled agent must not take from gossip: which servers the cluster has, and how large it is. Any member can invent
- * servers and members, so the agent asks its server.
+ * Keeps what an enrolled agent must not take from gossip: which servers the cluster has, and how large it is.
+ * Any member can invent servers and members, so the agent asks its server.
  */
 import { isExpected } from '../../../proto/errors.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
@@ -19,7 +19,10 @@ export interface ClusterDirectoryPorts {
 }
 
 const tickMs = 1_000;
-/** Room in the member list for hosts that have joined since the last answer, and for hosts that the catalog has forgotten. */
+/**
+ * Room in the member list for hosts that have joined since the last answer, and for hosts that the catalog
+ * has forgotten.
+ */
 const spareMembers = 1_024;
 
 export class ClusterDirectory {
@@ -35,7 +38,10 @@ export class ClusterDirectory {
     return Math.min(this.#ports.gossip.members().length, this.#nodeCount);
   }
 
-  /** Asks every minute (less often in a large cluster), and sooner while gossip has a server that the last answer lacks. */
+  /**
+   * Asks every minute (less often in a large cluster), and sooner while gossip has a server that the last
+   * answer lacks.
+   */
   run(signal: AbortSignal): Promise<void> {
     const { clock, gossip, savedServers, datacenter } = this.#ports;
     const backoff = new Backoff({ firstMs: tickMs, maxMs: compareIntervalMs });

@@ -1,6 +1,6 @@
 /**
- * Types for the server that runs inside an agent's process. The command line passes in the function that starts the
- * server, so that client agents never load server code.
+ * Types for the server that runs inside an agent's process. The command line passes in the function that
+ * starts the server, so that client agents never load server code.
  */
 
 import type { RemoteNetwork } from '../../../proto/remote/network.ts';
@@ -43,17 +43,20 @@ export interface ServerContext {
   readonly handlers: Handlers;
   readonly logger: Logger;
   /**
-   * Called when the server cannot continue, for example after a disk failure or a Raft command from a newer version.
-   * The agent then stops with this error.
+   * Called when the server cannot continue, for example after a disk failure or a Raft command from a newer
+   * version. The agent then stops with this error.
    */
   onHalt(error: Error): void;
   onBug(error: unknown, where: string): void;
-  /** Whether the addresses of `retry_join` have been tried. Before that, the server must not bootstrap a new cluster. */
+  /**
+   * Whether the addresses of `retry_join` have been tried. Before that, the server must not bootstrap a new
+   * cluster.
+   */
   hasTriedToJoin(): boolean;
   /**
-   * Resolves when `others` other servers have confirmed that no other process uses this server's node id. The server
-   * calls it before starting Raft. `onWait` is called if more than one attempt is needed. Rejects with NODE_ID_IN_USE
-   * or STOPPING.
+   * Resolves when `others` other servers have confirmed that no other process uses this server's node id. The
+   * server calls it before starting Raft. `onWait` is called if more than one attempt is needed. Rejects with
+   * NODE_ID_IN_USE or STOPPING.
    */
   confirmId(others: number, onWait: () => void): Promise<void>;
   /** Called when another server has rejected this server because a different process uses its node id. */
@@ -68,8 +71,8 @@ export interface ServerContext {
 }
 
 /**
- * A server that listens on its RPC port but has not started Raft yet. It listens first, so that the port is open when
- * gossip announces it.
+ * A server that listens on its RPC port but has not started Raft yet. It listens first, so that the port is
+ * open when gossip announces it.
  */
 export interface ListeningServer {
   readonly address: Endpoint;
@@ -95,8 +98,8 @@ export interface EmbeddedServer {
   /** Removes the server from the Raft configuration. Rejects with QUORUM when too few voters would remain. */
   leave(): Promise<void>;
   /**
-   * Sends a notification about this server's exit to the configured notification receivers, if no other server is left
-   * to do so. Call it before the agent exits because of an error.
+   * Sends a notification about this server's exit to the configured notification receivers, if no other
+   * server is left to do so. Call it before the agent exits because of an error.
    */
   reportExit(): Promise<void>;
 }

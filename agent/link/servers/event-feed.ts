@@ -1,6 +1,6 @@
 /**
- * Reads the event log as one continuous stream. When a server fails, the stream resumes on another server after the
- * last received offset.
+ * Reads the event log as one continuous stream. When a server fails, the stream resumes on another server
+ * after the last received offset.
  */
 
 import { type ErrorCode, ExpectedError, isExpected } from '../../../proto/errors.ts';
@@ -15,17 +15,17 @@ import { positionOf } from '../../../proto/schema/stream-position.ts';
 const retryMsMin = 50;
 const retryMsMax = 2_000;
 /**
- * Maximum retry delay for a subscriber that reads with a cursor, a named read position that the servers store. The
- * delay is short because a new leader keeps the cursor reserved for its previous subscriber for only 800 ms
- * (server/leader/cursor-leases.ts).
+ * Maximum retry delay for a subscriber that reads with a cursor, a named read position that the servers
+ * store. The delay is short because a new leader keeps the cursor reserved for its previous subscriber for
+ * only 800 ms (server/leader/cursor-leases.ts).
  */
 const cursorRetryMsMax = 500;
 
 /** Errors after which another server can continue the stream. They are always retried. */
 const serverLost: readonly ErrorCode[] = ['CONNECTION_LOST', 'STOPPING', 'NOT_LEADER'];
 /**
- * Errors that mean that no server can serve the event stream right now. They are only retried once the stream has
- * delivered something, or with `retryFromStart`.
+ * Errors that mean that no server can serve the event stream right now. They are only retried once the stream
+ * has delivered something, or with `retryFromStart`.
  */
 const serversMissing: readonly ErrorCode[] = ['NO_SERVERS', 'NO_LEADER', 'TIMEOUT', 'BUSY'];
 
@@ -36,21 +36,24 @@ export interface EventStreamRequest {
   readonly logId: string;
   readonly filter: EventFilter;
   /**
-   * Name of a cursor, a read position that the servers store for a subscriber. With a cursor, a null `after` means to
-   * continue after the last offset that was acknowledged for the cursor.
+   * Name of a cursor, a read position that the servers store for a subscriber. With a cursor, a null `after`
+   * means to continue after the last offset that was acknowledged for the cursor.
    */
   readonly cursor?: string | undefined;
   /**
-   * Whether the servers send the current offset whenever `filter` has excluded the newest event, so that the subscriber
-   * knows how far the log has been read.
+   * Whether the servers send the current offset whenever `filter` has excluded the newest event, so that the
+   * subscriber knows how far the log has been read.
    */
   readonly positions?: boolean;
   /**
-   * Whether the subscriber acknowledges its events, which lets the servers notice when it hangs. Only used with
-   * `cursor`.
+   * Whether the subscriber acknowledges its events, which lets the servers notice when it hangs. Only used
+   * with `cursor`.
    */
   readonly confirms?: boolean;
-  /** Sets how long an event may wait for `cursor` before the leader warns; null for never. By default, the cursor keeps its setting. */
+  /**
+   * Sets how long an event may wait for `cursor` before the leader warns; null for never. By default, the
+   * cursor keeps its setting.
+   */
   readonly warnAfterMs?: number | null | undefined;
 }
 
@@ -63,8 +66,8 @@ export interface EventFeedPorts {
 
 /**
  * Streams the event log, reconnecting as needed, until `signal` aborts. Errors in the request (BAD_REQUEST,
- * OFFSET_FUTURE …) are always thrown. Errors about unavailable servers (NO_SERVERS …) are only thrown until the stream
- * has delivered something; afterwards they are retried.
+ * OFFSET_FUTURE …) are always thrown. Errors about unavailable servers (NO_SERVERS …) are only thrown until
+ * the stream has delivered something; afterwards they are retried.
  */
 export async function* followEvents(
   rpc: Rpc,
@@ -78,8 +81,8 @@ export async function* followEvents(
     ...(warnAfterMs === undefined ? {} : { warnAfterMs }),
     ...(positions ? { positions } : {}),
   };
-  // To read only new events, fetch the current offset first. Without an offset to resume from, events would be missed
-  // if the server failed before sending the first event.
+  // To read only new events, fetch the current offset first. Without an offset to resume from, events would
+  // be missed if the server failed before sending the first event.
   const onlyNew = request.after === null && cursor === undefined;
   let { after, logId } = onlyNew ? await currentOffset(rpc, request.logId) : request;
   let hasStarted = onlyNew || retryFromStart;
@@ -112,9 +115,9 @@ export async function* followEvents(
 }
 
 /**
- * Returns the id and offsets of the event log. Rejects with NO_LEADER while the server does not know the log's id,
- * because a subscriber could mistake an empty id for a new event log. This happens, for example, after a server
- * restarts, until the other servers have confirmed its node id.
+ * Returns the id and offsets of the event log. Rejects with NO_LEADER while the server does not know the
+ * log's id, because a subscriber could mistake an empty id for a new event log. This happens, for example,
+ * after a server restarts, until the other servers have confirmed its node id.
  */
 export async function eventLogStatus(rpc: Rpc): Promise<ServerStatus> {
   let status = await rpc.call('status', {});

@@ -1,5 +1,6 @@
 /**
- * Saves the last known servers on disk, so that after a restart the agent can connect before gossip has found a server.
+ * Saves the last known servers on disk, so that after a restart the agent can connect before gossip has found
+ * a server.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { StoredValue } from '../../../proto/runtime/host.ts';
@@ -25,7 +26,10 @@ export class SavedServers {
     this.#datacenter = datacenter;
   }
 
-  /** The servers that gossip reports or has reported, except those that left. On an enrolled host, those that a server has named. */
+  /**
+   * The servers that gossip reports or has reported, except those that left. On an enrolled host, those that
+   * a server has named.
+   */
   current(): readonly KnownServer[] {
     return this.#saved.read() ?? [];
   }
@@ -67,8 +71,8 @@ export class SavedServers {
 }
 
 /**
- * Caches the servers in each version of the member list. Every agent looks for servers once a second, and the list may
- * have thousands of members.
+ * Caches the servers in each version of the member list. Every agent looks for servers once a second, and the
+ * list may have thousands of members.
  */
 const serversIn = new WeakMap<readonly Member[], readonly Member[]>();
 
@@ -89,8 +93,8 @@ export function knownServers(membership: Pick<Membership, 'members'>, datacenter
 }
 
 /**
- * If this agent knows no servers because the servers in gossip belong to another datacenter, returns a text that
- * explains this. Otherwise returns ''.
+ * If this agent knows no servers because the servers in gossip belong to another datacenter, returns a text
+ * that explains this. Otherwise returns ''.
  */
 export function otherDatacenterReason(membership: Pick<Membership, 'members'>, datacenter: string): string {
   const other = membership

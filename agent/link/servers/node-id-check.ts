@@ -1,14 +1,14 @@
 /**
- * Detects two running agents with the same node id, which happens after a data directory or a virtual machine was
- * copied. Only two agents that run at the same time count, so a reboot, a new address or a disk in new hardware is not
- * mistaken for a copy.
+ * Detects two running agents with the same node id, which happens after a data directory or a virtual machine
+ * was copied. Only two agents that run at the same time count, so a reboot, a new address or a disk in new
+ * hardware is not mistaken for a copy.
  *
  *     agent ──claim: node id, running for 3 s──▶ server ──▶ all other agents with this node id
  *           ◀────────── the agent that keeps the id, or null ────────────┘
  *
- * The agent that has been running longer keeps the id, but a server that has started Raft always keeps it. If both are
- * such servers, because one was paused while the other started, the id stays with the server that the other servers are
- * connected to.
+ * The agent that has been running longer keeps the id, but a server that has started Raft always keeps it. If
+ * both are such servers, because one was paused while the other started, the id stays with the server that
+ * the other servers are connected to.
  */
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { connectRpc, type RpcHost } from '../../../proto/rpc/client.ts';
@@ -16,30 +16,40 @@ import type { NodeIdClaim, NodeIdHolder, Rpc } from '../../../proto/rpc/rpc.ts';
 import type { Clock, Endpoint, Random, Timer } from '../../../proto/runtime/host.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 
-/** Timeout for asking all servers together, so that unreachable servers do not delay the agent's start for long. */
+/**
+ * Timeout for asking all servers together, so that unreachable servers do not delay the agent's start for
+ * long.
+ */
 const askTimeoutMs = 2_000;
-/** The timeout of a remote agent. The servers wait several seconds for a connection of this host that is lost but still open. */
+/**
+ * The timeout of a remote agent. The servers wait several seconds for a connection of this host that is lost
+ * but still open.
+ */
 const remoteAskTimeoutMs = 10_000;
 /** Time between two attempts of a starting server to have the other servers confirm its node id. */
 const confirmIntervalMs = 500;
 const ownClaimsMax = 100;
 /**
- * Delay with which `askSoon` checks for another agent with this node id. The delay lets several triggers share one
- * check.
+ * Delay with which `askSoon` checks for another agent with this node id. The delay lets several triggers
+ * share one check.
  */
 const soonMs = 200;
 /**
- * Difference in start time below which two agents with the same node id count as started together. Their random
- * instance ids then decide which agent keeps the node id, instead of their running times. If the message that carries
- * an agent's running time is in transit for longer than this, both agents may give up the id. That is harmless for
- * client agents, but a server would lose its Raft vote, so servers use a larger value.
+ * Difference in start time below which two agents with the same node id count as started together. Their
+ * random instance ids then decide which agent keeps the node id, instead of their running times. If the
+ * message that carries an agent's running time is in transit for longer than this, both agents may give up
+ * the id. That is harmless for client agents, but a server would lose its Raft vote, so servers use a larger
+ * value.
  */
 const sameStartMs = { client: 100, server: 1_000 };
 
 export interface NodeIdCheckPorts {
   readonly clock: Clock;
   readonly random: Random;
-  /** Opens the short-lived RPC connections on which this agent asks servers whether another agent has its node id. */
+  /**
+   * Opens the short-lived RPC connections on which this agent asks servers whether another agent has its node
+   * id.
+   */
   readonly rpcHost: RpcHost;
   readonly nodeId: string;
   /** Whether this agent is a server. Default: false. */
@@ -50,13 +60,13 @@ export interface NodeIdCheckPorts {
   readonly node: string;
   readonly address: string;
   /**
-   * Called once when another agent has the same node id and has the right to keep it, so that this agent must give up
-   * the id.
+   * Called once when another agent has the same node id and has the right to keep it, so that this agent must
+   * give up the id.
    */
   onInUse(holder: NodeIdHolder): void;
   /**
-   * Called when another agent has started with a copy of this agent's node id, and that other agent must give up the
-   * id. It is called once per copy.
+   * Called when another agent has started with a copy of this agent's node id, and that other agent must give
+   * up the id. It is called once per copy.
    */
   onCopy(copy: NodeIdClaim): void;
   /** Called when a server has refused this agent's certificate with NODE_REMOVED. */
@@ -77,7 +87,10 @@ export class NodeIdCheck {
   /** The claim of this agent that waits for its answer. */
   #pending: NodeIdClaim | null = null;
   #confirmed = false;
-  /** Instance id (a random id per process) of the agent that was last reported to `onCopy` for having this node id. */
+  /**
+   * Instance id (a random id per process) of the agent that was last reported to `onCopy` for having this
+   * node id.
+   */
   #lastCopy = '';
   #holder: NodeIdHolder | null = null;
   #repeating: { readonly ask: () => Promise<unknown>; readonly intervalMs: () => number } | null = null;
@@ -96,8 +109,9 @@ export class NodeIdCheck {
   }
 
   /**
-   * Calls `ask` at intervals to look for another agent with this node id. Looking once at startup is not enough,
-   * because two copies may have started while no server was reachable, or while the id's owner was suspended.
+   * Calls `ask` at intervals to look for another agent with this node id. Looking once at startup is not
+   * enough, because two copies may have started while no server was reachable, or while the id's owner was
+   * suspended.
    */
   repeat(ask: () => Promise<unknown>, intervalMs: () => number): void {
     this.#repeating = { ask, intervalMs };
@@ -110,8 +124,8 @@ export class NodeIdCheck {
   }
 
   /**
-   * Looks for another agent with this node id shortly, instead of at the next interval. Call it when another agent
-   * seems to have the id.
+   * Looks for another agent with this node id shortly, instead of at the next interval. Call it when another
+   * agent seems to have the id.
    */
   askSoon(): void {
     if (this.#isSoon) return;
@@ -120,9 +134,9 @@ export class NodeIdCheck {
   }
 
   /**
-   * Answers a message in which another agent claims a node id. In the answer, `holder` names this agent if it has the
-   * same id and the right to keep it, and is null otherwise. If the forwarding server could not verify the claim, it is
-   * answered but not reported to `onCopy`.
+   * Answers a message in which another agent claims a node id. In the answer, `holder` names this agent if it
+   * has the same id and the right to keep it, and is null otherwise. If the forwarding server could not
+   * verify the claim, it is answered but not reported to `onCopy`.
    */
   answer(claim: NodeIdClaim, isVerified = true): { holder: NodeIdHolder | null } {
     const own = this.#claim();
@@ -130,12 +144,12 @@ export class NodeIdCheck {
     if (claim.nodeId !== own.nodeId || isOwnClaim || this.#holder !== null) return { holder: null };
     const { isServer, isRemote } = this.#ports;
     const holder = { node: own.node, address: own.address };
-    // A client agent never gives up its node id for a claim that the server could not verify. A server must still
-    // compare running times in case it started together with its copy, because servers send their claims without a
-    // token.
+    // A client agent never gives up its node id for a claim that the server could not verify. A server must
+    // still compare running times in case it started together with its copy, because servers send their
+    // claims without a token.
     if (!isVerified && !isServer) return { holder };
-    // The claim of a remote agent can be in transit for seconds. If two claims cross, both agents therefore compare the same two claims,
-    // so that they cannot both give up.
+    // The claim of a remote agent can be in transit for seconds. If two claims cross, both agents therefore
+    // compare the same two claims, so that they cannot both give up.
     const keepsId = isRemote
       ? isOlder(this.#pending ?? own, claim, Number.MIN_VALUE)
       : isOlder(own, claim, sameStartMs[isServer ? 'server' : 'client']);
@@ -149,16 +163,17 @@ export class NodeIdCheck {
       this.#lastCopy = claim.instance;
       return { holder };
     }
-    // The other agent has run longer, but its process may have ended since it sent its claim. So do not give up the
+    // The other agent has run longer, but its process may have ended since it sent its claim. So do not give
+    // up the
     // node id yet. Send this agent's own claim instead, which the other agent will answer if it is still running.
     this.askSoon();
     return { holder: null };
   }
 
   /**
-   * Asks one server whether another agent has this node id. The server passes the question on to the other servers.
-   * Returns false if the server did not respond in time. Rejects with NODE_ID_IN_USE if another agent has the right to
-   * keep the id.
+   * Asks one server whether another agent has this node id. The server passes the question on to the other
+   * servers. Returns false if the server did not respond in time. Rejects with NODE_ID_IN_USE if another
+   * agent has the right to keep the id.
    */
   async ask(server: Pick<Rpc, 'call'>): Promise<boolean> {
     const claim = this.#claim();
@@ -169,8 +184,9 @@ export class NodeIdCheck {
     try {
       const params = { claim, isVerified: false };
       const { holder } = await server.call('node.claim', params, { timeoutMs });
-      // Ignore a late answer and ask again. The request contains this agent's running time, so a request that was
-      // delayed, for example while waiting for a connection, can make this agent seem younger than its copy.
+      // Ignore a late answer and ask again. The request contains this agent's running time, so a request that
+      // was delayed, for example while waiting for a connection, can make this agent seem younger than its
+      // copy.
       if (holder !== null && this.#claim().runningMs - claim.runningMs > timeoutMs) {
         this.askSoon();
         return false;
@@ -187,13 +203,13 @@ export class NodeIdCheck {
   }
 
   /**
-   * Asks the servers at these addresses in parallel whether another agent has this node id, and resolves with the
-   * number of other servers that responded. It resolves once `enough` have responded, all have been tried, or 2 s have
-   * passed. Rejects with NODE_ID_IN_USE.
+   * Asks the servers at these addresses in parallel whether another agent has this node id, and resolves with
+   * the number of other servers that responded. It resolves once `enough` have responded, all have been
+   * tried, or 2 s have passed. Rejects with NODE_ID_IN_USE.
    */
   async askServers(addresses: readonly Endpoint[], enough = Number.POSITIVE_INFINITY): Promise<number> {
-    // If this server already runs Raft, it first asks only servers with a different node id. If two running servers
-    // with the same id asked each other, both would give up the id.
+    // If this server already runs Raft, it first asks only servers with a different node id. If two running
+    // servers with the same id asked each other, both would give up the id.
     const responses = this.#confirmed ? await this.#askAll(addresses, enough, true) : 0;
     return responses > 0 ? responses : this.#askAll(addresses, enough, false);
   }
@@ -223,9 +239,9 @@ export class NodeIdCheck {
   }
 
   /**
-   * Resolves when at least `others` other servers have confirmed that no other process uses this node id. A server
-   * calls it before starting Raft. Waiting costs nothing, because fewer servers could not elect a leader anyway.
-   * Rejects with NODE_ID_IN_USE or STOPPING.
+   * Resolves when at least `others` other servers have confirmed that no other process uses this node id. A
+   * server calls it before starting Raft. Waiting costs nothing, because fewer servers could not elect a
+   * leader anyway. Rejects with NODE_ID_IN_USE or STOPPING.
    */
   async confirm(others: number, addresses: () => readonly Endpoint[], onWait: () => void): Promise<void> {
     while (!this.#confirmed) {
@@ -239,8 +255,8 @@ export class NodeIdCheck {
   }
 
   /**
-   * Asks the server at one address whether another agent has this node id. Returns true if the server responded, and
-   * false if there was no response or that server has this agent's node id itself.
+   * Asks the server at one address whether another agent has this node id. Returns true if the server
+   * responded, and false if there was no response or that server has this agent's node id itself.
    */
   async #askAt(address: Endpoint, skipOwnId: boolean, signal: AbortSignal): Promise<boolean> {
     try {

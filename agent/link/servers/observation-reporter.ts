@@ -1,7 +1,8 @@
 /**
- * Tells the leader which nodes are gone, because the leader's own gossip may miss a failure or a leave. Every server reports each failure
- * and each leave, and a client agent reports only the failures that it has declared itself. A report is repeated until a leader
- * accepts the report or the node returns. An absence that has ended is reported by the returning agent (`run-history.ts`).
+ * Tells the leader which nodes are gone, because the leader's own gossip may miss a failure or a leave. Every
+ * server reports each failure and each leave, and a client agent reports only the failures that it has
+ * declared itself. A report is repeated until a leader accepts the report or the node returns. An absence
+ * that has ended is reported by the returning agent (`run-history.ts`).
  */
 import { isExpected } from '../../../proto/errors.ts';
 import type { Observation, Rpc } from '../../../proto/rpc/rpc.ts';
@@ -28,7 +29,10 @@ const keptMax = 1_000;
 const perCall = 100;
 const retryMsMin = 2_000;
 const retryMsMax = 15_000;
-/** How long a leave stays on disk after a leader has accepted the report. That leader may crash before it has logged the leave. */
+/**
+ * How long a leave stays on disk after a leader has accepted the report. That leader may crash before it has
+ * logged the leave.
+ */
 const loggedMs = 30_000;
 /** A failed ping that is older than this is no longer reported. */
 const failedPingAgeMsMax = 2_000;
@@ -63,12 +67,18 @@ export class ObservationReporter {
     this.#queue(seen);
   }
 
-  /** Reports that this agent leaves. Without this report, a stop would look like a failure where the gossip port is blocked. */
+  /**
+   * Reports that this agent leaves. Without this report, a stop would look like a failure where the gossip
+   * port is blocked.
+   */
   reportLeave(self: Member): void {
     this.#queue(this.#seen(self, 'left'));
   }
 
-  /** Reports that a direct ping has failed. Gossip repeats the ping, so a report that gets lost is not sent again. */
+  /**
+   * Reports that a direct ping has failed. Gossip repeats the ping, so a report that gets lost is not sent
+   * again.
+   */
   receiveUnreachable(member: Member): void {
     this.#reportIfCurrent(this.#seen(member, 'unreachable')).catch((error: unknown) => {
       if (!isExpected(error)) throw error;
@@ -109,8 +119,9 @@ export class ObservationReporter {
   }
 
   /**
-   * Sends a failed ping only if the leader can be reached right now. A report that waited in a stalled connection would
-   * arrive after the network is repaired, and the leader would warn about a fault that is over.
+   * Sends a failed ping only if the leader can be reached right now. A report that waited in a stalled
+   * connection would arrive after the network is repaired, and the leader would warn about a fault that is
+   * over.
    */
   async #reportIfCurrent(seen: Seen): Promise<void> {
     const { clock, rpc } = this.#options;
@@ -138,7 +149,8 @@ export class ObservationReporter {
     this.#isSending = true;
     try {
       while (this.#unsent.size > 0 && !this.#stopped) {
-        // A call may wait for a leader for seconds, and the ages in the call would then be too small. So another call waits first.
+        // A call may wait for a leader for seconds, and the ages in the call would then be too small. So
+        // another call waits first.
         await this.#options.rpc.call('leader.time', {});
         const batch = [...this.#unsent.values()].slice(0, perCall);
         await this.#call(batch);

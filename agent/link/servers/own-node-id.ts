@@ -1,6 +1,6 @@
 /**
- * Runs `NodeIdCheck`, which detects copied data directories, for this agent: decides when to ask which servers, and
- * logs the result.
+ * Runs `NodeIdCheck`, which detects copied data directories, for this agent: decides when to ask which
+ * servers, and logs the result.
  */
 import { messageOf } from '../../../proto/errors.ts';
 import { makeRpcHost, type StreamNetwork } from '../../../proto/rpc/client.ts';
@@ -28,15 +28,17 @@ export interface OwnNodeIdPorts {
   keys(): readonly Uint8Array[];
   /** Secret of the agent's token; undefined while access control is off. */
   token(): string | undefined;
-  /** Called with a NODE_ID_IN_USE error when another agent has the same node id and has the right to keep it. */
+  /**
+   * Called with a NODE_ID_IN_USE error when another agent has the same node id and has the right to keep it.
+   */
   onInUse(error: Error): void;
   /** Called when another agent has started with both the node id and the node name of this agent. */
   onNameConflict(node: ConflictingNode): void;
 }
 
 /**
- * Minimum interval at which the servers are asked about this node id while gossip shows another member with the same
- * id. Asking once is not enough, because that agent may not be connected to a server yet.
+ * Minimum interval at which the servers are asked about this node id while gossip shows another member with
+ * the same id. Asking once is not enough, because that agent may not be connected to a server yet.
  */
 const conflictIntervalMs = 3_000;
 
@@ -54,7 +56,8 @@ export class OwnNodeId {
       clock,
       random,
       network,
-      // Send no node id, or the server would mistake this short-lived connection for the agent's permanent connection.
+      // Send no node id, or the server would mistake this short-lived connection for the agent's permanent
+      // connection.
       identity: () => ({
         kind: 'agent',
         nodeId: '',
@@ -83,8 +86,9 @@ export class OwnNodeId {
 
   /** Checks the node id before gossip announces this agent. Rejects with NODE_ID_IN_USE or NODE_REMOVED. */
   async checkAtStart(): Promise<void> {
-    // A freshly generated node id cannot be a copy, so do not ask the servers. Gossip does not run while the agent
-    // waits for them, so members that already know this host would declare it failed if a server were slow.
+    // A freshly generated node id cannot be a copy, so do not ask the servers. Gossip does not run while the
+    // agent waits for them, so members that already know this host would declare it failed if a server were
+    // slow.
     if (this.#ports.folder.hasNewId) return;
     // A client agent needs only one response, because each server asks the other servers.
     await this.check.askServers(this.#addresses(), this.#ports.config.server ? undefined : 1);
@@ -98,8 +102,8 @@ export class OwnNodeId {
   }
 
   /**
-   * Asks the servers at intervals whether another agent has this node id, and also soon after gossip shows another
-   * member with the id. `pool` is null on a server.
+   * Asks the servers at intervals whether another agent has this node id, and also soon after gossip shows
+   * another member with the id. `pool` is null on a server.
    */
   monitor(membership: Membership, pool: ServerPool | null, onCopy: () => void): void {
     const { config, folder, random } = this.#ports;

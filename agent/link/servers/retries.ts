@@ -4,22 +4,25 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import { afterWait } from '../../../proto/rpc/delivery-times.ts';
 import type { CallMethod, ParamsOf, RpcCalls, StreamMethod } from '../../../proto/rpc/rpc.ts';
 
-/** Creates the NO_SERVERS error. Its message begins with Consul's wording, which API clients recognise. `reason` may be ''. */
+/**
+ * Creates the NO_SERVERS error. Its message begins with Consul's wording, which API clients recognise.
+ * `reason` may be ''.
+ */
 export function noServersError(reason: string): ExpectedError {
   return new ExpectedError('NO_SERVERS', ['No known Consul servers', reason].filter(Boolean).join(': '));
 }
 
 /**
- * Whether a stream is a reason to connect without a delay. Every agent opens `fleet.indexes` again as soon as its connection has closed,
- * so that stream must wait, or else all agents of a server would connect at once.
+ * Whether a stream is a reason to connect without a delay. Every agent opens `fleet.indexes` again as soon as
+ * its connection has closed, so that stream must wait, or else all agents of a server would connect at once.
  */
 export function needsConnection(method: StreamMethod): boolean {
   return method !== 'fleet.indexes';
 }
 
 /**
- * Returns the parameters of a call that is sent `waitedMs` after it was made. The leader refuses a batch of changes whose times are old,
- * and the agent would need two more round trips to correct that.
+ * Returns the parameters of a call that is sent `waitedMs` after it was made. The leader refuses a batch of
+ * changes whose times are old, and the agent would need two more round trips to correct that.
  */
 export function paramsAfter<M extends CallMethod>(
   method: M,

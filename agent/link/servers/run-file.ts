@@ -1,7 +1,8 @@
 /**
- * The file of `run-history.ts`. When a save fails, for example on a full disk, the file keeps saying that the agent ran until some earlier
- * time and did not stop. The next run would take that for a crash. So a failed save renames the file, which needs no free space, and
- * the new name tells the next run that the content is outdated.
+ * The file of `run-history.ts`. When a save fails, for example on a full disk, the file keeps saying that the
+ * agent ran until some earlier time and did not stop. The next run would take that for a crash. So a failed
+ * save renames the file, which needs no free space, and the new name tells the next run that the content is
+ * outdated.
  */
 import type { Disk } from '../../../proto/runtime/host.ts';
 import { readJson, writeJsonAtomically } from '../../../proto/runtime/store/atomic-file.ts';

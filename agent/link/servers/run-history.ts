@@ -1,7 +1,8 @@
 /**
- * The agent's record of its downtimes: it was stopped, killed or paused, or its host was off. Only the agent can
- * tell such a downtime from a broken network. The leader asks for the record to say why a returning host was gone, and the agent reports
- * each long downtime, because the event log lacks an absence that happened while the servers had no leader.
+ * The agent's record of its downtimes: it was stopped, killed or paused, or its host was off. Only the agent
+ * can tell such a downtime from a broken network. The leader asks for the record to say why a returning host
+ * was gone, and the agent reports each long downtime, because the event log lacks an absence that happened
+ * while the servers had no leader.
  */
 
 import type { ResultOf, Rpc } from '../../../proto/rpc/rpc.ts';
@@ -13,7 +14,10 @@ import { clockSetMs } from '../../../proto/schema/constants.ts';
 import type { Downtime, RunReport } from '../../../proto/schema/rpc/liveness.ts';
 import type { RunFile } from './run-file.ts';
 
-/** How a run ended: the agent left the cluster, stopped in order without leaving, or exited because of an error. */
+/**
+ * How a run ended: the agent left the cluster, stopped in order without leaving, or exited because of an
+ * error.
+ */
 export type RunEnd = 'left' | 'stopped' | 'error';
 
 type ServersTime = Omit<ResultOf<'leader.time'>, 'isUnconfirmed'>;
@@ -23,10 +27,16 @@ export interface SavedRun {
   readonly node: string;
   readonly nodeId: string;
   readonly bootId: string | null;
-  /** The last moment at which the agent is known to have run, on both clocks. The monotonic clock restarts at a boot. */
+  /**
+   * The last moment at which the agent is known to have run, on both clocks. The monotonic clock restarts at
+   * a boot.
+   */
   readonly savedMs: number;
   readonly savedWallMs: number;
-  /** The same moment on the clock of the servers, as `leader.time` describes it. Not set if this run does not know their time. */
+  /**
+   * The same moment on the clock of the servers, as `leader.time` describes it. Not set if this run does not
+   * know their time.
+   */
   readonly serversTime?: ServersTime;
   /** Null while the agent runs, and therefore also after a crash. */
   readonly end: RunEnd | null;
@@ -50,20 +60,28 @@ interface OwnDowntime extends Omit<Downtime, 'fromAgoMs' | 'untilAgoMs' | 'ranFo
   fromMs: number;
   untilMs: number;
   isStartKnown: boolean;
-  /** True until a leader has accepted the downtime. Always false for a downtime that is too short to report. */
+  /**
+   * True until a leader has accepted the downtime. Always false for a downtime that is too short to report.
+   */
   isUnsent: boolean;
 }
 
-/** How often the agent saves that it still runs. A crash is dated by the last save, so too early by up to 5 s and the time of one save. */
+/**
+ * How often the agent saves that it still runs. A crash is dated by the last save, so too early by up to 5 s
+ * and the time of one save.
+ */
 const saveIntervalMs = 5_000;
 /**
- * The shortest downtimes that are reported if the host has not booted. A killed agent that systemd restarts after 2 s has a downtime of up to 7 s,
- * and is not reported. A pause of 20 s may be measured as 19 s.
+ * The shortest downtimes that are reported if the host has not booted. A killed agent that systemd restarts
+ * after 2 s has a downtime of up to 7 s, and is not reported. A pause of 20 s may be measured as 19 s.
  */
 const reportedMsMin = { left: 5_000, failed: 8_000, paused: 19_000 } as const;
 /** Shorter pauses are common on a busy host, and are too short to make the servers log a failure. */
 const pauseMsMin = 2_000;
-/** How long after its end a downtime is reported. By then the leader has logged the absence if the leader noticed the absence itself. */
+/**
+ * How long after its end a downtime is reported. By then the leader has logged the absence if the leader
+ * noticed the absence itself.
+ */
 const reportDelayMs = 10_000;
 const downtimesMax = 32;
 /**
@@ -71,11 +89,20 @@ const downtimesMax = 32;
  * clock. Smaller differences are normal drift.
  */
 const stepMsMin = 1_000;
-/** How often the agent looks whether the wall clock was set. Node.js has no event for that, and each look wakes an idle agent. */
+/**
+ * How often the agent looks whether the wall clock was set. Node.js has no event for that, and each look
+ * wakes an idle agent.
+ */
 const stepCheckMs = 1_000;
-/** The longest time between two questions for the time of the servers. A clock without NTP drifts by less than `stepMsMin` in this time. */
+/**
+ * The longest time between two questions for the time of the servers. A clock without NTP drifts by less than
+ * `stepMsMin` in this time.
+ */
 const askTimeMsMax = 3_600_000;
-/** The time of the servers is not used if the answer took longer, because the answer may have been on its way for that long. */
+/**
+ * The time of the servers is not used if the answer took longer, because the answer may have been on its way
+ * for that long.
+ */
 const answerMsMax = 2_000;
 
 export class RunHistory {
@@ -89,7 +116,10 @@ export class RunHistory {
   #savedOffsetMs = 0;
   /** The same difference at the start of this run. */
   readonly #startOffsetMs: number;
-  /** The clock of the servers minus the monotonic clock, and the answer that has told it; null while their time is unknown. */
+  /**
+   * The clock of the servers minus the monotonic clock, and the answer that has told it; null while their
+   * time is unknown.
+   */
   #serversClock: { readonly offsetMs: number; readonly time: ServersTime } | null = null;
   /** When to ask the leader for the time again. */
   #askTimeMs = Number.NEGATIVE_INFINITY;
@@ -105,7 +135,10 @@ export class RunHistory {
     readonly run: SavedRun;
     readonly isOutdated: boolean;
   } | null = null;
-  /** True once the clock of the servers has dated `#bootDowntime`. The clock of the host then no longer matters. */
+  /**
+   * True once the clock of the servers has dated `#bootDowntime`. The clock of the host then no longer
+   * matters.
+   */
   #isDatedByServers = false;
 
   /** Begins a run. Create the history when the cluster can notice the agent. */
@@ -114,14 +147,18 @@ export class RunHistory {
     this.#options = options;
     this.#startOffsetMs = clock.wallMs() - clock.nowMs();
     this.#recordedSinceMs = clock.nowMs();
-    // With another name or id, the host was renamed or the data directory is a copy, so the saved runs are those of another node.
+    // With another name or id, the host was renamed or the data directory is a copy, so the saved runs are
+    // those of another node.
     if (file.found?.run.node === node && file.found.run.nodeId === nodeId) this.#continue(file.found);
     const { signal } = this.#stopping;
     void this.#keepSaving();
     void every({ clock, signal, intervalMs: stepCheckMs }, () => this.#saveAfterClockStep());
   }
 
-  /** Reports long downtimes until the run ends. A downtime stays in the file, and is sent again, until a leader has accepted it. */
+  /**
+   * Reports long downtimes until the run ends. A downtime stays in the file, and is sent again, until a
+   * leader has accepted it.
+   */
   startReports(rpc: Pick<Rpc, 'call'>): void {
     const { clock } = this.#options;
     const { signal } = this.#stopping;
@@ -134,8 +171,9 @@ export class RunHistory {
   }
 
   /**
-   * Records a pause that has just ended. On an agent that gossips, only the gossip thread can measure a pause: a blocked main thread is
-   * not an absence. `suspendedMs` is the part of the pause that the monotonic clock has left out.
+   * Records a pause that has just ended. On an agent that gossips, only the gossip thread can measure a
+   * pause: a blocked main thread is not an absence. `suspendedMs` is the part of the pause that the monotonic
+   * clock has left out.
    */
   notePause(pauseMs: number, suspendedMs = 0): void {
     if (pauseMs < pauseMsMin) return;
@@ -184,8 +222,8 @@ export class RunHistory {
     const elapsedMs = hasBooted === false ? nowMs - run.savedMs : clock.wallMs() - run.savedWallMs;
     const fromMs = nowMs - Math.max(0, elapsedMs);
     this.#recordedSinceMs = fromMs - run.recordedForMs;
-    // If the clock was set back, the time since the last save is unknown. The saved downtimes are dated relative
-    // to that save, so drop them and start the history now.
+    // If the clock was set back, the time since the last save is unknown. The saved downtimes are dated
+    // relative to that save, so drop them and start the history now.
     if (elapsedMs < 0) this.#recordedSinceMs = nowMs;
     else
       this.#downtimes = run.gaps.map(({ fromAgoMs, untilAgoMs, ranForMs: _, ...downtime }) => ({
@@ -210,8 +248,9 @@ export class RunHistory {
   }
 
   /**
-   * Corrects how long the host was off when NTP sets the wall clock soon after the boot. For example, a host without
-   * a battery for its clock boots with the time at which it went off, and a hardware clock in local time can be hours ahead.
+   * Corrects how long the host was off when NTP sets the wall clock soon after the boot. For example, a host
+   * without a battery for its clock boots with the time at which it went off, and a hardware clock in local
+   * time can be hours ahead.
    */
   #followClockStep(): void {
     const { clock } = this.#options;
@@ -221,11 +260,13 @@ export class RunHistory {
   }
 
   /**
-   * Takes the time of the servers, and measures the downtime before this run on their clock, because the clock of the host may have been
-   * wrong at either end of the downtime. The leader recognizes a logged downtime by its time, so a wrong time would log earlier downtimes twice.
+   * Takes the time of the servers, and measures the downtime before this run on their clock, because the
+   * clock of the host may have been wrong at either end of the downtime. The leader recognizes a logged
+   * downtime by its time, so a wrong time would log earlier downtimes twice.
    *
-   * The clock of the servers can be wrong too. While it is unconfirmed, it counts only if the host agrees with it. After that, it counts
-   * if the host has agreed with it since the boot, or if it was not set since the previous run.
+   * The clock of the servers can be wrong too. While it is unconfirmed, it counts only if the host agrees
+   * with it. After that, it counts if the host has agreed with it since the boot, or if it was not set since
+   * the previous run.
    */
   #takeServersTime({ isUnconfirmed = false, ...time }: ResultOf<'leader.time'>): void {
     const { clock } = this.#options;
@@ -248,7 +289,10 @@ export class RunHistory {
     if (!isUnconfirmed) this.#bootDowntime = null;
   }
 
-  /** Moves the start of the downtime before this run to `fromAgoMs` before now, and all earlier downtimes by as much. */
+  /**
+   * Moves the start of the downtime before this run to `fromAgoMs` before now, and all earlier downtimes by
+   * as much.
+   */
   #dateBootDowntime(fromAgoMs: number): void {
     const { downtime, isOutdated } = this.#bootDowntime!;
     const stepMs = fromAgoMs - (this.#options.clock.nowMs() - downtime.fromMs);
@@ -286,8 +330,9 @@ export class RunHistory {
   }
 
   /**
-   * After a boot, the downtime is measured from the saved wall time, which is wrong once the clock has been set. For example, a power cut
-   * of 2 s just after the clock was set forward by 60 s would be reported as 62 s.
+   * After a boot, the downtime is measured from the saved wall time, which is wrong once the clock has been
+   * set. For example, a power cut of 2 s just after the clock was set forward by 60 s would be reported as
+   * 62 s.
    */
   #saveAfterClockStep(): void {
     if (this.#wasClockSet()) void this.#save(null);
@@ -336,13 +381,15 @@ export class RunHistory {
       ({ isUnsent, untilMs }) => isUnsent && clock.nowMs() - untilMs >= reportDelayMs,
     );
     if (due.length === 0 && clock.nowMs() < this.#askTimeMs) return;
-    // A call may wait for a leader for seconds, and the ages in the call would then be too small. So another call waits first.
+    // A call may wait for a leader for seconds, and the ages in the call would then be too small. So another
+    // call waits first.
     const askedMs = clock.nowMs();
     const time = await rpc.call('leader.time', {});
     if (clock.nowMs() - askedMs > answerMsMax) return;
     const isFirstTime = this.#serversClock === null;
     this.#takeServersTime(time);
-    // Without the time of the servers in the file, a run that ends before its next save could not be dated on their clock.
+    // Without the time of the servers in the file, a run that ends before its next save could not be dated on
+    // their clock.
     if (isFirstTime && this.#serversClock !== null && this.#ending === null) void this.#save(null);
     // If the host and the servers have all just booted and disagree, nobody knows yet which clock is right.
     if (due.length === 0 || (this.#bootDowntime !== null && this.#serversClock === null)) return;
@@ -353,7 +400,10 @@ export class RunHistory {
   }
 }
 
-/** Null if the agent exited with an error and the host booted later, because nothing tells whether the host shut down in order. */
+/**
+ * Null if the agent exited with an error and the host booted later, because nothing tells whether the host
+ * shut down in order.
+ */
 function reasonOf(end: RunEnd | null, hasBooted: boolean): Exclude<AbsenceReason, 'unreachable'> | null {
   if (end === 'left' || end === 'stopped') return hasBooted ? 'host_rebooted' : 'agent_restarted';
   if (!hasBooted) return 'agent_killed';

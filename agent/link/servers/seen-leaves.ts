@@ -1,9 +1,11 @@
 /**
- * Keeps the leaves that a server has seen in gossip, and that may not be in the event log yet, across a restart of the server. A host
- * that has left and stays off cannot report its own leave, so the next leader would log a failure and page somebody.
+ * Keeps the leaves that a server has seen in gossip, and that may not be in the event log yet, across a
+ * restart of the server. A host that has left and stays off cannot report its own leave, so the next leader
+ * would log a failure and page somebody.
  *
- * Each leave is an empty file whose name holds the data. A full disk is a common reason why servers restart without having logged a
- * leave, and an empty file needs no free space. Disk errors are ignored: the leave is then only known until the restart.
+ * Each leave is an empty file whose name holds the data. A full disk is a common reason why servers restart
+ * without having logged a leave, and an empty file needs no free space. Disk errors are ignored: the leave is
+ * then only known until the restart.
  */
 import querystring from 'node:querystring';
 import { isIntegerIn, isStringOfLength } from '../../../proto/encoding/type-guards.ts';
@@ -25,7 +27,10 @@ export class SeenLeaves {
   readonly #folder: string;
   /** By node name, oldest first. */
   readonly #leaves = new Map<string, SeenLeave>();
-  /** The last disk operation. Operations run one after the other, so that a removal cannot overtake the creation of its file. */
+  /**
+   * The last disk operation. Operations run one after the other, so that a removal cannot overtake the
+   * creation of its file.
+   */
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(disk: Disk, folder: string) {

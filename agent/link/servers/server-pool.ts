@@ -1,7 +1,7 @@
 /**
- * A client agent's connection to the servers. The agent uses one server until that server fails or leaves, or until
- * `server-change.ts` finds a better server. It learns the servers from gossip. If none of them answers, it tries
- * previously known servers in the background.
+ * A client agent's connection to the servers. The agent uses one server until that server fails or leaves, or
+ * until `server-change.ts` finds a better server. It learns the servers from gossip. If none of them answers,
+ * it tries previously known servers in the background.
  */
 
 import { setMaxListeners } from 'node:events';
@@ -26,19 +26,22 @@ import { ServerChange, type ServerConnection } from './server-change.ts';
 import type { LinkStatus, ServerLink } from './server-link.ts';
 import { StandbyConnections } from './standby-connections.ts';
 
-/** Delay before the agent tries all servers again after none could be reached; doubled each time up to the maximum. */
+/**
+ * Delay before the agent tries all servers again after none could be reached; doubled each time up to the
+ * maximum.
+ */
 const retryMsMin = 250;
 const retryMsMax = 10_000;
 /** After all servers were tried without success, calls fail at once with NO_SERVERS for this long. */
 const failedRoundMs = 1_000;
 /**
- * How long to wait for a connection to one previously known server before also trying the next. It is short because the
- * servers log an agent as failed after 4 s without contact.
+ * How long to wait for a connection to one previously known server before also trying the next. It is short
+ * because the servers log an agent as failed after 4 s without contact.
  */
 const nextSavedMs = 500;
 /**
- * How long the current server may be silent or without a leader before the agent asks other servers. Most elections
- * take less time.
+ * How long the current server may be silent or without a leader before the agent asks other servers. Most
+ * elections take less time.
  */
 const electionMs = 1_500;
 /** How long a call that failed with NO_LEADER waits for a server with a leader. */
@@ -59,8 +62,8 @@ export interface ServerPoolPorts {
   readonly random: Random;
   connect(address: Endpoint, signal: AbortSignal): Promise<ServerConnection>;
   /**
-   * Whether this host is enrolled. `savedServers` then come from a server, and gossip can neither close a connection nor keep the agent
-   * from trying those servers. Default: false.
+   * Whether this host is enrolled. `savedServers` then come from a server, and gossip can neither close a
+   * connection nor keep the agent from trying those servers. Default: false.
    */
   readonly isEnrolled?: boolean;
   /** Reachable servers according to gossip. */
@@ -72,8 +75,8 @@ export interface ServerPoolPorts {
   /** Why gossip knows no servers, if there is a reason; otherwise ''. */
   noServersReason?(): string;
   /**
-   * Returns the servers that were seen in this or an earlier run of the agent, including servers that gossip lists as
-   * failed.
+   * Returns the servers that were seen in this or an earlier run of the agent, including servers that gossip
+   * lists as failed.
    */
   savedServers(): readonly KnownServer[];
 }
@@ -82,8 +85,8 @@ interface Current {
   readonly server: KnownServer;
   readonly connection: ServerConnection;
   /**
-   * Whether gossip has listed this server as reachable at some point. If it later stops doing so, the agent switches to
-   * a reachable server.
+   * Whether gossip has listed this server as reachable at some point. If it later stops doing so, the agent
+   * switches to a reachable server.
    */
   isReachable: boolean;
 }
@@ -101,7 +104,10 @@ export class ServerPool implements ServerLink {
   #isTryingSaved = false;
   readonly #backoff: Backoff;
   #failedAtMs = Number.NEGATIVE_INFINITY;
-  /** Timer that starts a search for another server when a call is slow. Only one pending call is timed at once. */
+  /**
+   * Timer that starts a search for another server when a call is slow. Only one pending call is timed at
+   * once.
+   */
   #slowCall: Timer | undefined;
   #snapshotStreams = 0;
   #disconnectedSinceWallMs: number | null;
@@ -157,8 +163,8 @@ export class ServerPool implements ServerLink {
   }
 
   /**
-   * Opens extra RPC connections to all servers, which show them that this agent is running. Call it while the servers
-   * may be unable to reach this agent by gossip; see `standby-connections.ts`.
+   * Opens extra RPC connections to all servers, which show them that this agent is running. Call it while the
+   * servers may be unable to reach this agent by gossip; see `standby-connections.ts`.
    */
   connectToAll(): void {
     if (!this.#abort.signal.aborted) this.#standby.keep();
@@ -174,15 +180,16 @@ export class ServerPool implements ServerLink {
   serversChanged(): void {
     const current = this.#current;
     const servers = this.#ports.servers();
-    // If at least half of the servers seem to have failed, this agent may be the one that is cut off, and the servers
-    // may consider it failed. Connect to all servers to show them that this agent is running.
+    // If at least half of the servers seem to have failed, this agent may be the one that is cut off, and the
+    // servers may consider it failed. Connect to all servers to show them that this agent is running.
     const hasLostServers = servers.length < this.#reachableCount;
     if (hasLostServers && 2 * servers.length <= this.#ports.savedServers().length) this.connectToAll();
     this.#reachableCount = servers.length;
     if (current !== undefined) {
       const isReachable = servers.some(({ nodeId }) => nodeId === current.connection.peer.nodeId);
-      // Only drop the connection to a failed server if another server is reachable. If just this agent's gossip port is
-      // blocked, all servers seem failed, and this connection is the servers' only proof that the agent is running.
+      // Only drop the connection to a failed server if another server is reachable. If just this agent's
+      // gossip port is blocked, all servers seem failed, and this connection is the servers' only proof that
+      // the agent is running.
       if (current.isReachable && !isReachable && servers.length > 0) {
         if (this.#ports.isEnrolled) this.#change.search(current.connection, 'suspected');
         else this.#disconnect(current);
@@ -263,8 +270,8 @@ export class ServerPool implements ServerLink {
   }
 
   /**
-   * Whether a failed call is worth repeating on another server. After NO_LEADER, it first searches for a server with a
-   * leader, which the next call then uses.
+   * Whether a failed call is worth repeating on another server. After NO_LEADER, it first searches for a
+   * server with a leader, which the next call then uses.
    */
   async #canRetry(error: unknown, connection: ServerConnection): Promise<boolean> {
     if (isExpected(error, 'CONNECTION_LOST') || isExpected(error, 'STOPPING'))
@@ -276,8 +283,8 @@ export class ServerPool implements ServerLink {
   }
 
   /**
-   * Searches for another server for as long as a call stays unanswered. A server without a leader holds a request for
-   * seconds before it reports NO_LEADER.
+   * Searches for another server for as long as a call stays unanswered. A server without a leader holds a
+   * request for seconds before it reports NO_LEADER.
    */
   #searchWhileSlow(connection: ServerConnection): void {
     this.#slowCall = this.#ports.clock.after(electionMs, () => {
@@ -317,8 +324,8 @@ export class ServerPool implements ServerLink {
   async #runRound(): Promise<ServerConnection> {
     this.#retry?.cancel();
     this.#idleUntilMs = Number.NEGATIVE_INFINITY;
-    // At startup, also use the servers saved from the agent's last run, because gossip has had no time to find a server
-    // yet.
+    // At startup, also use the servers saved from the agent's last run, because gossip has had no time to
+    // find a server yet.
     const servers = this.#isFirstRound ? this.#candidates() : this.#ports.servers();
     this.#isFirstRound = false;
     for (const server of this.#inOrder(servers)) {
@@ -335,8 +342,8 @@ export class ServerPool implements ServerLink {
   }
 
   /**
-   * Tries the previously known servers that gossip does not list as reachable, in case only the gossip port is blocked.
-   * No RPC call waits for these attempts, because gossip is usually right.
+   * Tries the previously known servers that gossip does not list as reachable, in case only the gossip port
+   * is blocked. No RPC call waits for these attempts, because gossip is usually right.
    */
   async #trySaved(tried: readonly KnownServer[]): Promise<void> {
     if (this.#isTryingSaved) return;
@@ -444,8 +451,8 @@ export class ServerPool implements ServerLink {
   }
 
   /**
-   * Orders servers for connection attempts: first the server that load balancing assigns to this agent, last the server
-   * whose connection was lost most recently, and the rest at random.
+   * Orders servers for connection attempts: first the server that load balancing assigns to this agent, last
+   * the server whose connection was lost most recently, and the rest at random.
    */
   #inOrder(servers: readonly KnownServer[]): readonly KnownServer[] {
     const assigned = this.#ports.assignedServer?.();

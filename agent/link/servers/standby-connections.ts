@@ -1,15 +1,15 @@
 /**
  * Keeps extra connections to all servers while gossip cannot reach this agent. In that situation, only an RPC
- * connection shows the servers that the agent is running. A single connection is not enough: if its server went silent,
- * the agent would be logged as failed before it noticed.
+ * connection shows the servers that the agent is running. A single connection is not enough: if its server
+ * went silent, the agent would be logged as failed before it noticed.
  */
 import type { Clock, Timer } from '../../../proto/runtime/host.ts';
 import type { ServerConnection } from './server-change.ts';
 
 /**
- * How long the standby connections stay open after the last call of `keep`. The agent calls `keep` whenever a server
- * pings it over RPC, normally every two seconds. The time is much longer than that because the pings pause while there
- * is no leader.
+ * How long the standby connections stay open after the last call of `keep`. The agent calls `keep` whenever a
+ * server pings it over RPC, normally every two seconds. The time is much longer than that because the pings
+ * pause while there is no leader.
  */
 const keptMs = 120_000;
 /** Least time between two attempts to connect to the same server. */
@@ -36,8 +36,8 @@ export class StandbyConnections<Server extends { readonly nodeId: string }> {
   }
 
   /**
-   * Connects to every server that has no standby connection yet. All standby connections are closed when this method
-   * has not been called for two minutes.
+   * Connects to every server that has no standby connection yet. All standby connections are closed when this
+   * method has not been called for two minutes.
    */
   keep(): void {
     const { clock, others } = this.#host;

@@ -1,4 +1,6 @@
-/** Finds mixed versions and an upgrade that is not finalized, for `rollcall doctor` and `rollcall members`. */
+/**
+ * Finds mixed versions and an upgrade that is not finalized, for `rollcall doctor` and `rollcall members`.
+ */
 
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import { type Result, warning } from '../../../proto/schema/doctor-finding.ts';
@@ -25,7 +27,10 @@ export interface HostVersion {
   readonly version: string | null;
 }
 
-/** Compares the cluster's command level with the levels that the servers announce. Rejects if no server responds. */
+/**
+ * Compares the cluster's command level with the levels that the servers announce. Rejects if no server
+ * responds.
+ */
 export async function upgradeStatus(rpc: Rpc, members: readonly Member[]): Promise<UpgradeStatus> {
   const { level, finalizesInMs } = await rpc.call('status', {}, { timeoutMs });
   if (finalizesInMs !== undefined) return { Finalized: false, FinalizesInMs: finalizesInMs };
@@ -34,7 +39,9 @@ export async function upgradeStatus(rpc: Rpc, members: readonly Member[]): Promi
   return { Finalized: !members.some(isNewer) };
 }
 
-/** Returns the versions of the remote hosts that the agent's token may read. Rejects if no server responds. */
+/**
+ * Returns the versions of the remote hosts that the agent's token may read. Rejects if no server responds.
+ */
 export async function remoteVersions(rpc: Rpc): Promise<HostVersion[]> {
   const hosts: HostVersion[] = [];
   for (let offset = 0; hosts.length === offset; offset += pageRows) {
@@ -46,7 +53,10 @@ export async function remoteVersions(rpc: Rpc): Promise<HostVersion[]> {
   return hosts;
 }
 
-/** Returns a warning for mixed versions, and one for an upgrade that is not finalized. `upgrade` is null if unknown. */
+/**
+ * Returns a warning for mixed versions, and one for an upgrade that is not finalized. `upgrade` is null if
+ * unknown.
+ */
 export function versionWarnings(members: readonly HostVersion[], upgrade: UpgradeStatus | null): Result[] {
   const warnings: Result[] = [];
   const versions = namesByVersion(members);

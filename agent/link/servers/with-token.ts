@@ -1,8 +1,8 @@
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
 
 /**
- * Wraps `rpc` so that all calls and streams carry this token, by which the servers authorize and filter them. '' is the
- * anonymous token, and undefined is the agent's own token.
+ * Wraps `rpc` so that all calls and streams carry this token, by which the servers authorize and filter them.
+ * '' is the anonymous token, and undefined is the agent's own token.
  */
 export function withToken(rpc: Rpc, token: string | undefined): Rpc {
   if (token === undefined) return rpc;

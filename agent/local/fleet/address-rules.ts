@@ -1,7 +1,8 @@
 /**
- * Keeps checks that are distributed with `rollcall apply` away from addresses that would give their author more than a
- * check result: a cloud's metadata service, which hands out credentials, and this agent's API. The rules are applied to
- * every connection after the host name is resolved, so that neither a DNS record nor a redirect can bypass them.
+ * Keeps checks that are distributed with `rollcall apply` away from addresses that would give their author
+ * more than a check result: a cloud's metadata service, which hands out credentials, and this agent's API.
+ * The rules are applied to every connection after the host name is resolved, so that neither a DNS record nor
+ * a redirect can bypass them.
  */
 import { isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -19,9 +20,9 @@ import {
 } from '../../../proto/text/address-lists.ts';
 
 /**
- * Returns the permissions that this host's configuration must grant before a check distributed with `rollcall apply`
- * may connect to this IP address and port. `apiPorts` are this agent's API ports. An unknown port is treated as an API
- * port.
+ * Returns the permissions that this host's configuration must grant before a check distributed with
+ * `rollcall apply` may connect to this IP address and port. `apiPorts` are this agent's API ports. An unknown
+ * port is treated as an API port.
  */
 export function rightsFor(
   address: string,
@@ -39,8 +40,9 @@ function ownAddresses(): AddressList {
 }
 
 /**
- * Returns the check types like `checkTypes(host)`, but keeps checks distributed with `rollcall apply` from connecting
- * to forbidden addresses. If a run was denied a connection, its result is replaced by a warning that gives the reason.
+ * Returns the check types like `checkTypes(host)`, but keeps checks distributed with `rollcall apply` from
+ * connecting to forbidden addresses. If a run was denied a connection, its result is replaced by a warning
+ * that gives the reason.
  */
 export function guardedCheckTypes(
   host: CheckHost,
@@ -50,8 +52,8 @@ export function guardedCheckTypes(
   const unguarded = checkTypes(host);
   const guardedTypes = new WeakMap<CheckSpec, CheckType<CheckSpec>>();
   /**
-   * Creates a separate instance of the check type for one check. The instance remembers why a connection was denied
-   * during the current run. One variable is enough for that, because runs of one check never overlap.
+   * Creates a separate instance of the check type for one check. The instance remembers why a connection was
+   * denied during the current run. One variable is enough for that, because runs of one check never overlap.
    */
   const guarded = (): CheckType<CheckSpec> => {
     let reason: string | null = null;

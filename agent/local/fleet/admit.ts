@@ -1,6 +1,7 @@
 /**
- * Decides whether this host runs a check that was distributed with `rollcall apply`. The decision rests only on the
- * check's definition and this host's own policy, not on anything that the servers claim about the check.
+ * Decides whether this host runs a check that was distributed with `rollcall apply`. The decision rests only
+ * on the check's definition and this host's own policy, not on anything that the servers claim about the
+ * check.
  */
 import { isKnownType } from '../../../checks/types/index.ts';
 import { loadSafely } from '../../../proto/runtime/open-files.ts';
@@ -11,26 +12,27 @@ import { parseCron } from '../../../proto/text/cron.ts';
 import { commandLevels } from '../../../proto/version.ts';
 
 /**
- * Interval of the placeholder that stands in for a check that this host refuses to run. It is long because the
- * placeholder's result never changes.
+ * Interval of the placeholder that stands in for a check that this host refuses to run. It is long because
+ * the placeholder's result never changes.
  */
 const refusedIntervalMs = 3_600_000;
 
 /**
- * Returns the definition to run: the check with its `${…}` references resolved, or a placeholder of type `refused` that
- * gives the reason.
+ * Returns the definition to run: the check with its `${…}` references resolved, or a placeholder of type
+ * `refused` that gives the reason.
  */
 export async function admit(
   { definition, source, level = 1 }: FleetCheckDefinition,
   policy: FleetPolicy,
 ): Promise<CheckDefinition> {
-  // Running the check without the keys that this version does not know could report a failing service as passing.
+  // Running the check without the keys that this version does not know could report a failing service as
+  // passing.
   if (level > commandLevels.supported) return refused(definition, tooOldText);
   const reason = refusalOf(policy, rightsNeeded(definition.spec, source ?? '')) ?? whyUnable(definition);
   if (reason !== null) return refused(definition, reason);
   if (source === undefined) return marked(definition, definition.spec, []);
-  // Imported lazily, because the module loads the schemas, which take 12 MiB. Only hosts that allow `${env:…}` or
-  // `${file:…}` references in checks get here.
+  // Imported lazily, because the module loads the schemas, which take 12 MiB. Only hosts that allow
+  // `${env:…}` or `${file:…}` references in checks get here.
   const { resolveCheck } = await loadSafely(() => import('./resolve-check.ts'));
   const resolved = await resolveCheck(source, policy);
   return 'reason' in resolved

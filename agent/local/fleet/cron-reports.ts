@@ -20,7 +20,10 @@ export type CronReport = Pick<
   ParamsOf<'cron.ping'>,
   'secret' | 'job' | 'signal' | 'body' | 'runId' | 'isPost'
 > & {
-  /** The ACL token of a report without the job's secret, or '' for the anonymous token. Only the leader verifies the token. */
+  /**
+   * The ACL token of a report without the job's secret, or '' for the anonymous token. Only the leader
+   * verifies the token.
+   */
   readonly token?: string;
 };
 
@@ -28,7 +31,9 @@ interface KeptReport extends CronReport {
   readonly sender: string;
   readonly sequence: number;
   readonly receivedWallMs: number;
-  /** The same time on the monotonic clock, which a restarted agent can use if its host has the same `bootId`. */
+  /**
+   * The same time on the monotonic clock, which a restarted agent can use if its host has the same `bootId`.
+   */
   readonly received?: { readonly ms: number; readonly bootId: string };
 }
 
@@ -36,8 +41,9 @@ interface KeptReport extends CronReport {
 export interface SavedCronReports {
   readonly reports: readonly KeptReport[];
   /**
-   * Hashes of the credentials (see `credentialOf`) for which the leader has accepted a report from this agent, oldest first. These
-   * credentials are known to be valid, so their reports may use more of the storage (see `keptReportsMax`).
+   * Hashes of the credentials (see `credentialOf`) for which the leader has accepted a report from this
+   * agent, oldest first. These credentials are known to be valid, so their reports may use more of the
+   * storage (see `keptReportsMax`).
    */
   readonly confirmed: readonly string[];
 }
@@ -75,7 +81,10 @@ const retryMs = 1_000;
  * are sent one after the other.
  */
 const parallelJobs = 32;
-/** The errors with which the leader refuses a report for good. After any other error, the report is sent again. */
+/**
+ * The errors with which the leader refuses a report for good. After any other error, the report is sent
+ * again.
+ */
 const refusals: readonly ErrorCode[] = ['NOT_FOUND', 'BAD_REQUEST', 'PERMISSION_DENIED', 'TOKEN_UNKNOWN'];
 
 export class CronReports {
@@ -86,7 +95,10 @@ export class CronReports {
   /** The reports that wait for a leader, oldest first. */
   #kept: readonly KeptReport[];
   readonly #confirmed: Set<string>;
-  /** When each report was received, as `#elapsedMs` gives it. The age of a report must not change if the wall clock is set. */
+  /**
+   * When each report was received, as `#elapsedMs` gives it. The age of a report must not change if the wall
+   * clock is set.
+   */
   readonly #receivedMs = new WeakMap<KeptReport, number>();
   #isSending = false;
 
@@ -125,7 +137,8 @@ export class CronReports {
     const receivedMs = clock.nowMs() - delayMs;
     const report = {
       ...given,
-      // The leader orders the reports of one sender by their numbers, and others by their times. Delayed reports arrive in any order.
+      // The leader orders the reports of one sender by their numbers, and others by their times. Delayed
+      // reports arrive in any order.
       sender: delayMs > 0 ? makeSenderId(random) : this.#sender,
       sequence: this.#sequence,
       receivedWallMs: Math.max(0, clock.wallMs() - delayMs),

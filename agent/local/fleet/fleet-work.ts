@@ -1,8 +1,8 @@
 /**
- * Keeps the checks that `rollcall apply` has assigned to this agent in sync with the servers. These are fleet checks,
- * which check this host, and the checks of targets, which are hosts or URLs without an agent. An RPC stream from the
- * agent's server announces when the checks may have changed, and the agent then fetches them from the leader. They are
- * saved on disk, so that they keep running without servers and after a restart.
+ * Keeps the checks that `rollcall apply` has assigned to this agent in sync with the servers. These are fleet
+ * checks, which check this host, and the checks of targets, which are hosts or URLs without an agent. An RPC
+ * stream from the agent's server announces when the checks may have changed, and the agent then fetches them
+ * from the leader. They are saved on disk, so that they keep running without servers and after a restart.
  */
 
 import type { RunReport } from '../../../checks/reports.ts';
@@ -23,13 +23,13 @@ import { admit } from './admit.ts';
 import { type SlowLink, type TargetCheck, TargetChecks } from './target-checks.ts';
 
 /**
- * How often the agent fetches its checks from the leader even if its server has announced no change, because that
- * server may fall behind unnoticed.
+ * How often the agent fetches its checks from the leader even if its server has announced no change, because
+ * that server may fall behind unnoticed.
  */
 const refreshMs = 5 * 60_000;
 /**
- * Delay before retrying after an error, doubled each time up to the maximum. A new connection to a server ends the
- * wait.
+ * Delay before retrying after an error, doubled each time up to the maximum. A new connection to a server
+ * ends the wait.
  */
 const retryMsMin = 250;
 const retryMsMax = 5_000;
@@ -48,7 +48,9 @@ export interface FleetWorkPorts {
   readonly stored: StoredValue<StoredWork>;
   /** Returns the connection to the servers. It is not called before `start`. */
   rpc(): Rpc;
-  /** Called after each run of a check of a target (a host or URL without an agent, which this agent checks). */
+  /**
+   * Called after each run of a check of a target (a host or URL without an agent, which this agent checks).
+   */
   onRun(report: RunReport): void;
   outputLimits(): OutputLimits;
   setFleetChecks(checks: readonly CheckDefinition[]): void;
@@ -68,13 +70,13 @@ export class FleetWork {
   readonly #wanted: Notifier;
   #admitted: Admitted;
   /**
-   * Aborts the RPC stream that announces changes to this agent's checks, or the wait before that stream is opened
-   * again.
+   * Aborts the RPC stream that announces changes to this agent's checks, or the wait before that stream is
+   * opened again.
    */
   #stream = new AbortController();
   /**
-   * Version of this agent's assigned checks, as the leader last returned it from `fleet.work`. A higher index means
-   * that the checks may have changed.
+   * Version of this agent's assigned checks, as the leader last returned it from `fleet.work`. A higher index
+   * means that the checks may have changed.
    */
   #index = 0;
   #mustFetch = false;
@@ -97,8 +99,8 @@ export class FleetWork {
   }
 
   /**
-   * The checks that `rollcall apply` has defined for this host. `LocalServices` needs them at startup, or it would take
-   * their saved entries for obsolete and remove them along with their results.
+   * The checks that `rollcall apply` has defined for this host. `LocalServices` needs them at startup, or it
+   * would take their saved entries for obsolete and remove them along with their results.
    */
   get fleetChecks(): readonly CheckDefinition[] {
     return this.#admitted.checks;
@@ -113,8 +115,8 @@ export class FleetWork {
   }
 
   /**
-   * Reopens the RPC stream that announces changes, so that it uses the new server. Call it after connecting to a
-   * server.
+   * Reopens the RPC stream that announces changes, so that it uses the new server. Call it after connecting
+   * to a server.
    */
   onConnected(): void {
     this.#stream.abort();

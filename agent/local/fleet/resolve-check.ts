@@ -1,6 +1,6 @@
 /**
- * Resolves `${env:…}` and `${file:…}` in a check that was distributed with `rollcall apply`, in the same way as in a
- * configuration file.
+ * Resolves `${env:…}` and `${file:…}` in a check that was distributed with `rollcall apply`, in the same way
+ * as in a configuration file.
  */
 
 import { readFile, stat } from 'node:fs/promises';
@@ -19,9 +19,9 @@ import { collectSecrets, resolveRefs } from '../../config/sources/env-and-file-r
 import { fromPlain, type SourceObject, toPlain } from '../../config/sources/source-tree.ts';
 
 /**
- * Resolves the `${…}` references in a check's JSON `source`. Returns the resulting spec and its secrets, or the reason
- * why this host refuses to run the check. `reason` completes the sentence "This applied check is not run: …" and never
- * contains the resolved values.
+ * Resolves the `${…}` references in a check's JSON `source`. Returns the resulting spec and its secrets, or
+ * the reason why this host refuses to run the check. `reason` completes the sentence "This applied check is
+ * not run: …" and never contains the resolved values.
  */
 export async function resolveCheck(
   source: string,
@@ -44,7 +44,9 @@ export async function resolveCheck(
   return reason === null ? { spec, secrets } : { reason };
 }
 
-/** Resolves the references in an applied definition. The caller must have checked that this host allows them. */
+/**
+ * Resolves the references in an applied definition. The caller must have checked that this host allows them.
+ */
 export async function resolveOnThisHost(
   given: object,
 ): Promise<{ value: unknown; secrets: readonly string[] } | { reason: string }> {
@@ -57,7 +59,9 @@ export async function resolveOnThisHost(
   return { value: toPlain(filled), secrets: collectSecrets(filled) };
 }
 
-/** Reading a device such as /dev/zero would fill the memory, and reading a pipe would block a thread for ever. */
+/**
+ * Reading a device such as /dev/zero would fill the memory, and reading a pipe would block a thread for ever.
+ */
 async function readRegularFile(path: string): Promise<string> {
   if (!(await stat(path)).isFile()) throw new Error('it is not a regular file');
   return readFile(path, 'utf8');

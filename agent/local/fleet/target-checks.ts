@@ -1,7 +1,7 @@
 /**
- * Runs the checks of the targets that the leader has assigned to this agent. A target is a host or URL without an agent
- * of its own, which several agents check. Each agent reports its results to the leader, which decides the target's
- * status.
+ * Runs the checks of the targets that the leader has assigned to this agent. A target is a host or URL
+ * without an agent of its own, which several agents check. Each agent reports its results to the leader,
+ * which decides the target's status.
  */
 
 import type { RunReport } from '../../../checks/reports.ts';
@@ -18,18 +18,23 @@ import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import type { TargetResult } from '../../../proto/schema/rpc/fleet.ts';
 
 /**
- * How often the agent reports its check results to the leader, even if nothing has changed. After three missing
- * reports, the leader assigns the checks to another agent.
+ * How often the agent reports its check results to the leader, even if nothing has changed. After three
+ * missing reports, the leader assigns the checks to another agent.
  */
 const reportMs = 3_000;
-/** How long the agent waits before a report to the leader, so that several status changes are sent together. */
+/**
+ * How long the agent waits before a report to the leader, so that several status changes are sent together.
+ */
 const gatherMs = 20;
 const retryMs = 500;
-/** Maximum number of results in one request. They stay within the servers' limits even with the longest outputs. */
+/**
+ * Maximum number of results in one request. They stay within the servers' limits even with the longest
+ * outputs.
+ */
 const resultsPerCall = 500;
 /**
- * Time per new check over which the first runs are spread. Starting thousands of checks at once would cause timeouts
- * and keep the agent from reporting.
+ * Time per new check over which the first runs are spread. Starting thousands of checks at once would cause
+ * timeouts and keep the agent from reporting.
  */
 const firstRunMsEach = 10;
 
@@ -39,11 +44,17 @@ export interface TargetCheck {
   readonly definition: CheckDefinition;
 }
 
-/** The link of a remote agent. While it is down, the agent probably cannot reach its targets either, through no fault of theirs. */
+/**
+ * The link of a remote agent. While it is down, the agent probably cannot reach its targets either, through
+ * no fault of theirs.
+ */
 export interface SlowLink {
   /** The time between two reports without a change. */
   readonly reportMs: number;
-  /** Resolves with the last time at which the link was down, on the monotonic clock. Rejects if it is down now. */
+  /**
+   * Resolves with the last time at which the link was down, on the monotonic clock. Rejects if it is down
+   * now.
+   */
   lastOutageMs(): Promise<number>;
 }
 
@@ -57,8 +68,8 @@ export interface TargetChecksPorts {
   rpc(): Rpc;
   onRun(report: RunReport): void;
   /**
-   * Called with the version (`index`) of the checks assigned to this agent, which the leader returns for each report. A
-   * higher index means that the assigned checks have changed.
+   * Called with the version (`index`) of the checks assigned to this agent, which the leader returns for each
+   * report. A higher index means that the assigned checks have changed.
    */
   onIndex(index: number): void;
 }
@@ -67,11 +78,16 @@ export class TargetChecks {
   readonly #ports: TargetChecksPorts;
   readonly runner: CheckRunner;
   readonly #changes: Notifier;
-  /** The current result of each check, keyed by `targetCheckId`, which is also the check's id in the runner. */
+  /**
+   * The current result of each check, keyed by `targetCheckId`, which is also the check's id in the runner.
+   */
   #results = new Map<string, TargetResult>();
   /** Ids of the results that must still be sent to the leader; null if all results must be sent. */
   #unsent: Set<string> | null = new Set();
-  /** For how many runs in a row each check has had `mayBeTargetFault`. The runner does not count such runs as failures. */
+  /**
+   * For how many runs in a row each check has had `mayBeTargetFault`. The runner does not count such runs as
+   * failures.
+   */
   readonly #unknownRuns = new WeakMap<CheckDefinition, number>();
   /** The arguments of the last call of `set`. */
   #assigned: Parameters<TargetChecks['set']> | null = null;
@@ -100,8 +116,8 @@ export class TargetChecks {
   }
 
   /**
-   * Replaces the set of checks that this agent runs against targets (hosts or URLs without an agent). An unchanged
-   * check keeps running and keeps its status.
+   * Replaces the set of checks that this agent runs against targets (hosts or URLs without an agent). An
+   * unchanged check keeps running and keeps its status.
    */
   set(checks: readonly TargetCheck[], limits: OutputLimits): void {
     const before = this.#results;
@@ -137,7 +153,8 @@ export class TargetChecks {
   }
 
   /**
-   * Keeps sending the check results to the leader until `signal` aborts. An agent without such checks sends nothing.
+   * Keeps sending the check results to the leader until `signal` aborts. An agent without such checks sends
+   * nothing.
    */
   async report(signal: AbortSignal, link?: SlowLink): Promise<void> {
     const { node, nodeId, runId, clock } = this.#ports;
@@ -166,8 +183,8 @@ export class TargetChecks {
         } while (results.length > 0 && !signal.aborted);
       } catch (error) {
         if (!isExpected(error)) throw error;
-        // Resend all results after an error, unless this agent has no checks of targets left. In that case no report is
-        // needed, because the leader forgets an agent that stops reporting.
+        // Resend all results after an error, unless this agent has no checks of targets left. In that case no
+        // report is needed, because the leader forgets an agent that stops reporting.
         if (this.#results.size > 0) this.#unsent = null;
         await sleep(clock, retryMs, signal);
       }
@@ -175,8 +192,8 @@ export class TargetChecks {
   }
 
   /**
-   * Starts all checks anew if the link has been down since their first results, which discards the results and the active runs. Returns
-   * false if there is a result to send and the link is down now.
+   * Starts all checks anew if the link has been down since their first results, which discards the results
+   * and the active runs. Returns false if there is a result to send and the link is down now.
    */
   async #discardAfterOutage(link: SlowLink): Promise<boolean> {
     if (this.#results.size === 0 || this.#unsent?.size === 0) return true;
@@ -212,16 +229,17 @@ export class TargetChecks {
       status === 'critical' || status === 'refused'
         ? failures >= definition.failuresBeforeCritical
         : successes >= definition.successBeforePassing;
-    // A status counts as confirmed once the check has had the required number of equal results in a row. Every status
-    // change implies that, except the change caused by a first result, which takes effect at once.
+    // A status counts as confirmed once the check has had the required number of equal results in a row.
+    // Every status change implies that, except the change caused by a first result, which takes effect at
+    // once.
     const isFirst = status === 'refused' || ['pending', 'stale', 'refused'].includes(before.status);
     const isConfirmed = hasReachedThreshold || (!isFirst && (before.isConfirmed || status !== before.status));
     const isSame =
       status === before.status &&
       isConfirmed === before.isConfirmed &&
       fallbackStatus === before.fallbackStatus;
-    // Update the output when the status changes or while the check is failing, because the reason may change. A new
-    // output alone waits for the next regular report. New outputs of a passing check are not sent.
+    // Update the output when the status changes or while the check is failing, because the reason may change.
+    // A new output alone waits for the next regular report. New outputs of a passing check are not sent.
     const isCurrent =
       status !== before.status || ownFailure !== null || (status !== 'passing' && view.result !== 'passing');
     const newest = this.#discardsOutput ? '' : (ownFailure ?? view).output;

@@ -11,8 +11,8 @@ export interface OwnApi {
 }
 
 /**
- * Returns how watches reach this agent's API, preferring HTTP over HTTPS as Consul does. Returns null if neither has a
- * fixed port.
+ * Returns how watches reach this agent's API, preferring HTTP over HTTPS as Consul does. Returns null if
+ * neither has a fixed port.
  */
 export function ownApi(
   { ports, clientHosts, httpsHosts }: Pick<AgentConfig, 'ports' | 'clientHosts' | 'httpsHosts'>,
@@ -28,9 +28,9 @@ function hostOf([host = '']: readonly string[]): string {
 }
 
 /**
- * Returns the TLS options for connecting to the agent's own API. Only the agent's own certificate is trusted. Its host
- * names are not checked, because it is often not issued for the loopback address. The same certificate also serves as
- * the client certificate.
+ * Returns the TLS options for connecting to the agent's own API. Only the agent's own certificate is trusted.
+ * Its host names are not checked, because it is often not issued for the loopback address. The same
+ * certificate also serves as the client certificate.
  */
 export function connectOptions({ cert, key }: HttpsCertificates) {
   return { cert, key, ca: cert, allowPartialTrustChain: true, checkServerIdentity: () => undefined };

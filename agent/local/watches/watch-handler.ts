@@ -1,4 +1,7 @@
-/** Runs the handler of a watch: a program with the response on standard input, or an HTTP request with it as body. */
+/**
+ * Runs the handler of a watch: a program with the response on standard input, or an HTTP request with it as
+ * body.
+ */
 import type { Sandbox } from '../../../checks/script/sandbox.ts';
 import { messageOf } from '../../../proto/errors.ts';
 import type { WatchHandler } from '../../config/agent-config.ts';

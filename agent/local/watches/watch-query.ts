@@ -24,8 +24,8 @@ const retryMs = 5_000;
 const retryMsMax = 180_000;
 
 /**
- * Yields the first response of the query and every response that differs from the previous response, until the
- * AbortSignal fires.
+ * Yields the first response of the query and every response that differs from the previous response, until
+ * the AbortSignal fires.
  */
 export async function* changedResponses(
   { type, path, token }: Pick<WatchConfig, 'type' | 'path' | 'token'>,
@@ -49,8 +49,8 @@ export async function* changedResponses(
       continue;
     }
     if (response.index === index) continue;
-    // Start over if the index went down, which means that the servers' state was reset. Event watches are exempt,
-    // because their index is a hash.
+    // Start over if the index went down, which means that the servers' state was reset. Event watches are
+    // exempt, because their index is a hash.
     const isLower = type !== 'event' && index !== '' && BigInt(response.index) < BigInt(index);
     index = isLower ? '' : response.index;
     let { body } = response;
@@ -68,8 +68,8 @@ export async function* changedResponses(
 }
 
 /**
- * Converts a KV response to what Consul passes to its handlers: a single key without a list, null if there is no key,
- * and a `Session` field even if it is empty.
+ * Converts a KV response to what Consul passes to its handlers: a single key without a list, null if there is
+ * no key, and a `Session` field even if it is empty.
  */
 function keysAsInConsul(type: 'key' | 'keyprefix', body: string): string {
   const pairs = (JSON.parse(quoteFlags(body)) as ReadonlyArray<{ readonly Session?: string }>).map(

@@ -1,6 +1,7 @@
 /**
- * Runs the handlers of `watches`. Like Consul, a watch repeats a blocking query of the agent's own HTTP API, and
- * runs its handler with the response at the start and after each change. The handlers of one watch run one after the other.
+ * Runs the handlers of `watches`. Like Consul, a watch repeats a blocking query of the agent's own HTTP API,
+ * and runs its handler with the response at the start and after each change. The handlers of one watch run
+ * one after the other.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -19,7 +20,9 @@ export interface WatchPorts {
   readonly api: OwnApi | null;
   readonly sandbox: Pick<Sandbox, 'run'>;
   readonly logger: Logger;
-  /** Returns the secrets of the current configuration, so that they can be hidden in the errors of handlers. */
+  /**
+   * Returns the secrets of the current configuration, so that they can be hidden in the errors of handlers.
+   */
   readonly secrets: () => readonly string[];
 }
 
@@ -40,8 +43,8 @@ export class Watches {
   }
 
   /**
-   * Applies a new list of watches. Unchanged watches keep running. As in Consul, the running handler of a changed or
-   * removed watch is allowed to finish.
+   * Applies a new list of watches. Unchanged watches keep running. As in Consul, the running handler of a
+   * changed or removed watch is allowed to finish.
    */
   configure(configs: readonly WatchConfig[]): void {
     const { api, logger } = this.#ports;

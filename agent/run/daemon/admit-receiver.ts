@@ -1,4 +1,7 @@
-/** Decides whether this server uses a receiver or the heartbeat from `rollcall apply`, by the same policy as for applied checks. */
+/**
+ * Decides whether this server uses a receiver or the heartbeat from `rollcall apply`, by the same policy as
+ * for applied checks.
+ */
 
 import { constants, open, stat } from 'node:fs/promises';
 import { isIP } from 'node:net';
@@ -16,7 +19,10 @@ import type { Admitted } from '../../../server/notify/rules.ts';
 import { rightsFor } from '../../local/fleet/address-rules.ts';
 import { resolveOnThisHost } from '../../local/fleet/resolve-check.ts';
 
-/** Returns why this server refuses a receiver with these needs, or null. A server that runs no applied checks must still notify. */
+/**
+ * Returns why this server refuses a receiver with these needs, or null. A server that runs no applied checks
+ * must still notify.
+ */
 export const receiverRefusal: typeof refusalOf = (policy, needed) =>
   needed.length === 0 ? null : refusalOf(policy, needed, 'it');
 
@@ -36,7 +42,8 @@ export async function admitDestination<Destination extends NotifyDestination>(
   if (issue !== undefined)
     return { reason: `its ${issue.path.join('.')} is not valid with the values of this server` };
   const resolved = filled.value as Destination;
-  // Every connection is checked too. Checking the IP addresses in the URLs now lets `rollcall apply` warn at once.
+  // Every connection is checked too. Checking the IP addresses in the URLs now lets `rollcall apply` warn at
+  // once.
   const { url, urls = url === undefined ? [] : [url] }: WithUrls = resolved;
   const needed = urls.flatMap((text) => {
     const { host, port } = endpointOf(new URL(text));

@@ -1,5 +1,6 @@
 /**
- * Loads the cluster's certificate authority (CA) on a server that was set up with `rollcall init` or `rollcall enroll`.
+ * Loads the cluster's certificate authority (CA) on a server that was set up with `rollcall init` or
+ * `rollcall enroll`.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
@@ -15,7 +16,10 @@ import { filesIn } from '../../config/enrollment-paths.ts';
 /** The roles for which `rollcall init` makes join tokens. */
 export type InitialRole = Exclude<Role, 'remote'>;
 
-/** Content of `init.json`. It has the secrets of the first join tokens, so that `rollcall init` can print them again. */
+/**
+ * Content of `init.json`. It has the secrets of the first join tokens, so that `rollcall init` can print them
+ * again.
+ */
 export interface InitFile {
   readonly host: EnrollingHost;
   readonly datacenter: string;
@@ -25,14 +29,14 @@ export interface InitFile {
 }
 
 /**
- * Number of hosts that can use the join token for servers that `rollcall init` prints. It is enough for a cluster of
- * five servers.
+ * Number of hosts that can use the join token for servers that `rollcall init` prints. It is enough for a
+ * cluster of five servers.
  */
 export const initialServerUses = 4;
 
 /**
- * Loads the CA from the enrollment directory. `config.enrollment` must be set. Rejects with BAD_REQUEST, naming the
- * file that cannot be used.
+ * Loads the CA from the enrollment directory. `config.enrollment` must be set. Rejects with BAD_REQUEST,
+ * naming the file that cannot be used.
  */
 export async function loadAuthority(
   config: Pick<AgentConfig, 'enrollment' | 'datacenter'>,

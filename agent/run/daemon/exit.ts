@@ -5,15 +5,16 @@ import { type ErrorCode, isExpected } from '../../../proto/errors.ts';
 export const exitFailed = 1;
 
 /**
- * The exit code of an agent that would stop again for the same reason at each start (`EX_CONFIG` of sysexits.h). The
- * systemd unit does not restart the agent after this code.
+ * The exit code of an agent that would stop again for the same reason at each start (`EX_CONFIG` of
+ * sysexits.h). The systemd unit does not restart the agent after this code.
  */
 const exitNeedsOperator = 78;
 const codesThatNeedOperator: readonly ErrorCode[] = ['VERSION_TOO_OLD', 'DISK_OUTDATED', 'NODE_REMOVED'];
 
 /**
- * Returns the exit code after `rollcall leave`: ROLLCALL_LEAVE_EXIT_CODE, or 0 unless that is a number from 1 to 125.
- * The systemd unit restarts the agent after code 0, so it sets the variable to a code after which it does not.
+ * Returns the exit code after `rollcall leave`: ROLLCALL_LEAVE_EXIT_CODE, or 0 unless that is a number from 1
+ * to 125. The systemd unit restarts the agent after code 0, so it sets the variable to a code after which it
+ * does not.
  */
 export function exitCodeAfterLeave(): number {
   const code = Number(process.env.ROLLCALL_LEAVE_EXIT_CODE);
@@ -30,9 +31,9 @@ const fileOperationsMsMax = 1_000;
 const pollMs = 20;
 
 /**
- * Ends the process with `exitCode`. `process.exit` waits for every file operation that has begun, so it would never return
- * while the data directory hangs. In that case the process ends by a signal: SIGTERM for exit code 0, which systemd counts as
- * a clean end, and otherwise SIGKILL.
+ * Ends the process with `exitCode`. `process.exit` waits for every file operation that has begun, so it would
+ * never return while the data directory hangs. In that case the process ends by a signal: SIGTERM for exit
+ * code 0, which systemd counts as a clean end, and otherwise SIGKILL.
  */
 export function exitProcess(exitCode: number, waitedMs = 0): void {
   const hasFileOperations = process.getActiveResourcesInfo().some((name) => /^(?:FSReq|CloseReq)/.test(name));

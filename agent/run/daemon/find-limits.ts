@@ -1,4 +1,6 @@
-/** Finds out what checks cannot do in this process, so that `rollcall apply` can warn before a check fails. */
+/**
+ * Finds out what checks cannot do in this process, so that `rollcall apply` can warn before a check fails.
+ */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';

@@ -1,8 +1,8 @@
 /**
- * Makes sure that only one process uses a data folder. Node has no `flock`, so the lock is a Unix socket that is named
- * after the folder, on which only one process can listen. On Linux the socket is in the abstract namespace, so the
- * kernel frees it when the process ends for any reason. On other systems it is a file, which is removed if no process
- * answers on it.
+ * Makes sure that only one process uses a data folder. Node has no `flock`, so the lock is a Unix socket that
+ * is named after the folder, on which only one process can listen. On Linux the socket is in the abstract
+ * namespace, so the kernel frees it when the process ends for any reason. On other systems it is a file,
+ * which is removed if no process answers on it.
  * Processes in another container do not see the lock, so containers must not share a data folder.
  */
 import { once } from 'node:events';
@@ -15,8 +15,8 @@ import type { FolderLock } from '../../../proto/runtime/store/data-dir.ts';
 import { writeError } from '../../../proto/runtime/store/disk-errors.ts';
 
 /**
- * Maximum number of attempts to take the lock. More than two are only needed when several processes start and end at
- * the same moment.
+ * Maximum number of attempts to take the lock. More than two are only needed when several processes start and
+ * end at the same moment.
  */
 const attemptsMax = 10;
 /** How long to wait for the lock's owner to send its process id. A suspended process never answers. */
@@ -27,8 +27,8 @@ export const folderLock: FolderLock = { acquire };
 async function acquire(folder: string): Promise<() => Promise<void>> {
   const path = await socketPath(folder);
   for (let attempt = 1; ; attempt++) {
-    // Answer each connection with this process's id, so that a process that wants the folder can name the owner. Any
-    // local user can connect, so close the connection without waiting for the other side.
+    // Answer each connection with this process's id, so that a process that wants the folder can name the
+    // owner. Any local user can connect, so close the connection without waiting for the other side.
     const server = createServer((connection) =>
       connection.on('error', () => {}).end(`${process.pid}`, () => connection.destroy()),
     );
@@ -48,8 +48,8 @@ async function acquire(folder: string): Promise<() => Promise<void>> {
 }
 
 /**
- * Returns the path of a folder's lock socket. It is derived from the device and inode, because one folder can have
- * several paths.
+ * Returns the path of a folder's lock socket. It is derived from the device and inode, because one folder can
+ * have several paths.
  */
 export async function socketPath(folder: string): Promise<string> {
   const { dev, ino } = await stat(folder).catch((error: unknown) => {
@@ -60,8 +60,8 @@ export async function socketPath(folder: string): Promise<string> {
 }
 
 /**
- * Returns the id of the process that has locked the folder, without taking the lock: 0 if the owner does not answer,
- * and null if there is no owner or no such folder.
+ * Returns the id of the process that has locked the folder, without taking the lock: 0 if the owner does not
+ * answer, and null if there is no owner or no such folder.
  */
 export function lockOwner(folder: string): Promise<number | null> {
   return socketPath(folder).then(ownerOf, () => null);

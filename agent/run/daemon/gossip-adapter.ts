@@ -1,6 +1,6 @@
 /**
- * Presents the gossip members in the form that the server needs. The server starts listening before gossip starts, so
- * the view is empty until `attach` is called.
+ * Presents the gossip members in the form that the server needs. The server starts listening before gossip
+ * starts, so the view is empty until `attach` is called.
  */
 
 import { ExpectedError } from '../../../proto/errors.ts';
@@ -95,8 +95,9 @@ export class DeferredGossipView implements GossipView {
 
 function seen(member: Member, checkHint?: CheckHint): GossipMember {
   const { name, tags, address, state, incarnation, sinceWallMs } = member;
-  // An agent that exits with an error announces that in the gossip tag `rc_exit`. Treat such a member as failed at
-  // once. Otherwise its service manager may restart it before any probe has failed, and nobody would notice.
+  // An agent that exits with an error announces that in the gossip tag `rc_exit`. Treat such a member as
+  // failed at once. Otherwise its service manager may restart it before any probe has failed, and nobody
+  // would notice.
   const isExiting = tags.rc_exit !== undefined && isReachable(member);
   return {
     name,

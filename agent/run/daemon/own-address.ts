@@ -1,5 +1,6 @@
 /**
- * Logs and saves the advertised address of a running agent, and detects when a network change requires another address.
+ * Logs and saves the advertised address of a running agent, and detects when a network change requires
+ * another address.
  */
 import { isIPv6 } from 'node:net';
 import { messageOf } from '../../../proto/errors.ts';
@@ -19,8 +20,9 @@ import type { AgentConfig } from '../../config/agent-config.ts';
 import type { AgentHost } from '../start/context.ts';
 
 /**
- * Monitors the network for a change of this host's address. Resolves with the new choice when the agent must restart
- * with another address, or with null if it never will. `current` returns the configuration after the last reload.
+ * Monitors the network for a change of this host's address. Resolves with the new choice when the agent must
+ * restart with another address, or with null if it never will. `current` returns the configuration after the
+ * last reload.
  */
 export async function followAddress(
   current: () => AgentConfig,

@@ -15,17 +15,21 @@ export function publicKeyOf(privateKey: string): string {
   return createPublicKey(privateKey).export({ type: 'spki', format: 'der' }).toString('base64');
 }
 
-/** Whether the certificate is signed by the CA and is for the private key; all are PEM. Throws if one cannot be parsed. */
+/**
+ * Whether the certificate is signed by the CA and is for the private key; all are PEM. Throws if one cannot
+ * be parsed.
+ */
 export function isCertificateFor(certificate: string, { ca, key }: { ca: string; key: string }): boolean {
   const parsed = new X509Certificate(certificate);
   return parsed.verify(new X509Certificate(ca).publicKey) && parsed.publicKey.equals(createPublicKey(key));
 }
 
 /**
- * Prepares the renewable certificate of a host that was enrolled with a join token, or returns undefined for other
- * hosts. Call it before the `TlsReloader` reads the certificate files. If the certificate has expired, a server signs a
- * new one for itself. On a client agent, the function rejects with BAD_REQUEST and advice. A remote agent may still renew it. `store` receives each new
- * certificate as PEM, and by default replaces the file.
+ * Prepares the renewable certificate of a host that was enrolled with a join token, or returns undefined for
+ * other hosts. Call it before the `TlsReloader` reads the certificate files. If the certificate has expired,
+ * a server signs a new one for itself. On a client agent, the function rejects with BAD_REQUEST and advice. A
+ * remote agent may still renew it. `store` receives each new certificate as PEM, and by default replaces the
+ * file.
  */
 export async function openOwnCertificate(
   config: AgentConfig,
@@ -62,8 +66,8 @@ export async function openOwnCertificate(
     validity: () => validityOf(tls.material!.cert),
     sign: config.server ? sign : null,
     async install(certificate) {
-      // Compare the new certificate with both the key in use and the key file, because `rollcall enroll` may have
-      // replaced that file while this agent runs.
+      // Compare the new certificate with both the key in use and the key file, because `rollcall enroll` may
+      // have replaced that file while this agent runs.
       const keys = [tls.material!.key, await readFile(keyFile, 'utf8')];
       if (!keys.every((key) => isCertificateFor(certificate, { ca: tls.material!.ca, key })))
         throw new Error('the new one is not for the key and the CA that this agent uses; restart the agent');
@@ -74,8 +78,8 @@ export async function openOwnCertificate(
 }
 
 /**
- * Writes the certificate to the real disk. The agent's usual disk wrapper falls back to memory when the disk is full,
- * but the next start needs this file.
+ * Writes the certificate to the real disk. The agent's usual disk wrapper falls back to memory when the disk
+ * is full, but the next start needs this file.
  */
 function storeCertificate(path: string, certificate: string): Promise<void> {
   return writeFileAtomically(new RealDisk(), path, Buffer.from(certificate)).catch((error) => {

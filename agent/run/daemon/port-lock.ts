@@ -1,9 +1,9 @@
 /**
- * Makes the start of an agent and the tests of its ports take turns. `doctor`, `validate` and `enroll` open the agent's
- * ports to test them, and an agent that opens them at the same time would fail with EADDRINUSE.
+ * Makes the start of an agent and the tests of its ports take turns. `doctor`, `validate` and `enroll` open
+ * the agent's ports to test them, and an agent that opens them at the same time would fail with EADDRINUSE.
  *
- * The lock is an abstract Unix socket, which belongs to a network namespace as ports do, and which the kernel frees when
- * its process ends. Systems other than Linux have no lock.
+ * The lock is an abstract Unix socket, which belongs to a network namespace as ports do, and which the kernel
+ * frees when its process ends. Systems other than Linux have no lock.
  */
 import { once } from 'node:events';
 import { createServer } from 'node:net';
@@ -18,7 +18,10 @@ const startWaitMs = 30_000;
 const testWaitMs = 5_000;
 const retryMs = 50;
 
-/** Runs the start of an agent with the lock, or after 30 s without it, because any local user can take the lock. */
+/**
+ * Runs the start of an agent with the lock, or after 30 s without it, because any local user can take the
+ * lock.
+ */
 export async function startWithPortLock<T>(
   config: Listeners,
   logger: Logger,
@@ -34,7 +37,10 @@ export async function startWithPortLock<T>(
   return start().finally(release);
 }
 
-/** Runs a test that opens the agent's ports. Returns null without running it if the lock is not free within 5 s. */
+/**
+ * Runs a test that opens the agent's ports. Returns null without running it if the lock is not free within
+ * 5 s.
+ */
 export async function testWithPortLock<T>(config: Listeners, test: () => Promise<T>): Promise<T | null> {
   const release = await acquire(config, testWaitMs);
   return release && test().finally(release);

@@ -1,16 +1,19 @@
 /**
- * Finds out from systemd which signal ended the previous process of the agent, and whether memory had run out.
+ * Finds out from systemd which signal ended the previous process of the agent, and whether memory had run
+ * out.
  *
- * The systemd unit and the agent share the folder /run/rollcall. systemd keeps the folder while it restarts the service, and also
- * if the service is stopped during such a restart. The folder is in memory, so nothing in it survives a boot.
+ * The systemd unit and the agent share the folder /run/rollcall. systemd keeps the folder while it restarts
+ * the service, and also if the service is stopped during such a restart. The folder is in memory, so nothing
+ * in it survives a boot.
  *
  *   last-exit       written by `ExecStopPost=`: a line such as `signal killed KILL`, followed by a copy of `memory.events`
  *   memory.events   a link to the counters of the service's control group, made by the agent
  *   survived        how many processes of the service the kernel had killed for lack of memory while the agent still ran
  *
- * systemd itself reports `oom-kill` only with `OOMPolicy=stop`. That policy would also stop the agent whenever the script of a check
- * uses too much memory. So the agent compares the counters: if the kernel has killed one more process than the agent has survived,
- * and the agent ended by SIGKILL, then that process was the agent.
+ * systemd itself reports `oom-kill` only with `OOMPolicy=stop`. That policy would also stop the agent
+ * whenever the script of a check uses too much memory. So the agent compares the counters: if the kernel has
+ * killed one more process than the agent has survived, and the agent ended by SIGKILL, then that process was
+ * the agent.
  */
 import { readFile, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
@@ -20,14 +23,18 @@ import type { ProcessKill } from '../../../proto/schema/absence.ts';
 /** A `kill -9` within this time after the kernel has killed a script is mistaken for a lack of memory. */
 const countIntervalMs = 5_000;
 
-/** Returns the folder that the systemd unit has made for the agent, or null if the agent was started in another way. */
+/**
+ * Returns the folder that the systemd unit has made for the agent, or null if the agent was started in
+ * another way.
+ */
 export function runtimeFolder(env = process.env): string | null {
   return env.RUNTIME_DIRECTORY?.split(':').find((path) => basename(path) === 'rollcall') ?? null;
 }
 
 /**
- * Reads the record of the previous process and deletes it, so that it explains only one absence. Call it before this process writes
- * to `dataDir`. Resolves with null if no signal ended the previous process, or if that is not known. Never rejects.
+ * Reads the record of the previous process and deletes it, so that it explains only one absence. Call it
+ * before this process writes to `dataDir`. Resolves with null if no signal ended the previous process, or if
+ * that is not known. Never rejects.
  */
 export async function takePreviousKill(folder: string, dataDir: string): Promise<ProcessKill | null> {
   const path = join(folder, 'last-exit');
@@ -49,8 +56,9 @@ export async function takePreviousKill(folder: string, dataDir: string): Promise
 }
 
 /**
- * Keeps the file `survived` up to date until the process ends. Call it after `takePreviousKill`, and before the agent moves into a
- * control group of its own. Does nothing on a host without the memory controller of cgroup v2. Never rejects.
+ * Keeps the file `survived` up to date until the process ends. Call it after `takePreviousKill`, and before
+ * the agent moves into a control group of its own. Does nothing on a host without the memory controller of
+ * cgroup v2. Never rejects.
  */
 export async function countSurvivedKills(folder: string): Promise<void> {
   const [counters, survived] = [join(folder, 'memory.events'), join(folder, 'survived')];

@@ -1,7 +1,7 @@
 /**
- * Makes an existing data directory private, because it contains keys, tokens and the passwords in checks distributed
- * with `rollcall apply`. `RealDisk` creates new files and folders with the right modes, but the directory may come from
- * `mkdir`, a backup or `chmod -R`.
+ * Makes an existing data directory private, because it contains keys, tokens and the passwords in checks
+ * distributed with `rollcall apply`. `RealDisk` creates new files and folders with the right modes, but the
+ * directory may come from `mkdir`, a backup or `chmod -R`.
  */
 import { constants, type Stats } from 'node:fs';
 import { lstat, open, readdir, realpath } from 'node:fs/promises';
@@ -13,11 +13,12 @@ import { subfolders } from '../../../proto/runtime/store/data-dir.ts';
 const ownFolders: readonly string[] = [...subfolders, enrollmentFolder];
 
 /**
- * Sets the mode of folders to 0700 and of files to 0600. Call it only for a directory that is known to be a data
- * directory.
- * The directory is also the home directory of scripts. Folders that rollcall did not create are therefore not entered,
- * and a program directly in the directory stays executable for its owner. Symbolic links in the directory are not
- * followed. It never rejects, but returns a warning if a mode could not be changed, and null otherwise.
+ * Sets the mode of folders to 0700 and of files to 0600. Call it only for a directory that is known to be a
+ * data directory.
+ * The directory is also the home directory of scripts. Folders that rollcall did not create are therefore not
+ * entered, and a program directly in the directory stays executable for its owner. Symbolic links in the
+ * directory are not followed. It never rejects, but returns a warning if a mode could not be changed, and
+ * null otherwise.
  */
 export async function makeDataDirPrivate(dataDir: string): Promise<string | null> {
   let warning: string | null = null;
@@ -51,8 +52,8 @@ export async function makeDataDirPrivate(dataDir: string): Promise<string | null
 }
 
 /**
- * Changes the mode of a file or folder. Unlike `chmod`, it fails if the file was replaced by a symbolic link after
- * `lstat`.
+ * Changes the mode of a file or folder. Unlike `chmod`, it fails if the file was replaced by a symbolic link
+ * after `lstat`.
  */
 async function setMode(path: string, stats: Stats, mode: number): Promise<void> {
   if ((stats.mode & 0o777) === mode) return;

@@ -1,6 +1,6 @@
 /**
- * Creates the real clock, random source, disk, network and check types that an agent runs with. With `--dev` the disk
- * is in memory.
+ * Creates the real clock, random source, disk, network and check types that an agent runs with. With `--dev`
+ * the disk is in memory.
  */
 
 import { createHash } from 'node:crypto';
@@ -101,8 +101,8 @@ async function askSystemd({ dataDir }: AgentConfig): Promise<ProcessKill | null>
 }
 
 /**
- * Creates what checks need to run programs and open connections. Child processes are tagged with an id that is derived
- * from the node id, so call this again when the node id changes.
+ * Creates what checks need to run programs and open connections. Child processes are tagged with an id that
+ * is derived from the node id, so call this again when the node id changes.
  */
 export function openCheckHost(folder: DataFolder, logger: Logger): AgentHost['checkHost'] {
   return realCheckHost(processOwnerId(folder), ({ pid, name }, killed) => {
@@ -114,9 +114,9 @@ export function openCheckHost(folder: DataFolder, logger: Logger): AgentHost['ch
 }
 
 /**
- * Returns the id with which this agent tags its child processes, so that it can kill leftover ones after a restart. The
- * id stays the same across restarts. It includes the data directory's path, because an agent with a copied directory
- * has the same node id, and that agent's processes must not be killed.
+ * Returns the id with which this agent tags its child processes, so that it can kill leftover ones after a
+ * restart. The id stays the same across restarts. It includes the data directory's path, because an agent
+ * with a copied directory has the same node id, and that agent's processes must not be killed.
  */
 export function processOwnerId({ path, meta }: Pick<DataFolder, 'path' | 'meta'>): string {
   return createHash('sha256')
@@ -128,8 +128,8 @@ export function processOwnerId({ path, meta }: Pick<DataFolder, 'path' | 'meta'>
 type HostDisk = Pick<AgentHost, 'disk' | 'onDiskProblem'> & { readonly lock?: FolderLock };
 
 /**
- * Chooses the disk implementation. A server must stop when its disk fails, or it would lose acknowledged writes. A
- * client agent continues in memory instead.
+ * Chooses the disk implementation. A server must stop when its disk fails, or it would lose acknowledged
+ * writes. A client agent continues in memory instead.
  */
 function openDisk({ dataDir, server }: AgentConfig, clock: Clock): HostDisk {
   if (dataDir === null) return { disk: new MemoryDisk() };
@@ -138,7 +138,8 @@ function openDisk({ dataDir, server }: AgentConfig, clock: Clock): HostDisk {
   const lock: FolderLock = {
     acquire: async (folder) => {
       const release = await folderLock.acquire(folder).catch((error: unknown) => {
-        // Continue without a lock if the folder could not be created, because then no other process can be using it.
+        // Continue without a lock if the folder could not be created, because then no other process can be
+        // using it.
         if (disk.problem !== null && isExpected(error, 'CANNOT_WRITE')) return async () => {};
         throw error;
       });

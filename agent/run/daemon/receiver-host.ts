@@ -1,6 +1,6 @@
 /**
- * Creates what notification receivers (such as email or webhooks) need from this host: network connections, child
- * processes and the clock.
+ * Creates what notification receivers (such as email or webhooks) need from this host: network connections,
+ * child processes and the clock.
  */
 
 import { hostname } from 'node:os';

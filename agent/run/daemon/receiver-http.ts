@@ -1,8 +1,9 @@
 /**
- * Sends the HTTP/1.1 requests of notification receivers, of the servers' heartbeat to an external monitor, and of ACL
- * auth methods, with undici. Connections are opened the same way as for checks, so they use the same proxies and CAs.
- * They also use the checks' DNS resolver instead of `getaddrinfo`, so a hanging name server cannot block the thread
- * pool that writes the Raft log. A connection stays open for a few seconds, for the next request to the same server.
+ * Sends the HTTP/1.1 requests of notification receivers, of the servers' heartbeat to an external monitor,
+ * and of ACL auth methods, with undici. Connections are opened the same way as for checks, so they use the
+ * same proxies and CAs. They also use the checks' DNS resolver instead of `getaddrinfo`, so a hanging name
+ * server cannot block the thread pool that writes the Raft log. A connection stays open for a few seconds,
+ * for the next request to the same server.
  */
 
 import type { Socket } from 'node:net';
@@ -23,8 +24,8 @@ import type {
 } from '../../../server/notify/receivers/host.ts';
 
 /**
- * Maximum size of a response body that is read. It is enough for an error message, or for the alerts that Alertmanager
- * returns.
+ * Maximum size of a response body that is read. It is enough for an error message, or for the alerts that
+ * Alertmanager returns.
  */
 const bodyBytesMax = 1_048_576;
 /** Maximum size of the response headers. It is high because login proxies send large cookies. */
@@ -51,7 +52,8 @@ export function receiverHttp(lookup: Lookup, proxyFor: ProxyFor): ReceiverHost['
       const proxy = proxyFor(url);
       const destination = JSON.stringify([url.origin, proxy, request.tls]);
       const send = async (connection: Connection) => {
-        // Pass the proxy only for plain HTTP. With https, the proxy is just a tunnel and does not see the request.
+        // Pass the proxy only for plain HTTP. With https, the proxy is just a tunnel and does not see the
+        // request.
         const response = await exchange(connection, request, url.protocol === 'http:' ? proxy : null, signal);
         if (!connection.socket.destroyed) idle.set(connection, destination);
         return response;
@@ -64,8 +66,9 @@ export function receiverHttp(lookup: Lookup, proxyFor: ProxyFor): ReceiverHost['
           try {
             return await send(kept);
           } catch (error) {
-            // A server may close an idle connection just as a request is sent, so try again on a new connection. If the
-            // response has begun, the server has got the request, and the caller decides whether to repeat it.
+            // A server may close an idle connection just as a request is sent, so try again on a new
+            // connection. If the response has begun, the server has got the request, and the caller decides
+            // whether to repeat it.
             if (signal.aborted || kept.socket.bytesRead !== bytesRead) throw error;
           }
         }
@@ -100,7 +103,9 @@ function clientOn(socket: Socket, url: URL): Client {
   });
 }
 
-/** Sends the request and reads the response. Closes the connection unless the response was read to its end. */
+/**
+ * Sends the request and reads the response. Closes the connection unless the response was read to its end.
+ */
 async function exchange(
   { client, socket }: Connection,
   request: ReceiverRequest,
@@ -135,8 +140,8 @@ async function exchange(
 }
 
 /**
- * Returns the request headers as a flat list of alternating names and values. If names differ only in case, the last
- * one wins. Values are sent as UTF-8.
+ * Returns the request headers as a flat list of alternating names and values. If names differ only in case,
+ * the last one wins. Values are sent as UTF-8.
  */
 function headersOf({ headers }: ReceiverRequest, url: URL, proxy: URL | null): string[] {
   const credentials = basicAuthorization(url);

@@ -1,4 +1,6 @@
-/** The real `RemoteNetwork`. It loads its code on first use, so that other agents and servers never load `ws`. */
+/**
+ * The real `RemoteNetwork`. It loads its code on first use, so that other agents and servers never load `ws`.
+ */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { RemoteNetwork } from '../../../proto/remote/network.ts';
 import { lazyImport } from '../../../proto/runtime/lazy-import.ts';

@@ -29,13 +29,14 @@ import { Signals } from './signals.ts';
 import { TlsReloader } from './tls-reloader.ts';
 
 /**
- * If stopping the agent takes longer than this, the process exits anyway. That is safe because the files on disk are
- * valid at all times.
+ * If stopping the agent takes longer than this, the process exits anyway. That is safe because the files on
+ * disk are valid at all times.
  */
 const stopTimeoutMs = 5_000;
 /**
- * Time limit for stopping the agent before it restarts with a new address. It is longer than `stopTimeoutMs` because no
- * member answers the old address, so each step of the shutdown runs into its own timeout. Nobody waits for this stop.
+ * Time limit for stopping the agent before it restarts with a new address. It is longer than `stopTimeoutMs`
+ * because no member answers the old address, so each step of the shutdown runs into its own timeout. Nobody
+ * waits for this stop.
  */
 const restartTimeoutMs = 30_000;
 
@@ -43,8 +44,8 @@ const restartTimeoutMs = 30_000;
 const lingerMsMax = 3_000;
 
 /**
- * Resolves with the exit code, and with a one-line reason if the agent cannot start or has to stop. After a normal stop
- * the reason is ''. Rejects only because of a bug.
+ * Resolves with the exit code, and with a one-line reason if the agent cannot start or has to stop. After a
+ * normal stop the reason is ''. Rejects only because of a bug.
  */
 export async function runAgent(
   config: AgentConfig,
@@ -94,14 +95,17 @@ export async function runAgent(
 }
 
 interface UncaughtErrors {
-  /** Function that stops the agent because of an uncaught error. Null while the agent is starting or stopping. */
+  /**
+   * Function that stops the agent because of an uncaught error. Null while the agent is starting or stopping.
+   */
   end: ((error: Error) => void) | null;
 }
 
 /**
- * Installs the handler for uncaught errors. When the process has no free file descriptors, a library may throw an error
- * that nothing catches. The agent logs that error and continues, because it retries whatever it could not open. Every
- * other uncaught error ends the process, and a running agent first announces the reason to the cluster.
+ * Installs the handler for uncaught errors. When the process has no free file descriptors, a library may
+ * throw an error that nothing catches. The agent logs that error and continues, because it retries whatever
+ * it could not open. Every other uncaught error ends the process, and a running agent first announces the
+ * reason to the cluster.
  */
 function handleUncaughtErrors(logger: Logger): UncaughtErrors {
   const uncaught: UncaughtErrors = { end: null };
@@ -130,9 +134,9 @@ interface Run {
 }
 
 /**
- * Starts the agent and waits until it ends. Returns the error that stopped it, or the exit code after SIGTERM, SIGINT or
- * `rollcall leave`. If the host's address has changed, returns the configuration with which to start again, because
- * gossip, Raft and the catalog learn a new address only when the agent starts.
+ * Starts the agent and waits until it ends. Returns the error that stopped it, or the exit code after
+ * SIGTERM, SIGINT or `rollcall leave`. If the host's address has changed, returns the configuration with
+ * which to start again, because gossip, Raft and the catalog learn a new address only when the agent starts.
  */
 async function runOnce({
   host,
@@ -166,8 +170,8 @@ async function runOnce({
       readConfig: async () => {
         const loaded = configOrThrow(await reload(), logger);
         await tls.use(loaded);
-        // Keep an automatically chosen address during a reload. The agent follows network changes by itself, so the
-        // reload must not report that a restart is needed.
+        // Keep an automatically chosen address during a reload. The agent follows network changes by itself,
+        // so the reload must not report that a restart is needed.
         const choice = loaded.addressChoice && config.addressChoice;
         const next = choice === null ? loaded : withAddress(loaded, choice);
         current = { ...applyReloadable(current, next), addressChoice: config.addressChoice };
@@ -219,8 +223,9 @@ async function runOnce({
 }
 
 /**
- * Gives this agent a new node id, because its data directory is a copy of another running agent's. Throws NAME_TAKEN if
- * the other agent also has the same node name, and NODE_ID_IN_USE if the configuration sets `node_id`.
+ * Gives this agent a new node id, because its data directory is a copy of another running agent's. Throws
+ * NAME_TAKEN if the other agent also has the same node name, and NODE_ID_IN_USE if the configuration sets
+ * `node_id`.
  */
 async function takeNewNodeId(
   folder: DataFolder,
@@ -250,7 +255,10 @@ async function takeNewNodeId(
   throw new ExpectedError('NAME_TAKEN', text);
 }
 
-/** Stops or reloads the agent when the process receives a Unix signal. Returns a function that removes the handlers. */
+/**
+ * Stops or reloads the agent when the process receives a Unix signal. Returns a function that removes the
+ * handlers.
+ */
 function handleSignals(
   { signals, logger, manager }: Pick<Run, 'signals' | 'logger' | 'manager'>,
   agent: Agent,
@@ -263,8 +271,8 @@ function handleSignals(
     },
     onReload() {
       manager.reloading();
-      // Report readiness to systemd even if the reload fails. The agent then logs the errors and continues with its old
-      // configuration.
+      // Report readiness to systemd even if the reload fails. The agent then logs the errors and continues
+      // with its old configuration.
       agent.reload().then(
         () => manager.ready(),
         () => manager.ready(),
@@ -273,7 +281,9 @@ function handleSignals(
   });
 }
 
-/** Returns the loaded configuration and logs its warnings. Throws BAD_REQUEST with all errors, one per line. */
+/**
+ * Returns the loaded configuration and logs its warnings. Throws BAD_REQUEST with all errors, one per line.
+ */
 export function configOrThrow({ config, problems }: LoadedConfig, logger: Logger): AgentConfig {
   if (config !== null) {
     for (const problem of problems) logger.warn(formatProblem(problem));

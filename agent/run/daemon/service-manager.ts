@@ -1,8 +1,8 @@
 /**
- * Reports the agent's state to systemd, for a unit with `Type=notify` and `WatchdogSec=`. systemd listens on a Unix
- * datagram socket, which Node.js cannot open. The agent therefore runs the program `systemd-notify` for each message,
- * and the unit needs `NotifyAccess=all`. Starting one process every half minute costs less memory than a helper that
- * runs all the time.
+ * Reports the agent's state to systemd, for a unit with `Type=notify` and `WatchdogSec=`. systemd listens on
+ * a Unix datagram socket, which Node.js cannot open. The agent therefore runs the program `systemd-notify`
+ * for each message, and the unit needs `NotifyAccess=all`. Starting one process every half minute costs less
+ * memory than a helper that runs all the time.
  */
 import { execFile } from 'node:child_process';
 import type { Logger } from '../../../proto/runtime/logger.ts';
@@ -13,8 +13,8 @@ const sendTimeoutMs = 10_000;
 
 export interface ServiceManager {
   /**
-   * Tells systemd that the agent has started or has reloaded its configuration. It also starts the regular watchdog
-   * messages, which systemd expects from then on.
+   * Tells systemd that the agent has started or has reloaded its configuration. It also starts the regular
+   * watchdog messages, which systemd expects from then on.
    */
   ready(): void;
   reloading(): void;
@@ -24,8 +24,8 @@ export interface ServiceManager {
 export type Environment = Record<string, string | undefined>;
 
 /**
- * Creates the notifier, which does nothing if the agent does not run under systemd. It removes systemd's variables from
- * `env`, so that check scripts cannot notify systemd by accident.
+ * Creates the notifier, which does nothing if the agent does not run under systemd. It removes systemd's
+ * variables from `env`, so that check scripts cannot notify systemd by accident.
  */
 export function serviceManager(logger: Logger, env: Environment = process.env): ServiceManager {
   const { NOTIFY_SOCKET: socket, WATCHDOG_USEC: watchdogUs, WATCHDOG_PID: watchdogPid } = env;
@@ -48,8 +48,8 @@ export function serviceManager(logger: Logger, env: Environment = process.env): 
     ready: () => {
       send('READY=1');
       if (!(timeoutMs > 0)) return;
-      // The timer runs in the main thread, so that systemd notices when that thread hangs. Gossip has its own thread,
-      // and would keep answering pings while no checks run.
+      // The timer runs in the main thread, so that systemd notices when that thread hangs. Gossip has its own
+      // thread, and would keep answering pings while no checks run.
       watchdog ??= setInterval(() => send('WATCHDOG=1'), timeoutMs / messagesPerTimeout).unref();
     },
     reloading: () => send('RELOADING=1'),

@@ -1,9 +1,9 @@
 /**
- * Handles the signals of the agent's process. SIGTERM and SIGINT stop the agent, and a second such signal exits at
- * once. SIGHUP reloads the configuration.
- * A signal that arrives while the agent starts is kept until it has started. That includes a restart within the process, for
- * example with a new address. Without a handler, the signal would kill an agent that has already announced itself, and the
- * other members would report a failure.
+ * Handles the signals of the agent's process. SIGTERM and SIGINT stop the agent, and a second such signal
+ * exits at once. SIGHUP reloads the configuration.
+ * A signal that arrives while the agent starts is kept until it has started. That includes a restart within
+ * the process, for example with a new address. Without a handler, the signal would kill an agent that has
+ * already announced itself, and the other members would report a failure.
  */
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import { exitFailed, exitProcess } from './exit.ts';

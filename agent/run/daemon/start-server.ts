@@ -55,7 +55,10 @@ function realPorts(context: ServerContext, refusalOf?: AddressRefusal): ServerHo
   };
 }
 
-/** Creates the server and opens its RPC port. The simulator passes `replaced`, so that the server uses no real file or socket. */
+/**
+ * Creates the server and opens its RPC port. The simulator passes `replaced`, so that the server uses no real
+ * file or socket.
+ */
 export async function startServer(
   context: ServerContext,
   replaced: Partial<ServerHostPorts> = {},
@@ -68,8 +71,8 @@ export async function startServer(
     new ExpectedError('DISK_OUTDATED', `${reason}. ${outdatedServerAdvice(config)}`);
   const savedReason = folder.meta[outdatedKey];
   if (typeof savedReason === 'string') throw outdated(savedReason);
-  // Check the disk space before gossip starts. Otherwise a server in a restart loop would cause a recovery notification
-  // on every start.
+  // Check the disk space before gossip starts. Otherwise a server in a restart loop would cause a recovery
+  // notification on every start.
   await requireFreeSpace(disk, folder.path);
   const gossip = new DeferredGossipView(random);
   const bind = { host: config.bind.host, port: config.ports.server };
@@ -174,7 +177,8 @@ export async function startServer(
     request: async (request) => (await loadHost(context)).request(request),
     testPorts,
     defer: (run) => context.defer(run),
-    // A server that was restored may have an old gossip key, and may know no server that it could ask for the new key.
+    // A server that was restored may have an old gossip key, and may know no server that it could ask for the
+    // new key.
     onServerSeen: (address) => context.onServerAsked(address),
     onHalt: (error) => context.onHalt(isExpected(error, 'DISK_OUTDATED') ? outdated(error.message) : error),
   });
@@ -205,8 +209,8 @@ export async function startServer(
     address,
     join: async (membership) => {
       gossip.attach(membership);
-      // Verify the event log's segment files now, so that a corrupt one is fetched from another server before a
-      // subscriber needs it.
+      // Verify the event log's segment files now, so that a corrupt one is fetched from another server before
+      // a subscriber needs it.
       server.onCluster(({ events }) => {
         events
           .verify()
@@ -214,8 +218,8 @@ export async function startServer(
             logger.warn(`cannot check the event log for corruption: ${messageOf(error)}`),
           );
       });
-      // While the server waits for the other servers to confirm its node id, let the agent continue to start, because
-      // gossip may first have to find those servers.
+      // While the server waits for the other servers to confirm its node id, let the agent continue to start,
+      // because gossip may first have to find those servers.
       const waiting = new Promise<'waiting'>((resolve) => {
         onWait = () => resolve('waiting');
       });
@@ -255,8 +259,8 @@ function embeddedServer(server: Server, address: Endpoint): EmbeddedServer {
 }
 
 /**
- * Returns the state of Raft. It also appears in `/v1/agent/self`, so values that exist in Consul use Consul's key
- * names.
+ * Returns the state of Raft. It also appears in `/v1/agent/self`, so values that exist in Consul use Consul's
+ * key names.
  */
 function raftStatus(server: Server): Readonly<Record<string, unknown>> {
   const { consensus } = server;

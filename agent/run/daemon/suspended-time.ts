@@ -1,10 +1,16 @@
-/** Measures for how long the host was suspended. On Linux, the monotonic clock leaves that time out, and the uptime includes it. */
+/**
+ * Measures for how long the host was suspended. On Linux, the monotonic clock leaves that time out, and the
+ * uptime includes it.
+ */
 import type { Clock } from '../../../proto/runtime/host.ts';
 
 /** Smaller differences between the clocks are errors of measurement. */
 const suspendedMsMin = 2_000;
 
-/** Returns `AgentHost.suspendedMs`. The uptime is slow to read, so it is read only after the wall clock has jumped, as it does at a resume. */
+/**
+ * Returns `AgentHost.suspendedMs`. The uptime is slow to read, so it is read only after the wall clock has
+ * jumped, as it does at a resume.
+ */
 export function measureSuspends(
   clock: Pick<Clock, 'nowMs' | 'wallMs'>,
   uptimeMs: () => number,

@@ -1,6 +1,6 @@
 /**
- * The agent's TLS certificates. They are read and checked with each load of the configuration and apply to new connections.
- * If one file is invalid, all old certificates stay in use.
+ * The agent's TLS certificates. They are read and checked with each load of the configuration and apply to
+ * new connections. If one file is invalid, all old certificates stay in use.
  */
 
 import type { StreamNetwork } from '../../../proto/rpc/client.ts';
@@ -11,7 +11,10 @@ import { readCertificates, readTlsMaterial } from '../../config/sources/certific
 import { type ReadText, readText } from '../../config/sources/files.ts';
 
 export class TlsReloader {
-  /** The network for RPC connections. It uses TLS if the configuration has a `tls` block, and plain TCP otherwise. */
+  /**
+   * The network for RPC connections. It uses TLS if the configuration has a `tls` block, and plain TCP
+   * otherwise.
+   */
   readonly network: StreamNetwork = tlsNetwork(() => this.#material);
   #material: TlsMaterial | null = null;
   #https: HttpsCertificates | null = null;
@@ -22,7 +25,8 @@ export class TlsReloader {
   }
 
   /**
-   * Returns the certificates of the HTTP API, or null if there is no HTTPS listener. Each reload creates a new object.
+   * Returns the certificates of the HTTP API, or null if there is no HTTPS listener. Each reload creates a
+   * new object.
    */
   readonly https = (): HttpsCertificates | null => this.#https;
 
@@ -37,8 +41,8 @@ export class TlsReloader {
   }
 
   /**
-   * Reads the configured certificate files and starts using them. If a file is invalid, it changes nothing and rejects
-   * with BAD_REQUEST, naming the file and the problem.
+   * Reads the configured certificate files and starts using them. If a file is invalid, it changes nothing
+   * and rejects with BAD_REQUEST, naming the file and the problem.
    */
   async use(config: Pick<AgentConfig, 'tls' | 'https' | 'datacenter'>): Promise<void> {
     const material =

@@ -19,8 +19,8 @@ export async function examineCertificates(config: AgentConfig, read = readText):
   const results = [
     ...(unverified === null ? [] : [warning(unverified.message, unverified.advice)]),
     ...(tls === null ? [] : await examineFiles(tls, read, true, config.enrollment && setupOf(config))),
-    // Do not require that the HTTPS certificate is signed by the configured CA. That CA verifies clients, and a public
-    // CA may have signed the certificate.
+    // Do not require that the HTTPS certificate is signed by the configured CA. That CA verifies clients, and
+    // a public CA may have signed the certificate.
     ...(https === null ? [] : await examineFiles(https, read, false)),
   ];
   // Drop duplicate findings, because RPC and HTTPS often use the same files.
@@ -59,8 +59,9 @@ function parseAll(pem: string): X509Certificate[] {
 }
 
 /**
- * Examines the certificate of a host that was enrolled with a join token. The agent renews the certificate after a
- * third of its lifetime. If half of the lifetime has passed, renewal is failing, and the result is a warning.
+ * Examines the certificate of a host that was enrolled with a join token. The agent renews the certificate
+ * after a third of its lifetime. If half of the lifetime has passed, renewal is failing, and the result is a
+ * warning.
  */
 function renewal(path: string, certificate: X509Certificate): Result {
   const period = validityOf(certificate.toString());

@@ -1,6 +1,6 @@
 /**
- * The examinations of `rollcall doctor` that need a running agent: its connection to the servers, its clock, and the
- * gossip keys of all members.
+ * The examinations of `rollcall doctor` that need a running agent: its connection to the servers, its clock,
+ * and the gossip keys of all members.
  */
 import type { Admission } from '../../../proto/enrollment/exchange.ts';
 import { messageOf } from '../../../proto/errors.ts';
@@ -32,8 +32,8 @@ export interface RunningAgent {
   /** On a server, the notification rules of `rollcall apply`. Otherwise null. */
   readonly appliedNotify: AgentConfig['notify'];
   /**
-   * Why the last connection to a server failed, followed by why the last catalog update failed. Each is '' if there was
-   * no failure.
+   * Why the last connection to a server failed, followed by why the last catalog update failed. Each is '' if
+   * there was no failure.
    */
   readonly connectionError: string;
   readonly syncError: string;
@@ -41,15 +41,18 @@ export interface RunningAgent {
   readonly serviceRefusal: string;
   /** The secret of the agent's token; undefined without access control. */
   readonly token: string | undefined;
-  /** Returns a warning for each node or service that the configuration names and the cluster lacks; null if no server responds. */
+  /**
+   * Returns a warning for each node or service that the configuration names and the cluster lacks; null if no
+   * server responds.
+   */
   readonly findUnknownNames?: () => Promise<readonly string[] | null>;
 }
 
 export interface GossipingAgent extends RunningAgent {
   readonly gossip: GossipMembership;
   /**
-   * Asks the servers whether they still accept this host's certificate (see `askToRejoin`). Null unless the host was
-   * enrolled with a join token.
+   * Asks the servers whether they still accept this host's certificate (see `askToRejoin`). Null unless the
+   * host was enrolled with a join token.
    */
   readonly askToRejoin: (() => Promise<Admission | Lockout>) | null;
 }
@@ -59,8 +62,9 @@ const offsetWarningMs = 1_000;
 const offsetCriticalMs = 30_000;
 
 /**
- * Examines the connection to the servers. A host that was enrolled with a join token also asks the servers whether they
- * still accept it (`askToRejoin`). Their answer explains a failure better than the errors of gossip and RPC do.
+ * Examines the connection to the servers. A host that was enrolled with a join token also asks the servers
+ * whether they still accept it (`askToRejoin`). Their answer explains a failure better than the errors of
+ * gossip and RPC do.
  */
 export async function examineServers(agent: GossipingAgent): Promise<Result[]> {
   const [results, reply] = await Promise.all([examineConnection(agent), agent.askToRejoin?.()]);
@@ -166,8 +170,8 @@ export async function examineClock({ rpc, clock }: RunningAgent): Promise<Result
 }
 
 /**
- * Examines gossip encryption, and compares this agent's keys with those of the other members. The results never contain
- * a key. A member that shares no key at all is found by `examineNetwork` instead.
+ * Examines gossip encryption, and compares this agent's keys with those of the other members. The results
+ * never contain a key. A member that shares no key at all is found by `examineNetwork` instead.
  */
 export async function examineKeys(
   { encrypt, bind }: AgentConfig,
@@ -202,8 +206,8 @@ export async function examineKeys(
 }
 
 /**
- * Compares this host's gossip keys with those of a server. A host that was enrolled with a join token does this because
- * it is not allowed to list the keys of other hosts.
+ * Compares this host's gossip keys with those of a server. A host that was enrolled with a join token does
+ * this because it is not allowed to list the keys of other hosts.
  */
 function compareWithServer(gossip: GossipMembership, reply: Admission | Lockout): Result {
   if (reply.outcome === 'lockedOut') return passing('Gossip is encrypted.');
@@ -216,7 +220,8 @@ function compareWithServer(gossip: GossipMembership, reply: Admission | Lockout)
 }
 
 /**
- * Converts a keyring to a text for comparison. The order of the keys after the primary key does not affect the text.
+ * Converts a keyring to a text for comparison. The order of the keys after the primary key does not affect
+ * the text.
  */
 function ringText([primary, ...others]: readonly string[] = []): string {
   return [primary, ...others.sort()].join();

@@ -1,4 +1,7 @@
-/** Imports the code of `rollcall doctor` on first use, so that it uses no memory in an agent that is never examined. */
+/**
+ * Imports the code of `rollcall doctor` on first use, so that it uses no memory in an agent that is never
+ * examined.
+ */
 import { findOpenFileError } from '../../../checks/open-file-limits.ts';
 import { lazyImport } from '../../../proto/runtime/lazy-import.ts';
 import { critical, type Diagnosis } from '../../../proto/schema/doctor-finding.ts';
@@ -9,8 +12,8 @@ import type { RemoteAgent } from './remote.ts';
 const load = lazyImport(() => import('./diagnose.ts'));
 
 /**
- * Runs the doctor's examinations inside the agent. If there are too few file descriptors to load their code, that is
- * the only finding.
+ * Runs the doctor's examinations inside the agent. If there are too few file descriptors to load their code,
+ * that is the only finding.
  */
 export async function diagnoseAgent(
   config: AgentConfig,

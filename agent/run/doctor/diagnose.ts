@@ -1,4 +1,6 @@
-/** `rollcall doctor`. A running agent examines itself, because only its process has its user, limits and keys. */
+/**
+ * `rollcall doctor`. A running agent examines itself, because only its process has its user, limits and keys.
+ */
 import { messageOf } from '../../../proto/errors.ts';
 import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
 import {
@@ -33,8 +35,8 @@ import { examineDescriptors, examineDisk } from './resources.ts';
 import { examineRights } from './rights.ts';
 
 /**
- * Time limit for each examination, so that a hanging disk cannot hide the other findings. It is below the 30 s that
- * commands wait for a response.
+ * Time limit for each examination, so that a hanging disk cannot hide the other findings. It is below the
+ * 30 s that commands wait for a response.
  */
 const subjectTimeoutMs = 25_000;
 
@@ -85,8 +87,9 @@ function examineGossipCluster(
   { ports, names, clock }: { ports: Examination | null; names: Examination | undefined; clock: Examination },
 ): Subjects {
   const joins = resolveJoinAddresses(config);
-  // On a host that was enrolled with a join token, ask the servers whether they still accept the host, and for the
-  // current gossip keys. Skip that inside a running agent, which asks the servers itself and already has the keys.
+  // On a host that was enrolled with a join token, ask the servers whether they still accept the host, and
+  // for the current gossip keys. Skip that inside a running agent, which asks the servers itself and already
+  // has the keys.
   const reply = agent === null && config.enrollment !== null ? askWithFiles(config) : null;
   const admission = reply?.then(
     (answer) => (answer.outcome === 'admitted' ? answer : null),
@@ -96,8 +99,8 @@ function examineGossipCluster(
     const ofServers = (await admission)?.gossipKeys;
     return agent?.gossip.ring().keys ?? (ofServers ? ringOf(ofServers).keys : await savedKeys(config));
   };
-  // On an enrolled host, prefer the current list of servers to `retry_join`, which names the servers at the time of
-  // enrollment.
+  // On an enrolled host, prefer the current list of servers to `retry_join`, which names the servers at the
+  // time of enrollment.
   const joinsToPing = async (): Promise<JoinAddress[]> => {
     if (agent !== null && config.enrollment !== null && otherServers(config, agent).length > 0) return [];
     const current = (await admission)?.servers.map(({ gossip }) => parseAddress(gossip, 0));
@@ -105,8 +108,8 @@ function examineGossipCluster(
   };
   const network = async () =>
     examineNetwork(config, await currentKeys(), agent?.gossip.members() ?? [], await joinsToPing());
-  // If no agent is running, this process listens on the agent's ports for the test. If an agent holds those ports,
-  // perhaps between two restarts, the test is skipped.
+  // If no agent is running, this process listens on the agent's ports for the test. If an agent holds those
+  // ports, perhaps between two restarts, the test is skipped.
   const reachability = async () => [
     await examineReachability({
       config,
@@ -134,8 +137,8 @@ function examineGossipCluster(
 }
 
 /**
- * Returns the RPC addresses of the other servers. Servers that gossip considers failed are included, because gossip is
- * wrong about them if they cannot reach this host.
+ * Returns the RPC addresses of the other servers. Servers that gossip considers failed are included, because
+ * gossip is wrong about them if they cannot reach this host.
  */
 function otherServers({ nodeName }: AgentConfig, { gossip }: GossipingAgent): string[] {
   return gossip.members().flatMap((member) => {

@@ -1,6 +1,6 @@
 /**
- * Examines whether the servers still accept a host that was enrolled with a join token, and gives advice if they do
- * not.
+ * Examines whether the servers still accept a host that was enrolled with a join token, and gives advice if
+ * they do not.
  */
 
 import { readFile } from 'node:fs/promises';
@@ -14,8 +14,8 @@ import { askToRejoin, type Lockout, needsRepair } from '../../link/enrollment/as
 import { addressesToAsk, readServerList } from '../../link/enrollment/server-list.ts';
 
 /**
- * Asks the servers whether they still accept this host, using the certificate files of an agent that is not running.
- * Rejects if the files cannot be read.
+ * Asks the servers whether they still accept this host, using the certificate files of an agent that is not
+ * running. Rejects if the files cannot be read.
  */
 export async function askWithFiles(config: AgentConfig): Promise<Admission | Lockout> {
   const credentials = await readCredentials(config);
@@ -37,8 +37,8 @@ export async function readCredentials(config: AgentConfig) {
 export async function examineAdmission(config: AgentConfig, reply: Admission | Lockout): Promise<Result> {
   const meta = await inspectDataDir(new RealDisk(), config.dataDir!);
   if (reply.outcome === 'lockedOut') {
-    // The data directory has been copied at some time. If this host is a copy of the cluster's only server, it knows no
-    // other server to ask, which would also explain why no server is reachable.
+    // The data directory has been copied at some time. If this host is a copy of the cluster's only server,
+    // it knows no other server to ask, which would also explain why no server is reachable.
     if (meta?.copyOf !== undefined && reply.cause === 'unreachable') {
       const advice = `If the log says that the node name is in use, this host is the copy: ${enrollCopy(setupOf(config))}. Otherwise: ${reply.advice}`;
       return critical(`${reply.message} Another host has had a copy of this data directory.`, advice);
@@ -46,13 +46,14 @@ export async function examineAdmission(config: AgentConfig, reply: Admission | L
     const others = addressesToAsk(config, await readServerList(new RealDisk(), config));
     if (config.server && reply.cause === 'unreachable' && others.length === 0)
       return skipped('This server knows no other server that it could ask.');
-    // On a server, getting no answer from other servers is only a warning, because they may have been removed.
+    // On a server, getting no answer from other servers is only a warning, because they may have been
+    // removed.
     const isMinor = config.server && !needsRepair(reply);
     return (isMinor ? warning : critical)(reply.message, reply.advice);
   }
   const { member, server } = reply;
-  // A running member with this host's name and node id may be this host's own agent, even at another address. An agent
-  // on a copied data directory would have taken a new node id at its first start.
+  // A running member with this host's name and node id may be this host's own agent, even at another address.
+  // An agent on a copied data directory would have taken a new node id at its first start.
   if (member === null || member.nodeId === meta?.nodeId)
     return passing(`The server ${server} admits this host.`);
   return critical(

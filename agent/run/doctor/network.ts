@@ -21,8 +21,8 @@ const keyOfServers =
   'An enrolled host gets the current key from its servers by itself. If this lasts, run `rollcall doctor` on both hosts: the finding about the servers says why.';
 
 /**
- * The message and the advice for each kind of network fault. The names of the affected gossip members are appended to
- * the message.
+ * The message and the advice for each kind of network fault. The names of the affected gossip members are
+ * appended to the message.
  */
 const faults = {
   refused: ['Nothing listens on the gossip port of', 'Start the agent there, or correct the address.'],
@@ -73,8 +73,8 @@ export async function examineNetwork(
     const names = tested
       .filter(({ fault }) => fault === kind)
       .map(({ name, gossip, rpc = gossip }) => `${name} (${formatAddress(kind === 'rpc' ? rpc : gossip)})`);
-    // An unreachable member is only a warning if other members respond, because in a large fleet some host is always
-    // down.
+    // An unreachable member is only a warning if other members respond, because in a large fleet some host is
+    // always down.
     const isMinor = good > 0 && (kind === 'refused' || kind === 'unreachable');
     const help = advice === sameKey && config.enrollment !== null ? keyOfServers : advice;
     return names.length === 0
@@ -86,7 +86,9 @@ export async function examineNetwork(
   return good === 0 ? problems : [passing(summary), ...problems];
 }
 
-/** Lists the addresses to test: servers first, then join addresses, then the other members in random order. */
+/**
+ * Lists the addresses to test: servers first, then join addresses, then the other members in random order.
+ */
 function targetsOf(
   { advertise, bind }: AgentConfig,
   members: readonly Member[],

@@ -1,4 +1,7 @@
-/** Listens on the ports of an agent that is not running and answers test pings, so that a server can test those ports. */
+/**
+ * Listens on the ports of an agent that is not running and answers test pings, so that a server can test
+ * those ports.
+ */
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { encodeMessage } from '../../../proto/gossip/memberlist-codec.ts';
@@ -15,9 +18,9 @@ import { type PingOptions, sealOf } from './ping.ts';
 const limits = { connectionsMax: 64, bytesMax: 1024 * 1024 };
 
 /**
- * Opens the agent's ports and answers pings on them while the callback runs. Only pings addressed to `options.name` get
- * an ack, so that other gossip members never mistake this process for the agent. Rejects with the error of Node.js,
- * such as EADDRINUSE, if a port cannot be opened.
+ * Opens the agent's ports and answers pings on them while the callback runs. Only pings addressed to
+ * `options.name` get an ack, so that other gossip members never mistake this process for the agent. Rejects
+ * with the error of Node.js, such as EADDRINUSE, if a port cannot be opened.
  */
 export async function whileAnsweringPings<T>(
   { bind, server, ports }: Pick<AgentConfig, 'bind' | 'server' | 'ports'>,

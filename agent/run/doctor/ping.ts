@@ -1,6 +1,6 @@
 /**
- * Sends gossip pings from separate sockets, outside of the gossip layer. These pings change no member list, and Serf
- * and Consul agents answer them too.
+ * Sends gossip pings from separate sockets, outside of the gossip layer. These pings change no member list,
+ * and Serf and Consul agents answer them too.
  */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -17,8 +17,8 @@ import { udpSocketFor } from '../../gossip/runtime/udp-socket.ts';
 
 export interface PingOptions extends DecryptOptions {
   /**
-   * The source address of UDP pings. It is the address that gossip binds, because a firewall may accept only that
-   * address.
+   * The source address of UDP pings. It is the address that gossip binds, because a firewall may accept only
+   * that address.
    */
   readonly localHost: string;
   /** Only the member with this name answers. Default: any member at the address. */
@@ -40,8 +40,8 @@ const resendMs = 500;
 const pingOf = ({ name = '' }: PingOptions) => ({ ...memberlistStructs.ping.zero, seqNo: 1, node: name });
 
 /**
- * Sends a UDP ping and returns whether an ack arrives. The packet is padded to the size `bytes`. For a size of only a
- * few hundred bytes, the padding is not exact.
+ * Sends a UDP ping and returns whether an ack arrives. The packet is padded to the size `bytes`. For a size
+ * of only a few hundred bytes, the padding is not exact.
  */
 export async function pingUdp(to: Endpoint, options: PingOptions, bytes = 0): Promise<boolean> {
   const encode = (sourceNode: string) =>
@@ -51,8 +51,8 @@ export async function pingUdp(to: Endpoint, options: PingOptions, bytes = 0): Pr
       compress: false,
       seal: sealOf(options),
     });
-  // Pad the packet through the sender's name. To find the packet's size without padding, encode it once with 256
-  // characters: from that length on, the MessagePack length prefix of the name has its final size.
+  // Pad the packet through the sender's name. To find the packet's size without padding, encode it once with
+  // 256 characters: from that length on, the MessagePack length prefix of the name has its final size.
   const packet = encode('-'.repeat(Math.max(0, bytes - encode('-'.repeat(256)).length + 256)));
   const socket = udpSocketFor(to.host);
   const timers: NodeJS.Timeout[] = [];
@@ -74,7 +74,8 @@ export async function pingUdp(to: Endpoint, options: PingOptions, bytes = 0): Pr
 }
 
 /**
- * Sends a TCP ping. Unlike over UDP, a member responds even to a wrong gossip key, so the result can name that fault.
+ * Sends a TCP ping. Unlike over UDP, a member responds even to a wrong gossip key, so the result can name
+ * that fault.
  */
 export function pingTcp(to: Endpoint, options: PingOptions): Promise<TcpResult> {
   return connectTcp(to, async (socket) => {
@@ -98,7 +99,10 @@ export function pingTcp(to: Endpoint, options: PingOptions): Promise<TcpResult> 
   });
 }
 
-/** Opens a TCP connection and runs `exchange` on it. By default it only tests that the port accepts a connection. */
+/**
+ * Opens a TCP connection and runs `exchange` on it. By default it only tests that the port accepts a
+ * connection.
+ */
 export async function connectTcp(
   to: Endpoint,
   exchange: (socket: Socket) => Promise<TcpResult> = async () => 'ok',

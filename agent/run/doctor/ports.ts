@@ -32,8 +32,8 @@ async function examineLockedPorts(config: AgentConfig, mayUseLowPorts: boolean):
 }
 
 /**
- * Opens and closes each port, so call it inside `testWithPortLock`. Errors with one of the `ignored` codes, such as
- * EADDRINUSE, are left out.
+ * Opens and closes each port, so call it inside `testWithPortLock`. Errors with one of the `ignored` codes,
+ * such as EADDRINUSE, are left out.
  */
 export async function listenProblems(config: AgentConfig, ignored: readonly string[]): Promise<Result[]> {
   const problems: Result[] = [];

@@ -1,6 +1,6 @@
 /**
- * Tests whether other hosts can reach this host, for `rollcall doctor` and `rollcall enroll`. Outgoing connections work
- * even behind NAT or a firewall, so the test asks servers to connect to this host.
+ * Tests whether other hosts can reach this host, for `rollcall doctor` and `rollcall enroll`. Outgoing
+ * connections work even behind NAT or a firewall, so the test asks servers to connect to this host.
  */
 import { randomUUID } from 'node:crypto';
 import { isIP } from 'node:net';
@@ -32,13 +32,15 @@ export interface ReachabilityTest {
   readonly servers: readonly string[];
   /** Reads the certificate files. Default: from the disk. */
   readonly read?: ReadText;
-  /** Whether the agent is running. If it is not, this process listens on the agent's ports during the test. */
+  /**
+   * Whether the agent is running. If it is not, this process listens on the agent's ports during the test.
+   */
   readonly isAgentRunning: boolean;
 }
 
 /**
- * Maximum number of servers that are asked to run the test. Several are asked because each may be in a different
- * network.
+ * Maximum number of servers that are asked to run the test. Several are asked because each may be in a
+ * different network.
  */
 const serversMax = 5;
 const timeoutMs = 8_000;
@@ -125,8 +127,8 @@ async function judge({ config }: ReachabilityTest, answers: readonly Answer[]): 
 }
 
 /**
- * Detects NAT. Returns the source address that the server sees for this host, if the host neither has nor advertises
- * that address. Only servers of a cluster that uses join tokens report the source address.
+ * Detects NAT. Returns the source address that the server sees for this host, if the host neither has nor
+ * advertises that address. Only servers of a cluster that uses join tokens report the source address.
  */
 async function addressBehindNat(
   { advertise, enrollment }: AgentConfig,

@@ -1,4 +1,7 @@
-/** Examines the port on which a server accepts remote agents, by connecting to it as a host that wants to enroll. */
+/**
+ * Examines the port on which a server accepts remote agents, by connecting to it as a host that wants to
+ * enroll.
+ */
 import { fingerprintOf } from '../../../proto/enrollment/join-token.ts';
 import { RemoteDialError } from '../../../proto/remote/network.ts';
 import { critical, passing, type Result, skipped, warning } from '../../../proto/schema/doctor-finding.ts';

@@ -21,7 +21,10 @@ const timeoutMs = 3_000;
 const dialMsMax = 20_000;
 /** How many connections must end at the same age to count as a pattern. */
 const sameAgeCountMin = 3;
-/** A pattern no longer counts when no connection has ended for this long, beyond the age at which the next one would. */
+/**
+ * A pattern no longer counts when no connection has ended for this long, beyond the age at which the next one
+ * would.
+ */
 const patternKeptMs = 10 * 60_000;
 
 /** Examines the connection of a running agent. */
@@ -61,7 +64,9 @@ async function examineCurrent({
   ];
 }
 
-/** Warns if connections keep ending at the same age, which shows a time limit in a proxy, a firewall or a NAT. */
+/**
+ * Warns if connections keep ending at the same age, which shows a time limit in a proxy, a firewall or a NAT.
+ */
 export function examineEnds(ended: readonly EndedConnection[], nowMs: number): Result[] {
   const recent = ended.filter(({ ageMs, endedMs }) => nowMs - endedMs < ageMs + patternKeptMs);
   const groups = recent.map(({ ageMs, wasSilent }) =>
@@ -84,7 +89,10 @@ export function examineEnds(ended: readonly EndedConnection[], nowMs: number): R
   ];
 }
 
-/** Tries each of `remote.urls` with the files of an agent that is not running. Rejects if the files cannot be read. */
+/**
+ * Tries each of `remote.urls` with the files of an agent that is not running. Rejects if the files cannot be
+ * read.
+ */
 export async function examineUrls(config: AgentConfig): Promise<Result[]> {
   const { urls, proxy } = config.remote!;
   const credentials = await readCredentials(config);

@@ -20,7 +20,10 @@ import type { AgentConfig } from '../../config/agent-config.ts';
 import { existingFolder } from './rights.ts';
 
 const flushes = 5;
-/** A server gets a warning if one fsync takes at least this long, because every Raft commit waits for an fsync. */
+/**
+ * A server gets a warning if one fsync takes at least this long, because every Raft commit waits for an
+ * fsync.
+ */
 const flushWarningMs = 50;
 const flushCriticalMs = 500;
 

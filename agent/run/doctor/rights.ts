@@ -35,8 +35,8 @@ export async function existingFolder(path: string): Promise<string> {
 }
 
 /**
- * Reports paths in the data directory that this user cannot write. A single start of the agent as root is enough to
- * leave such files behind.
+ * Reports paths in the data directory that this user cannot write. A single start of the agent as root is
+ * enough to leave such files behind.
  */
 async function examineDataDir(dataDir: string): Promise<Result[]> {
   // Skip this test while the disk hangs, because the test would hang too. `examineDisk` reports the hang.

@@ -10,9 +10,9 @@ const testsMax = 64;
 let runningTests = 0;
 
 /**
- * Tests a host's ports by pinging it from new sockets. Pinging from the server's gossip sockets could succeed wrongly:
- * the host has sent packets to those sockets, and a stateful firewall lets replies in for a while. Rejects with BUSY if
- * too many tests are running, or if this server cannot open a socket.
+ * Tests a host's ports by pinging it from new sockets. Pinging from the server's gossip sockets could succeed
+ * wrongly: the host has sent packets to those sockets, and a stateful firewall lets replies in for a while.
+ * Rejects with BUSY if too many tests are running, or if this server cannot open a socket.
  */
 export async function testPorts(
   { name, host, gossipPort, rpcPort }: PortTarget,

@@ -1,6 +1,6 @@
 /**
- * Tells the cluster why an agent exits with an error, by putting the reason into a gossip tag. Such an agent does not
- * leave gracefully, because a graceful leave looks intended and nobody would be notified.
+ * Tells the cluster why an agent exits with an error, by putting the reason into a gossip tag. Such an agent
+ * does not leave gracefully, because a graceful leave looks intended and nobody would be notified.
  */
 import { messageOf } from '../../../proto/errors.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
@@ -14,8 +14,8 @@ const reasonBytesMax = 200;
 const broadcastMsMax = 1_500;
 
 /**
- * Gossips the reason for this agent's exit. Never rejects. If the tag does not arrive, the other members detect the
- * failure as they would after a crash.
+ * Gossips the reason for this agent's exit. Never rejects. If the tag does not arrive, the other members
+ * detect the failure as they would after a crash.
  */
 export async function announceFailure(
   { host, secrets, logger }: AgentContext,

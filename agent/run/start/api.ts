@@ -19,8 +19,8 @@ type Parts = LocalParts & ServerConnection;
 type Commands = Pick<HttpContext, 'reload' | 'leave'>;
 
 /**
- * Starts the HTTP and DNS listeners. If a port cannot be opened, rejects with a one-line error that names the port and
- * its configuration key.
+ * Starts the HTTP and DNS listeners. If a port cannot be opened, rejects with a one-line error that names the
+ * port and its configuration key.
  */
 export async function startApi(
   context: AgentContext,
@@ -155,8 +155,8 @@ async function startHttpServers(
 }
 
 /**
- * Returns the URL of the web page for the log. A wildcard address such as 0.0.0.0 is replaced with the advertised
- * address, because a browser cannot open it.
+ * Returns the URL of the web page for the log. A wildcard address such as 0.0.0.0 is replaced with the
+ * advertised address, because a browser cannot open it.
  */
 function pageUrl(
   { advertise }: AgentConfig,

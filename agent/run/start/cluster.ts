@@ -1,6 +1,6 @@
 /**
- * What an agent needs from its cluster, whatever way it takes part in it. `gossip-cluster.ts` implements this for the members of the
- * gossip pool, and `remote-cluster.ts` for remote agents.
+ * What an agent needs from its cluster, whatever way it takes part in it. `gossip-cluster.ts` implements this
+ * for the members of the gossip pool, and `remote-cluster.ts` for remote agents.
  */
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import type { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
@@ -27,17 +27,29 @@ export interface Cluster {
   readonly nodeId: Pick<NodeIdCheck, 'isInUse'>;
   /** Set if the network of this host may fail while the agent checks targets; see `TargetChecks`. */
   readonly slowLink?: SlowLink;
-  /** Returns the time of the servers in Unix milliseconds. Set if the agent must work with any time on its own clock. */
+  /**
+   * Returns the time of the servers in Unix milliseconds. Set if the agent must work with any time on its own
+   * clock.
+   */
   readonly serversWallMs?: () => number;
-  /** Returns the shortest time between two comparisons of this agent's services and checks with the catalog, in milliseconds. */
+  /**
+   * Returns the shortest time between two comparisons of this agent's services and checks with the catalog,
+   * in milliseconds.
+   */
   compareIntervalMs(): number;
   /** Starts to look for other agents with this node id. `onCopy` is called when one has run. */
   monitorNodeId(onCopy: () => void): void;
-  /** Starts the tasks that find the cluster, and find it again after a long absence. Call it when the agent has started. */
+  /**
+   * Starts the tasks that find the cluster, and find it again after a long absence. Call it when the agent
+   * has started.
+   */
   startJoining(): void;
   /** Applies a reloaded configuration. */
   configure(config: AgentConfig): void;
-  /** Tells the cluster that this agent stops on purpose. With `forGood`, the agent does not rejoin by itself at its next start. */
+  /**
+   * Tells the cluster that this agent stops on purpose. With `forGood`, the agent does not rejoin by itself
+   * at its next start.
+   */
   leave(forGood: boolean): Promise<void>;
   /** Examines the host for `rollcall doctor`. */
   diagnose(agent: RunningAgent): Promise<Diagnosis>;
@@ -63,7 +75,7 @@ export function beginRun(
 
 /** Saves the cluster id of a server that has accepted this agent. */
 export async function adoptCluster(folder: DataFolder, clusterId: string): Promise<void> {
-  // Adopting a different cluster id is safe, because the handshake only accepts another cluster if it was recovered
-  // from the old cluster.
+  // Adopting a different cluster id is safe, because the handshake only accepts another cluster if it was
+  // recovered from the old cluster.
   if (clusterId !== '' && folder.meta.clusterId !== clusterId) await folder.update({ clusterId });
 }

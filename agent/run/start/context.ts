@@ -29,26 +29,37 @@ export interface AgentHost {
   readonly clock: Clock;
   readonly random: Random;
   readonly disk: Disk;
-  /** The real disk, whose writes fail when it is full, if `disk` then continues in memory. Default: `disk`. */
+  /**
+   * The real disk, whose writes fail when it is full, if `disk` then continues in memory. Default: `disk`.
+   */
   readonly directDisk?: Disk;
   /** The id that the kernel chose when the host booted. Null or missing if the system has no such id. */
   readonly bootId?: string | null;
   /** When the host booted, on its monotonic clock. Default: 0. */
   readonly bootedMs?: number;
-  /** The signal that ended the previous process of this agent. Null or missing if no signal ended it, or if that is not known. */
+  /**
+   * The signal that ended the previous process of this agent. Null or missing if no signal ended it, or if
+   * that is not known.
+   */
   readonly previousKill?: ProcessKill | null;
   /** What checks cannot do on this host. Default: none. */
   readonly limits?: readonly HostLimit[];
   /** What checks need from the host, such as running programs and opening connections. */
   readonly checkHost: Omit<CheckHost, 'aliases' | 'leaderClock'>;
   readonly network: StreamNetwork;
-  /** The connections between remote agents and servers. Only a remote agent and a server with `ports.remote` need it. */
+  /**
+   * The connections between remote agents and servers. Only a remote agent and a server with `ports.remote`
+   * need it.
+   */
   readonly remoteNetwork?: RemoteNetwork;
-  /** Opens the connection on which a remote agent asks to be enrolled again. Without it, the agent does not ask. */
+  /**
+   * Opens the connection on which a remote agent asks to be enrolled again. Without it, the agent does not
+   * ask.
+   */
   readonly enrollmentDialer?: EnrollmentDialer;
   /**
-   * Returns a number of milliseconds that grows by the time for which the host is suspended. The monotonic clock leaves that time out.
-   * The number changes at no other time. Default: a constant.
+   * Returns a number of milliseconds that grows by the time for which the host is suspended. The monotonic
+   * clock leaves that time out. The number changes at no other time. Default: a constant.
    */
   readonly suspendedMs?: () => number;
   readonly startGossip: typeof startGossip;
@@ -59,8 +70,8 @@ export interface AgentHost {
   /** Runs its argument after this turn of the event loop: `setImmediate`. */
   readonly defer: (run: () => void) => void;
   /**
-   * Registers a listener that is called with the error text when the agent can no longer write to its data directory,
-   * and with null when it can again.
+   * Registers a listener that is called with the error text when the agent can no longer write to its data
+   * directory, and with null when it can again.
    */
   readonly onDiskProblem?: (listener: (problem: string | null) => void) => void;
 }

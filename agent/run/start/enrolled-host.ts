@@ -1,6 +1,6 @@
 /**
- * Starts the background tasks of a host that was enrolled with a join token. They renew the host's certificate, and
- * rejoin the cluster when the host is cut off.
+ * Starts the background tasks of a host that was enrolled with a join token. They renew the host's
+ * certificate, and rejoin the cluster when the host is cut off.
  */
 import type { Admission } from '../../../proto/enrollment/exchange.ts';
 import { startTask } from '../../../proto/runtime/tasks/tasks.ts';
@@ -20,7 +20,10 @@ import { knowsServer } from './knows-server.ts';
 import type { LocalParts } from './local.ts';
 import { readTokenHashes } from './token-hashes.ts';
 
-/** A restored server repeats its invitation. For this long, the repetitions do not make the agent ask more often than it does anyway. */
+/**
+ * A restored server repeats its invitation. For this long, the repetitions do not make the agent ask more
+ * often than it does anyway.
+ */
 const sameInvitationMs = 60_000;
 
 /** Starts to renew the certificate. Does nothing on a host that is not enrolled. */
@@ -47,7 +50,9 @@ export function startRenewal(
   running.onStop(() => void stop());
 }
 
-/** Starts to rejoin the gossip pool whenever the host is cut off. Does nothing on a host that is not enrolled. */
+/**
+ * Starts to rejoin the gossip pool whenever the host is cut off. Does nothing on a host that is not enrolled.
+ */
 export function startRejoin(context: AgentContext, parts: GossipParts, link: ServerLink | null): void {
   const { certificate, config, host, logger, running } = context;
   const { gossip, server } = parts;
@@ -96,16 +101,17 @@ export function startRejoin(context: AgentContext, parts: GossipParts, link: Ser
     };
     stops.push(startTask((signal) => inviteClients(invitations, signal)));
   }
-  // Do not wait for the tasks to stop, because one may be blocked in a call to a server. Exiting in the middle of a
-  // task is safe, because the tasks replace their files atomically.
+  // Do not wait for the tasks to stop, because one may be blocked in a call to a server. Exiting in the
+  // middle of a task is safe, because the tasks replace their files atomically.
   running.onStop(() => {
     for (const stop of stops) void stop();
   });
 }
 
 /**
- * Asks the servers whether this host is still enrolled, and for the current gossip keys and server addresses (see
- * `askToRejoin`). Servers that are alive in gossip are asked first, and then the RPC addresses in `inviting`.
+ * Asks the servers whether this host is still enrolled, and for the current gossip keys and server addresses
+ * (see `askToRejoin`). Servers that are alive in gossip are asked first, and then the RPC addresses in
+ * `inviting`.
  */
 export async function askServers(
   context: AgentContext,

@@ -1,4 +1,7 @@
-/** The `Cluster` of a server or a client agent, which learns the servers, the size of the cluster and its own pauses from gossip. */
+/**
+ * The `Cluster` of a server or a client agent, which learns the servers, the size of the cluster and its own
+ * pauses from gossip.
+ */
 
 import { isExpected } from '../../../proto/errors.ts';
 import { connectRpc, makeRpcHost } from '../../../proto/rpc/client.ts';
@@ -65,7 +68,10 @@ export async function startGossipCluster(context: AgentContext, local: LocalPart
   };
 }
 
-/** Connects a client agent to its servers. The agent joins the cluster of the first server that accepts the connection. */
+/**
+ * Connects a client agent to its servers. The agent joins the cluster of the first server that accepts the
+ * connection.
+ */
 function connectToServers(
   { config, host: { clock, random, network }, folder, logger, running, onBug }: AgentContext,
   { agentTokens }: LocalParts,
@@ -112,8 +118,8 @@ function connectToServers(
     savedServers: () => savedServers.current(),
     connect: async (address, signal) => {
       const connection = await connectRpc(address, host, { signal });
-      // Make sure that no other agent has this node id before sending any change to the servers. An agent with a copied
-      // data directory would otherwise overwrite the services of the original.
+      // Make sure that no other agent has this node id before sending any change to the servers. An agent
+      // with a copied data directory would otherwise overwrite the services of the original.
       if (!(await nodeId.check.ask(connection))) nodeId.check.askSoon();
       await adoptCluster(folder, connection.peer.clusterId);
       return connection;
@@ -131,7 +137,10 @@ function connectToServers(
   return pool;
 }
 
-/** Returns a function that gives the size of the cluster. An enrolled agent starts to ask its server for the size and the servers. */
+/**
+ * Returns a function that gives the size of the cluster. An enrolled agent starts to ask its server for the
+ * size and the servers.
+ */
 function followCluster(
   { config: { enrollment, datacenter }, host: { clock }, running }: AgentContext,
   { gossip, savedServers }: GossipParts,

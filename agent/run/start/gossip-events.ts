@@ -1,4 +1,6 @@
-/** User events and queries between agents: what this agent sends and receives over gossip besides membership. */
+/**
+ * User events and queries between agents: what this agent sends and receives over gossip besides membership.
+ */
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { Membership } from '../../gossip/core/membership.ts';
 import { CheckEventSender } from '../../gossip/events/check-event-sender.ts';
@@ -15,8 +17,8 @@ export interface GossipEventsPorts {
   readonly membership: Pick<GossipMembership, keyof Membership | 'onQuery'>;
   readonly state: LocalState;
   /**
-   * Whether ACLs are enabled. If so, check events carry no output, because every member can read gossip without a
-   * token.
+   * Whether ACLs are enabled. If so, check events carry no output, because every member can read gossip
+   * without a token.
    */
   readonly hasAccessControl: boolean;
 }

@@ -36,7 +36,10 @@ export interface GossipParts {
   readonly server: EmbeddedServer | null;
   readonly nodeId: OwnNodeId;
   readonly savedServers: SavedServers;
-  /** Returns the RPC addresses of the servers that most recently connected to this server or asked it for the gossip keys. */
+  /**
+   * Returns the RPC addresses of the servers that most recently connected to this server or asked it for the
+   * gossip keys.
+   */
   readonly askingServers: () => readonly string[];
   readonly retryJoin: RetryJoin;
   readonly runHistory: RunHistory;
@@ -48,8 +51,8 @@ export interface GossipParts {
 const askingServersMax = 8;
 
 /**
- * Starts gossip and, on a server, Raft. If a port or the node id is in use, it rejects before gossip has announced the
- * agent.
+ * Starts gossip and, on a server, Raft. If a port or the node id is in use, it rejects before gossip has
+ * announced the agent.
  */
 export async function startGossipParts(
   context: AgentContext,
@@ -153,7 +156,8 @@ export async function startGossipParts(
   runningGossip = gossip;
   gossip.onMessage((message) => messages.receive(message));
   running.onStop(logMemberChanges(gossip, clock, logger));
-  // An enrolled agent learns from the servers who the servers are (`cluster-directory.ts`), and who owns its name.
+  // An enrolled agent learns from the servers who the servers are (`cluster-directory.ts`), and who owns its
+  // name.
   if (isEnrolled) gossip.onMessage(({ kind }) => kind === 'name-conflict' && nodeId.check.askSoon());
   else savedServers.follow(gossip);
   const server = (await listening?.join(gossip)) ?? null;
@@ -229,15 +233,18 @@ function gossipOptions(
 }
 
 /**
- * Returns the HTTP port if API clients on other hosts can connect to it. With the default `client_addr: 127.0.0.1` they
- * cannot, and the result is undefined.
+ * Returns the HTTP port if API clients on other hosts can connect to it. With the default
+ * `client_addr: 127.0.0.1` they cannot, and the result is undefined.
  */
 function publicHttpPort({ ports, clientHosts, bind, advertise }: AgentConfig): number | undefined {
   const hosts = ['0.0.0.0', '::', bind.host, advertise?.host];
   return ports.http !== -1 && clientHosts.some((host) => hosts.includes(host)) ? ports.http : undefined;
 }
 
-/** Returns the path of the keyring file, or null if the keyring is not kept on disk or gossip is not encrypted. */
+/**
+ * Returns the path of the keyring file, or null if the keyring is not kept on disk or gossip is not
+ * encrypted.
+ */
 function keyringPathOf({ config, folder, keys }: AgentOptions): string | null {
   const isKept = config.dataDir !== null && config.keepsKeyring && keys.length > 0;
   return isKept ? keyringPathIn(folder.path) : null;

@@ -1,6 +1,6 @@
 /**
- * The secret values that an agent removes from its output. They include the secrets in its configuration and those that
- * it receives while running, such as a new gossip key or a token set over the HTTP API.
+ * The secret values that an agent removes from its output. They include the secrets in its configuration and
+ * those that it receives while running, such as a new gossip key or a token set over the HTTP API.
  */
 
 export class KnownSecrets {
@@ -14,8 +14,8 @@ export class KnownSecrets {
   }
 
   /**
-   * Returns all known secrets. It returns the same array until a secret changes, so that callers can cache what they
-   * compute from it.
+   * Returns all known secrets. It returns the same array until a secret changes, so that callers can cache
+   * what they compute from it.
    */
   readonly current = (): readonly string[] => {
     const lists = this.#sources.map((source) => source());
@@ -27,7 +27,10 @@ export class KnownSecrets {
   };
 }
 
-/** Much faster than `isDeepStrictEqual`, which matters because every run of a check asks for the secrets twice. */
+/**
+ * Much faster than `isDeepStrictEqual`, which matters because every run of a check asks for the secrets
+ * twice.
+ */
 function isSameList(list: readonly string[], other: readonly string[] | undefined): boolean {
   return (
     list === other || (list.length === other?.length && list.every((secret, at) => secret === other[at]))

@@ -36,8 +36,9 @@ interface Servers {
 }
 
 /**
- * Loads the agent's services, checks and tokens from disk. Checks start only later, when the HTTP API is listening. The
- * `servers` callback, which returns the connection to the servers, is not called before then either.
+ * Loads the agent's services, checks and tokens from disk. Checks start only later, when the HTTP API is
+ * listening. The `servers` callback, which returns the connection to the servers, is not called before then
+ * either.
  */
 export async function openLocal(context: AgentContext, servers: () => Servers): Promise<LocalParts> {
   const { config, current, host, folder, logger, running } = context;
@@ -115,9 +116,10 @@ export function startChecks(
 }
 
 /**
- * Aborts the running checks and starts no more. The agent calls this as soon as it is told to stop, because leaving the
- * cluster takes over a second. If the host is shutting down, its other services stop during that time, and their checks
- * would report failures. The later stop of the agent's parts waits for the aborted runs.
+ * Aborts the running checks and starts no more. The agent calls this as soon as it is told to stop, because
+ * leaving the cluster takes over a second. If the host is shutting down, its other services stop during that
+ * time, and their checks would report failures. The later stop of the agent's parts waits for the aborted
+ * runs.
  */
 export function stopChecks({ local, fleet }: LocalParts): void {
   void local.services.runner.stop();

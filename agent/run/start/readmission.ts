@@ -1,4 +1,7 @@
-/** Lets a remote host return by itself to servers that were restored from a backup that is older than its enrollment. */
+/**
+ * Lets a remote host return by itself to servers that were restored from a backup that is older than its
+ * enrollment.
+ */
 import { ExpectedError } from '../../../proto/errors.ts';
 import { explainRefusal, setupOf } from '../../link/enrollment/advice.ts';
 import { askToReadmit } from '../../link/enrollment/connect-remote.ts';
@@ -9,8 +12,9 @@ import { readTokenHashes } from './token-hashes.ts';
 const intervalMs = 60_000;
 
 /**
- * Returns the function to call when the server at `url` has refused the handshake with `refusal`. That function resolves if the host is
- * enrolled now. Otherwise it rejects with the refusal, to which it adds what the operator can do.
+ * Returns the function to call when the server at `url` has refused the handshake with `refusal`. That
+ * function resolves if the host is enrolled now. Otherwise it rejects with the refusal, to which it adds what
+ * the operator can do.
  */
 export function readmission(
   context: AgentContext,

@@ -1,4 +1,7 @@
-/** Counts and logs the connections that the listeners of the main thread have refused. The gossip thread has its own log. */
+/**
+ * Counts and logs the connections that the listeners of the main thread have refused. The gossip thread has
+ * its own log.
+ */
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { OnRefused } from '../../../proto/runtime/listeners/connection-budget.ts';
 import { RefusalLog } from '../../../proto/runtime/listeners/refusal-log.ts';

@@ -28,8 +28,8 @@ const leaveMsMax = 4_000;
 /** If the leave is not confirmed by then, the agent also tries a new connection. */
 const leaveDoubtMs = 1_500;
 /**
- * How long a later connection waits for the check of the node id. A running copy answers sooner. The servers also ask this agent's own
- * lost connection, and wait for that much longer.
+ * How long a later connection waits for the check of the node id. A running copy answers sooner. The servers
+ * also ask this agent's own lost connection, and wait for that much longer.
  */
 const claimWaitMs = 1_500;
 
@@ -65,7 +65,8 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
     nodeId,
     node,
     isRemote: true,
-    // Only the other agent shows this text. A host behind NAT does not know an address that would tell the two apart.
+    // Only the other agent shows this text. A host behind NAT does not know an address that would tell the
+    // two apart.
     address: 'another remote host',
     onInUse: (holder) => {
       local.dropResults();
@@ -81,7 +82,8 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
   let hasConnected = false;
   let isLeaving = false;
   const prepare = async (connection: RpcConnection) => {
-    // An agent with a copied data directory would overwrite the checks of the original, so the node id is checked first.
+    // An agent with a copied data directory would overwrite the checks of the original, so the node id is
+    // checked first.
     const asked = idCheck.ask(connection).then((hasAnswer) => hasAnswer || idCheck.askSoon());
     await (hasConnected ? Promise.race([asked, sleep(clock, isLeaving ? 0 : claimWaitMs)]) : asked);
     await adoptCluster(folder, connection.peer.clusterId);

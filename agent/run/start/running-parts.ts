@@ -1,6 +1,6 @@
 /**
- * Tracks the started components of an agent and stops them in reverse order. That also works after a start that failed
- * halfway.
+ * Tracks the started components of an agent and stops them in reverse order. That also works after a start
+ * that failed halfway.
  */
 
 import { messageOf } from '../../../proto/errors.ts';
@@ -22,16 +22,16 @@ export class RunningParts {
   }
 
   /**
-   * Registers a function that tells the cluster that the agent exits with an error. These functions run in order before
-   * any component is stopped, because stopping a component may hang on a broken disk.
+   * Registers a function that tells the cluster that the agent exits with an error. These functions run in
+   * order before any component is stopped, because stopping a component may hang on a broken disk.
    */
   onFailure(report: (failure: unknown) => Promise<void>): void {
     this.#failureReports.push(report);
   }
 
   /**
-   * Stops all components, starting with the one that was started last. `failure` is the error that ends the agent, or
-   * null.
+   * Stops all components, starting with the one that was started last. `failure` is the error that ends the
+   * agent, or null.
    */
   stop(failure: unknown = null): Promise<void> {
     this.#stopping ??= this.#stop(failure);

@@ -1,4 +1,6 @@
-/** Starts what an agent does over its connection to the servers: anti-entropy, and the lookup of ACL tokens. */
+/**
+ * Starts what an agent does over its connection to the servers: anti-entropy, and the lookup of ACL tokens.
+ */
 
 import { isExpected } from '../../../proto/errors.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
@@ -35,12 +37,12 @@ export function useServers(
     onConnected: (listener) => link?.onConnected(listener) ?? (() => {}),
   });
   sync.start();
-  // If another agent has run with this agent's node id (from a copied data directory), it may have replaced this
-  // agent's services and checks in the catalog. Sync with the catalog again in that case.
+  // If another agent has run with this agent's node id (from a copied data directory), it may have replaced
+  // this agent's services and checks in the catalog. Sync with the catalog again in that case.
   monitorNodeId(() => sync.compareSoon());
-  // Trigger the first catalog sync now in two cases. A server never connects to another server, so no connection event
-  // would trigger its sync. And a custom `missing_after` must reach the servers even if the agent is shut down soon
-  // after its start.
+  // Trigger the first catalog sync now in two cases. A server never connects to another server, so no
+  // connection event would trigger its sync. And a custom `missing_after` must reach the servers even if the
+  // agent is shut down soon after its start.
   if (server !== null || identity.settings !== undefined) sync.compareSoon();
   running.onStop(() => sync.stop());
   const acl =
@@ -59,8 +61,8 @@ export function useServers(
 }
 
 /**
- * Tells the servers not to expect this node back. If they do not answer, it only logs a warning, so that the agent can
- * still leave.
+ * Tells the servers not to expect this node back. If they do not answer, it only logs a warning, so that the
+ * agent can still leave.
  */
 export async function announceRetirement(
   { identity: { node, nodeId }, logger }: AgentContext,

@@ -4,7 +4,10 @@ import { readJson } from '../../../proto/runtime/store/atomic-file.ts';
 import { filesIn } from '../../config/enrollment-paths.ts';
 import type { AgentContext } from './context.ts';
 
-/** Returns undefined if the file is missing or damaged. The host then cannot be enrolled again without a join token. */
+/**
+ * Returns undefined if the file is missing or damaged. The host then cannot be enrolled again without a join
+ * token.
+ */
 export async function readTokenHashes({
   config,
   host,

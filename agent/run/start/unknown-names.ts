@@ -1,5 +1,6 @@
 /**
- * Warns about nodes and services that the configuration names but that the cluster does not have, such as a misspelled
+ * Warns about nodes and services that the configuration names but that the cluster does not have, such as a
+ * misspelled
  * node on the status page. Only the servers know the names, so `rollcall validate` cannot find these mistakes.
  */
 import { isExpected } from '../../../proto/errors.ts';
@@ -16,7 +17,10 @@ type Parts = Pick<ServerConnection, 'rpc' | 'acl'> & Pick<LocalParts, 'agentToke
 type UsedName = readonly [key: string, kind: 'node' | 'service' | 'check', name: string];
 
 const timeoutMs = 2_000;
-/** Time from the start of the agent to the search. Other hosts that start at the same time have registered by then. */
+/**
+ * Time from the start of the agent to the search. Other hosts that start at the same time have registered by
+ * then.
+ */
 const startDelayMs = 30_000;
 /** Maximum number of names that are looked up, because each is a call to a server. */
 const namesMax = 200;
@@ -53,7 +57,10 @@ export async function findUnknownNames(
   return warnings;
 }
 
-/** Returns the fields of the catalog in which a name may occur. Only a route can also name a service by its id. */
+/**
+ * Returns the fields of the catalog in which a name may occur. Only a route can also name a service by its
+ * id.
+ */
 function fieldsOf(key: string, kind: UsedName[1]): NameQuery['fields'] {
   if (kind === 'node') return ['Node'];
   if (kind === 'check') return ['CheckID', 'Name'];
@@ -61,8 +68,9 @@ function fieldsOf(key: string, kind: UsedName[1]): NameQuery['fields'] {
 }
 
 /**
- * Logs a warning for each node or service that the configuration names but that the cluster does not have. The search
- * runs in the background after the agent has started, and is repeated every 30 s until a server has answered.
+ * Logs a warning for each node or service that the configuration names but that the cluster does not have.
+ * The search runs in the background after the agent has started, and is repeated every 30 s until a server
+ * has answered.
  */
 export function startNameSearch({ current, host, logger, running }: AgentContext, parts: Parts): void {
   if (namesUsedBy(current.config).length === 0) return;

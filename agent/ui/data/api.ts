@@ -12,14 +12,18 @@ const tokenKey = `rollcall-token${root}`;
 /** The ACL token that the user entered, or '' if there is none. All tabs share it until the user logs out. */
 export const token = localStorage.getItem(tokenKey) ?? '';
 
-/** Logs in with a token, or logs out with ''. The page is loaded again, so that it keeps no data of the old token. */
+/**
+ * Logs in with a token, or logs out with ''. The page is loaded again, so that it keeps no data of the old
+ * token.
+ */
 export function setToken(value: string): void {
   if (value === '') localStorage.removeItem(tokenKey);
   else localStorage.setItem(tokenKey, value);
   location.reload();
 }
 
-// Follow a login or logout in another tab. `pageshow` covers a page that the Back button restores from memory.
+// Follow a login or logout in another tab. `pageshow` covers a page that the Back button restores from
+// memory.
 for (const event of ['storage', 'pageshow']) {
   addEventListener(event, () => {
     if ((localStorage.getItem(tokenKey) ?? '') !== token) location.reload();
@@ -32,10 +36,15 @@ export const isTokenUnknown = signal(false);
 export const needsToken = signal(false);
 /** Whether the agent's default ACL policy is `deny`, so that responses omit what the token may not read. */
 export const deniesByDefault = signal(false);
-/** True if the page was loaded from the agent's read-only port (`ports.read_only`), which accepts no changes. */
+/**
+ * True if the page was loaded from the agent's read-only port (`ports.read_only`), which accepts no changes.
+ */
 export const isReadOnly = signal(false);
 
-/** A response with an error status. `message` is the agent's error text, followed by advice if a right is missing. */
+/**
+ * A response with an error status. `message` is the agent's error text, followed by advice if a right is
+ * missing.
+ */
 export class ApiError extends Error {
   readonly status: number;
   /** Such as `TOKEN_UNKNOWN`, or null if the response names no code. */
@@ -53,8 +62,8 @@ export class ApiError extends Error {
 const timeoutMsDefault = 20_000;
 
 /**
- * Sends a request to the agent and returns the parsed JSON. Rejects with `ApiError` for an error status, and with
- * another error if the agent does not respond.
+ * Sends a request to the agent and returns the parsed JSON. Rejects with `ApiError` for an error status, and
+ * with another error if the agent does not respond.
  */
 export async function request<T>(
   path: string,
@@ -81,16 +90,17 @@ export async function request<T>(
 }
 
 /**
- * Maximum number of concurrent reads. Browsers open at most six connections to an agent. One of them waits for events,
- * and another must stay free for polling the cluster's status.
+ * Maximum number of concurrent reads. Browsers open at most six connections to an agent. One of them waits
+ * for events, and another must stay free for polling the cluster's status.
  */
 const readsMax = 4;
 let reads = 0;
 const waiting: Array<() => void> = [];
 
 /**
- * Sends a GET request as soon as fewer than `readsMax` reads are running. Use it for reads that can wait. While there
- * is no leader, many reads hang for a long time, and they would otherwise occupy all of the browser's connections.
+ * Sends a GET request as soon as fewer than `readsMax` reads are running. Use it for reads that can wait.
+ * While there is no leader, many reads hang for a long time, and they would otherwise occupy all of the
+ * browser's connections.
  */
 export async function requestInTurn<T>(path: string, signal: AbortSignal): Promise<T> {
   if (reads < readsMax) reads += 1;

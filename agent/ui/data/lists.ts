@@ -1,4 +1,6 @@
-/** Loads pages of the lists of checks, instances, nodes and services. The servers filter and count the rows. */
+/**
+ * Loads pages of the lists of checks, instances, nodes and services. The servers filter and count the rows.
+ */
 import { signal } from '@preact/signals';
 import type { ApiProblemPage } from '../../../proto/schema/api/lists.ts';
 import type {
@@ -41,8 +43,8 @@ export function useProblems(params: Params): ApiProblemPage | undefined {
 export const problemCounts = signal<ProblemCounts | null>(null);
 
 /**
- * Loads one page of the problem list and keeps `problemCounts` current, even while the browser tab is hidden. Each view
- * of the web page calls it once.
+ * Loads one page of the problem list and keeps `problemCounts` current, even while the browser tab is hidden.
+ * Each view of the web page calls it once.
  */
 export function useAllProblems(params: Params): ApiProblemPage | undefined {
   const path = problemsPath(params);
@@ -55,8 +57,8 @@ export function useAllProblems(params: Params): ApiProblemPage | undefined {
 }
 
 /**
- * Whether an agent actively runs this check, unlike a TTL check for example. Only such a check can be run on demand and
- * has a duration.
+ * Whether an agent actively runs this check, unlike a TTL check for example. Only such a check can be run on
+ * demand and has a duration.
  */
 export function hasRuns({ Type }: ListedCheck): boolean {
   return !['ttl', 'alias', 'maintenance', 'cron_job', 'refused', ''].includes(Type);

@@ -1,7 +1,7 @@
 /**
- * Keeps the data of the web page current. Each component fetches only the data that it shows, and fetches it again
- * after events and at a regular interval. So the cost of an open page depends neither on the size of the cluster nor on
- * the number of changes.
+ * Keeps the data of the web page current. Each component fetches only the data that it shows, and fetches it
+ * again after events and at a regular interval. So the cost of an open page depends neither on the size of
+ * the cluster nor on the number of changes.
  */
 import { computed, signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
@@ -14,8 +14,9 @@ import { trouble } from './status.ts';
 /** After noticing an event, the page waits this long before it looks for more events. */
 const eventRestMs = 2_000;
 /**
- * After an event, a component waits this multiple of its last request's duration before it reads again. For example, a
- * request that took 200 ms is repeated after 2 s at the earliest. That limits the load from slow queries.
+ * After an event, a component waits this multiple of its last request's duration before it reads again. For
+ * example, a request that took 200 ms is repeated after 2 s at the earliest. That limits the load from slow
+ * queries.
  */
 const restFactor = 10;
 /** Default polling interval. Polling is needed because some changes write no event. */
@@ -25,8 +26,8 @@ const retryMs = 3_000;
 const tickMs = 100;
 
 /**
- * Counters that trigger new reads. `eventRounds` rises when events arrive, and `ownChanges` when this page has changed
- * something.
+ * Counters that trigger new reads. `eventRounds` rises when events arrive, and `ownChanges` when this page
+ * has changed something.
  */
 let eventRounds = 0;
 let ownChanges = 0;
@@ -45,8 +46,8 @@ export const loadError = computed(() =>
 /** Whether the page may be showing outdated data. */
 export const isStale = computed(() => trouble.value !== null || loadError.value !== '');
 /**
- * Whether the page can read the catalog. A cluster has at least one node, so an empty catalog means that the token may
- * read nothing.
+ * Whether the page can read the catalog. A cluster has at least one node, so an empty catalog means that the
+ * token may read nothing.
  */
 export const hasData = computed(() => (nodeCount.value ?? 0) > 0 && !isTokenUnknown.value);
 export const isUnreadable = computed(
@@ -68,8 +69,8 @@ export interface LiveOptions<T> {
 }
 
 /**
- * Returns the data at an API path and keeps it current. The result is undefined before the first response. After an
- * error the last value is kept, and the page is marked as stale.
+ * Returns the data at an API path and keeps it current. The result is undefined before the first response.
+ * After an error the last value is kept, and the page is marked as stale.
  */
 export function useLive<T>(path: string, options: LiveOptions<T> = {}): T | undefined {
   const [value, setValue] = useState<T>();
@@ -141,8 +142,8 @@ async function waitForNodes(): Promise<void> {
 }
 
 /**
- * Long-polls the event log, only to learn when the components should fetch their data again. Errors are ignored,
- * because the components also poll and report their own errors.
+ * Long-polls the event log, only to learn when the components should fetch their data again. Errors are
+ * ignored, because the components also poll and report their own errors.
  */
 async function noticeEvents(): Promise<void> {
   for (;;) {

@@ -2,8 +2,8 @@ import { useEffect, useState } from 'preact/hooks';
 import { requestInTurn } from './api.ts';
 
 /**
- * Hook that polls an API path. It reads the path now, whenever `version` changes, and every `everyMs` while the browser
- * tab is visible. It returns the value or the error message, and a function that reads again.
+ * Hook that polls an API path. It reads the path now, whenever `version` changes, and every `everyMs` while
+ * the browser tab is visible. It returns the value or the error message, and a function that reads again.
  */
 export function usePolled<T extends object>(
   path: string,

@@ -1,4 +1,7 @@
-/** What the token allows, so that the page offers only actions that can succeed. It offers none until it knows. */
+/**
+ * What the token allows, so that the page offers only actions that can succeed. It offers none until it
+ * knows.
+ */
 import { computed, signal } from '@preact/signals';
 import type { Rights } from '../../api/http/ui/cluster-status-schemas.ts';
 import { ApiError, isReadOnly, isTokenUnknown, request } from './api.ts';

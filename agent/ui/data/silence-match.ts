@@ -6,8 +6,8 @@ import { matchesGlob } from '../../../proto/text/glob.ts';
 import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 
 /**
- * Returns the active silence that matches a check, or the node itself if `check` is undefined. As on the servers, a
- * pattern never matches an empty name.
+ * Returns the active silence that matches a check, or the node itself if `check` is undefined. As on the
+ * servers, a pattern never matches an empty name.
  */
 export function findSilence(
   all: readonly ApiSilence[],

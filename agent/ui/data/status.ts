@@ -1,6 +1,6 @@
 /**
- * Polls the state of the agent and the servers every few seconds, so that the page never shows old data as if it were
- * current.
+ * Polls the state of the agent and the servers every few seconds, so that the page never shows old data as if
+ * it were current.
  */
 import { computed, signal } from '@preact/signals';
 import type { ClusterStatus, ServerState } from '../../api/http/ui/cluster-status-schemas.ts';
@@ -17,8 +17,8 @@ export const status = signal<ClusterStatus | null>(null);
 /** When the agent last responded, in Unix milliseconds by the browser's clock. */
 export const heardWallMs = signal(Date.now());
 /**
- * When the page last saw that the servers had a leader, in Unix milliseconds by the browser's clock. It is 0 if the
- * page never saw a leader.
+ * When the page last saw that the servers had a leader, in Unix milliseconds by the browser's clock. It is 0
+ * if the page never saw a leader.
  */
 export const leaderSeenWallMs = signal(0);
 /** True if the last status request to the agent failed. */
@@ -26,8 +26,8 @@ export const isLost = signal(false);
 /** The browser's current time in Unix milliseconds, updated every second. */
 export const nowWallMs = signal(Date.now());
 /**
- * How far the agent's clock is ahead of the browser's. Ages are computed with the agent's clock, because the browser's
- * may be wrong.
+ * How far the agent's clock is ahead of the browser's. Ages are computed with the agent's clock, because the
+ * browser's may be wrong.
  */
 const clockSkewMs = signal(0);
 export const agentNowWallMs = computed(() => nowWallMs.value + clockSkewMs.value);
@@ -47,8 +47,8 @@ export interface OtherPage {
 }
 
 /**
- * URLs of the web page on the other servers. They are stored in the browser, so that the page can offer them if this
- * agent goes down.
+ * URLs of the web page on the other servers. They are stored in the browser, so that the page can offer them
+ * if this agent goes down.
  */
 export const otherPages = signal<readonly OtherPage[]>(JSON.parse(localStorage.getItem(serversKey) ?? '[]'));
 

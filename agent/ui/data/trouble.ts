@@ -9,7 +9,8 @@ export interface Trouble {
 }
 
 /**
- * How long the agent may be silent before the page reports it as gone. A single lost request should not raise an alarm.
+ * How long the agent may be silent before the page reports it as gone. A single lost request should not raise
+ * an alarm.
  */
 const silentMsMax = 6_000;
 /** How long a missing leader is treated as an ongoing election. An election normally takes a few seconds. */

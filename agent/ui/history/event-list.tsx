@@ -1,4 +1,7 @@
-/** Events as sentences, newest first. The sentences are in the past tense, because what they report may have ended. */
+/**
+ * Events as sentences, newest first. The sentences are in the past tense, because what they report may have
+ * ended.
+ */
 import type { ComponentChild } from 'preact';
 import { useState } from 'preact/hooks';
 import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
@@ -67,7 +70,10 @@ function Line({ line }: { line: EventLine }) {
   );
 }
 
-/** Returns the sentence for a line with several events. It names the checks that were failing when they were added. */
+/**
+ * Returns the sentence for a line with several events. It names the checks that were failing when they were
+ * added.
+ */
 function startSentenceOf({ main, events }: EventLine): ComponentChild[] {
   const failing = events
     .filter(({ Event }) => ['bad', 'warn'].includes(toneOf(Event.To)))
@@ -195,7 +201,10 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
   }
 }
 
-/** Returns why a host failed. The output of the event says in the present tense that a port refuses connections. */
+/**
+ * Returns why a host failed. The output of the event says in the present tense that a port refuses
+ * connections.
+ */
 function failureText(evidence: unknown, output: string): string {
   const isRefused = isFailureEvidence(evidence) && evidence.Reason === 'refused';
   return isRefused ? 'The host responded, but its agent was not running.' : output;

@@ -1,11 +1,17 @@
-/** Shows why a node was declared failed the last time and, after its return, why it was gone. `rollcall why` prints the same. */
+/**
+ * Shows why a node was declared failed the last time and, after its return, why it was gone. `rollcall why`
+ * prints the same.
+ */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { When } from '../parts/since.tsx';
 import { tellFailure } from '../text/failure-story.ts';
 import { formatClock } from '../text/time.ts';
 import { useEvents } from './recorded-events.tsx';
 
-/** How many `node.evidence` events are searched. The newest may belong to an earlier failure, because evidence can arrive late. */
+/**
+ * How many `node.evidence` events are searched. The newest may belong to an earlier failure, because evidence
+ * can arrive late.
+ */
 const evidenceMax = 10;
 
 export function FailureStorySection({ node, isFailed }: { node: string; isFailed: boolean }) {

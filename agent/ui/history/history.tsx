@@ -1,4 +1,7 @@
-/** The last hours, days and weeks of a check, node or service: a bar of its statuses, uptime by day, and its changes. */
+/**
+ * The last hours, days and weeks of a check, node or service: a bar of its statuses, uptime by day, and its
+ * changes.
+ */
 import { useState } from 'preact/hooks';
 import type { Availability } from '../../../proto/schema/status-page.ts';
 import { Calendar, localTimezone } from '../../../proto/text/period.ts';

@@ -8,7 +8,10 @@ import { At } from '../parts/since.tsx';
 import { linesOf } from '../text/event-lines.ts';
 import { EventList } from './event-list.tsx';
 
-/** Number of events that are loaded for one page. It is far above the number of lines, because one line may combine many events. */
+/**
+ * Number of events that are loaded for one page. It is far above the number of lines, because one line may
+ * combine many events.
+ */
 export const pageEvents = 200;
 
 /** The newest `limit` events that match these parameters of `/v1/events/search`. */
@@ -18,7 +21,8 @@ export function useEvents(params: Params, limit: number): ApiFoundEvents | undef
     const found = await requestInTurn<ApiFoundEvents>(pathOf(known?.Offset), signal);
     if (known === undefined || found.Before !== 0) return found;
     if (found.Log !== known.Log) return requestInTurn<ApiFoundEvents>(pathOf(), signal);
-    // Keep the known events if the response is not newer. The agent may have connected to a server that is behind.
+    // Keep the known events if the response is not newer. The agent may have connected to a server that is
+    // behind.
     if (found.Offset <= known.Offset) return known;
     const all = [...found.Events, ...known.Events];
     const Before = all.length > limit ? all[limit - 1]!.Event.Offset : known.Before;

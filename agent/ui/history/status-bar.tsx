@@ -2,7 +2,9 @@ import { toneOf } from '../parts/status.tsx';
 import { type Period, periodOf, type Timeline } from '../text/history.ts';
 import { formatAge, formatFull, formatTime } from '../text/time.ts';
 
-/** Draws a history as one colored bar, from the oldest status on the left to the current status on the right. */
+/**
+ * Draws a history as one colored bar, from the oldest status on the left to the current status on the right.
+ */
 export function StatusBar({
   history,
   period,

@@ -11,7 +11,10 @@ import { formatTime } from '../text/time.ts';
 
 const everyMs = 30_000;
 
-/** Shows the measured values of one selectable check at a time, because each check costs a request to its agent. */
+/**
+ * Shows the measured values of one selectable check at a time, because each check costs a request to its
+ * agent.
+ */
 export function Values({ checks }: { checks: readonly ListedCheck[] }) {
   const [chosen, setChosen] = useState('');
   const measuring = checks.filter(hasRuns);
@@ -34,7 +37,9 @@ export function Values({ checks }: { checks: readonly ListedCheck[] }) {
   return <Charts check={check} choice={choice} />;
 }
 
-/** Polls the values that a check has measured, also when `version` changes. An error is returned as a string. */
+/**
+ * Polls the values that a check has measured, also when `version` changes. An error is returned as a string.
+ */
 export function useValues({ Node, ID }: ListedCheck, version?: string): CheckValues | string | undefined {
   const path = `/v1/health/values/${encodeURIComponent(Node)}?${new URLSearchParams({ check: ID })}`;
   return usePolled<CheckValues>(path, everyMs, version)[0];
@@ -43,7 +48,8 @@ export function useValues({ Node, ID }: ListedCheck, version?: string): CheckVal
 function Charts({ check, choice }: { check: ListedCheck; choice: ComponentChildren }) {
   const [isLong, setLong] = useState(false);
   const found = useValues(check);
-  // What a check has measured matters more than how long that took, so the duration, which has no name, comes last.
+  // What a check has measured matters more than how long that took, so the duration, which has no name, comes
+  // last.
   const values =
     typeof found === 'object' ? found.Values.toSorted((a, b) => Number(!a.Name) - Number(!b.Name)) : [];
   if (values.length === 0 && !choice) return null;

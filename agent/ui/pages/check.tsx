@@ -19,8 +19,8 @@ import { nodeHref, serviceHref } from '../route.ts';
 
 const outputEveryMs = 10_000;
 /**
- * Maximum number of characters of the check's output that the page requests. It is high, so that the page gets the
- * whole output.
+ * Maximum number of characters of the check's output that the page requests. It is high, so that the page
+ * gets the whole output.
  */
 const outputMax = 1_000_000;
 
@@ -85,8 +85,8 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
 }
 
 /**
- * Shows a check's newest output, polled from the agent that runs the check. The catalog has only the output of the last
- * status change.
+ * Shows a check's newest output, polled from the agent that runs the check. The catalog has only the output
+ * of the last status change.
  */
 function NewestOutput({ check }: { check: ListedCheck }) {
   const [newest, setNewest] = useState<ApiCheck>();

@@ -9,7 +9,8 @@ const problemStatuses = ['critical', 'warning', 'passing'];
 export function Events() {
   const kind = query('kind');
   const statuses = kind === 'problem.*' ? problemStatuses : allStatuses;
-  // The API refuses a status that the selected events never have, so such a status is dropped from the selection.
+  // The API refuses a status that the selected events never have, so such a status is dropped from the
+  // selection.
   const status = statuses.includes(query('status')) ? query('status') : '';
   useEffect(() => {
     if (query('status') !== status) setQuery('status', status);

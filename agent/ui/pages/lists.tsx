@@ -67,8 +67,8 @@ export function Checks() {
       list="checks"
       keyOf={({ Node, ID }) => `${Node} ${ID}`}
       columns={{
-        // Show the node's state if it is not alive, because the catalog keeps the last, outdated status of a failed
-        // node's checks.
+        // Show the node's state if it is not alive, because the catalog keeps the last, outdated status of a
+        // failed node's checks.
         Status: (check) => <Status status={check.NodeState === 'alive' ? check.Status : check.NodeState} />,
         Check: ({ Node, ID, Name }) => <a href={checkHref(Node, ID)}>{Name}</a>,
         Node: ({ Node }) => Node,

@@ -12,7 +12,10 @@ import { type Columns, Table } from '../parts/table.tsx';
 import { nodeHref } from '../route.ts';
 
 const pageRows = 100;
-/** Polling interval. It is short because acquiring or releasing a lock writes no event that would refresh the page. */
+/**
+ * Polling interval. It is short because acquiring or releasing a lock writes no event that would refresh the
+ * page.
+ */
 const everyMs = 2_000;
 
 const columns: Columns<ListedLock> = {

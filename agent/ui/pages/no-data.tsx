@@ -1,4 +1,7 @@
-/** Shown in place of a page while the catalog cannot be read. An empty list would look as if nothing had failed. */
+/**
+ * Shown in place of a page while the catalog cannot be read. An empty list would look as if nothing had
+ * failed.
+ */
 import { createTokenCommand } from '../../../proto/acl/refusal-advice.ts';
 import { isTokenUnknown, token } from '../data/api.ts';
 import { isStale, isUnreadable } from '../data/live.ts';

@@ -1,4 +1,6 @@
-/** The notifications page: the receivers, the silences, and the notifications that were sent or have failed. */
+/**
+ * The notifications page: the receivers, the silences, and the notifications that were sent or have failed.
+ */
 
 import type { ApiNotification, NotifyStatus } from '../../../proto/schema/api/notify.ts';
 import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';

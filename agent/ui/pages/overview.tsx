@@ -1,4 +1,7 @@
-/** The overview page: the current problems, worst first, the map of the fleet, the services and the newest events. */
+/**
+ * The overview page: the current problems, worst first, the map of the fleet, the services and the newest
+ * events.
+ */
 
 import { useState } from 'preact/hooks';
 import { eventKinds } from '../../../proto/schema/constants.ts';
@@ -17,7 +20,10 @@ import { toneOf } from '../parts/status.tsx';
 import { href } from '../route.ts';
 import { BrokenReceivers } from './notifications.tsx';
 
-/** Event kinds that the overview hides, such as registrations, because they are of no interest during an outage. */
+/**
+ * Event kinds that the overview hides, such as registrations, because they are of no interest during an
+ * outage.
+ */
 const registrations = /^(problem\.|alert\.|check\.(added|removed)|service\.(?!changed)|node\.evidence)/;
 const shownKinds = eventKinds.filter((kind) => !registrations.test(kind));
 

@@ -80,7 +80,10 @@ function months(): string[] {
   );
 }
 
-/** Button that downloads the report as CSV. A plain link would not work, because the request needs the token header. */
+/**
+ * Button that downloads the report as CSV. A plain link would not work, because the request needs the token
+ * header.
+ */
 function Download({ params }: { params: Params }) {
   const [problem, setProblem] = useState('');
   const download = async () => {

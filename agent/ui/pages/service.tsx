@@ -67,7 +67,10 @@ export function ServicePage({ name }: { name: string }) {
   );
 }
 
-/** Names the hosts of a service that were shut down. Their instances count as unhealthy, but are not in the catalog. */
+/**
+ * Names the hosts of a service that were shut down. Their instances count as unhealthy, but are not in the
+ * catalog.
+ */
 function AbsentHosts({ service }: { service: string }) {
   const found = useList('nodes', { service, status: ['shutdown', 'missing'], limit: instancesPerPage });
   if (found === undefined || found.Matching === 0) return null;

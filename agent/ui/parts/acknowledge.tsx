@@ -11,8 +11,9 @@ import { maySilence } from '../data/rights.ts';
 import { NameField, rememberName } from './actions.tsx';
 
 /**
- * Shows who was notified of a problem and of the `related` problems on the same card, with a button that acknowledges
- * them all. Usually either a service or its cause is notified, and the card then does not say why the other one was not.
+ * Shows who was notified of a problem and of the `related` problems on the same card, with a button that
+ * acknowledges them all. Usually either a service or its cause is notified, and the card then does not say
+ * why the other one was not.
  */
 export function Acknowledge({
   problem,
@@ -35,9 +36,9 @@ const wasNotified = ({ Notified }: ApiProblem) => Notified.length > 0;
 const isUnacknowledged = ({ AcknowledgedBy }: ApiProblem) => AcknowledgedBy === '';
 
 /**
- * Shows who was notified of a group of problems (the same failure on many nodes), with a button that acknowledges them
- * all. `members` holds the query parameters that list the problems in the group. `services` are the problems of
- * the services on the same card, which the button also acknowledges.
+ * Shows who was notified of a group of problems (the same failure on many nodes), with a button that
+ * acknowledges them all. `members` holds the query parameters that list the problems in the group. `services`
+ * are the problems of the services on the same card, which the button also acknowledges.
  */
 export function AcknowledgeGroup({
   newest,
@@ -119,8 +120,9 @@ function Form({ texts, count, waiting }: FormProps) {
 }
 
 /**
- * Acknowledges each problem, and returns the last error message or ''. A request fails if its problem has just ended.
- * The loop continues after such an error, because the remaining problems would otherwise keep escalating.
+ * Acknowledges each problem, and returns the last error message or ''. A request fails if its problem has
+ * just ended. The loop continues after such an error, because the remaining problems would otherwise keep
+ * escalating.
  */
 async function acknowledgeAll(problems: readonly ApiProblem[], By: string): Promise<string> {
   let outcome = '';

@@ -16,7 +16,9 @@ const outputsEveryMs = 10_000;
 /** An output that is older than this is shown with its age. */
 const freshMs = 60_000;
 
-/** Shows the checks. `checks` must not be empty, and should be short because each status bar costs a request. */
+/**
+ * Shows the checks. `checks` must not be empty, and should be short because each status bar costs a request.
+ */
 export function CheckList({ checks }: { checks: readonly ListedCheck[] }) {
   const { Node, NodeState } = checks[0]!;
   const isAway = NodeState !== 'alive';
@@ -38,7 +40,9 @@ export function CheckList({ checks }: { checks: readonly ListedCheck[] }) {
   );
 }
 
-/** Polls the results of checks of one node, and returns a function that finds one. `checks` must not be empty. */
+/**
+ * Polls the results of checks of one node, and returns a function that finds one. `checks` must not be empty.
+ */
 export function useNewestResults(checks: readonly ListedCheck[]) {
   // The catalog has only the output of the last change of status, so ask the agent that runs the checks.
   const path = `/v1/health/node/${encodeURIComponent(checks[0]!.Node)}?output=live&stale`;
@@ -47,7 +51,9 @@ export function useNewestResults(checks: readonly ListedCheck[]) {
     Array.isArray(live) ? live.find(({ CheckID, OutputLive }) => OutputLive && CheckID === ID) : undefined;
 }
 
-/** Shows the newest output of a check, with its age unless it is fresh. A passing check gets only one line. */
+/**
+ * Shows the newest output of a check, with its age unless it is fresh. A passing check gets only one line.
+ */
 function Value({ check, newest }: { check: ListedCheck; newest: ApiCheck | undefined }) {
   const isGood = toneOf(check.Status) === 'good';
   const output = (newest?.Output ?? check.Output).trim();

@@ -77,7 +77,9 @@ export function FilteredList<Name extends keyof Rows>({
   );
 }
 
-/** Returns `9 nodes` or `2 of 9 nodes match`. A bare `9 of 9` would be read as the number of healthy nodes. */
+/**
+ * Returns `9 nodes` or `2 of 9 nodes match`. A bare `9 of 9` would be read as the number of healthy nodes.
+ */
 function matchingText({ Matching, Total }: ListPage<unknown>, noun: string): string {
   const all = countText(Total, noun);
   return Matching === Total ? all : `${Matching.toLocaleString('en')} of ${all} match`;

@@ -4,8 +4,9 @@ import { problemCounts } from '../data/lists.ts';
 import { status } from '../data/status.ts';
 
 /**
- * Counts the hosts, sites, targets and cron jobs, such as `4 of 5 hosts alive, 1 expected back; 2 targets, 1 cron job`. The
- * overview and the list of nodes both show this line, so that their numbers agree.
+ * Counts the hosts, sites, targets and cron jobs, such as
+ * `4 of 5 hosts alive, 1 expected back; 2 targets, 1 cron job`. The overview and the list of nodes both show
+ * this line, so that their numbers agree.
  */
 export function FleetCounts({ map }: { map: FleetMap | undefined }) {
   const counts = problemCounts.value;

@@ -38,13 +38,18 @@ function countHosts({ Statuses }: FleetMapGroup, isCounted: (status: string) => 
   return Statuses.reduce((sum, { Status, Hosts }) => sum + (isCounted(Status) ? Hosts.length : 0), 0);
 }
 
-/** Returns a text such as `3 of 12`, for the hosts of the group that have a problem, or '' if none has one. */
+/**
+ * Returns a text such as `3 of 12`, for the hosts of the group that have a problem, or '' if none has one.
+ */
 function shareOf(group: FleetMapGroup): string {
   const [failing, all] = [countHosts(group, isProblem), countHosts(group, () => true)];
   return failing === 0 ? '' : `${failing.toLocaleString()} of ${all.toLocaleString()}`;
 }
 
-/** Says in one line which groups of a larger fleet have problems. On a phone the map itself is below the first screen. */
+/**
+ * Says in one line which groups of a larger fleet have problems. On a phone the map itself is below the first
+ * screen.
+ */
 export function MapSummary({ map }: { map: FleetMap }) {
   const failing = map.Groups.filter((group) => shareOf(group) !== '');
   if (failing.length === 0 || map.Groups.length < 2 || map.Total <= namedHostsMax) return null;
@@ -57,7 +62,8 @@ export function MapSummary({ map }: { map: FleetMap }) {
 export function FleetMapSection({ map }: { map: FleetMap }) {
   const { Key, Keys, Groups, Statuses, Total, Omitted } = map;
   const size = Total <= namedHostsMax ? 'named' : Total <= mediumHostsMax ? 'medium' : 'small';
-  // The map is fetched again after every event. Thousands of tiles are rendered again only if one of them has changed.
+  // The map is fetched again after every event. Thousands of tiles are rendered again only if one of them has
+  // changed.
   const groups = useMemo(
     () =>
       Groups.map((group, at) => (
@@ -158,7 +164,10 @@ function Group({ metaKey, group, isFirst, isNamed }: GroupProps) {
   );
 }
 
-/** Moves the focus to the neighboring link with the left and right arrow, and to the neighboring group with up and down. */
+/**
+ * Moves the focus to the neighboring link with the left and right arrow, and to the neighboring group with up
+ * and down.
+ */
 function moveFocus(event: KeyboardEvent): void {
   if (event.altKey || event.ctrlKey || event.metaKey) return;
   const focused = event.target as HTMLAnchorElement;

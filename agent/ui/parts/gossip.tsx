@@ -1,5 +1,6 @@
 /**
- * Shows the gossip members as the agent that serves this page sees them. That also works while the servers are down.
+ * Shows the gossip members as the agent that serves this page sees them. That also works while the servers
+ * are down.
  */
 
 import { listedNamesMax } from '../../../proto/schema/limits.ts';

@@ -1,6 +1,6 @@
 /**
- * Shows the last recorded failures while the list of problems is unavailable. That list needs a leader, whereas any
- * server can return its catalog.
+ * Shows the last recorded failures while the list of problems is unavailable. That list needs a leader,
+ * whereas any server can return its catalog.
  */
 import { useList } from '../data/lists.ts';
 import { checkHref, nodeHref } from '../route.ts';

@@ -6,14 +6,15 @@ export interface Pager {
   /** The query parameters that request the current page. */
   readonly page: { readonly offset: number; readonly limit: number };
   /**
-   * Renders the Previous and Next buttons for a list of `count` rows. Returns null if all rows fit on one page, or
-   * while `count` is unknown.
+   * Renders the Previous and Next buttons for a list of `count` rows. Returns null if all rows fit on one
+   * page, or while `count` is unknown.
    */
   buttons(count: number | undefined): ComponentChildren;
 }
 
 /**
- * Keeps the paging state of a list with `limit` rows per page. It returns to the first page when `selection` changes.
+ * Keeps the paging state of a list with `limit` rows per page. It returns to the first page when `selection`
+ * changes.
  */
 export function usePager(limit: number, selection = ''): Pager {
   const [chosen, choose] = useState({ selection, offset: 0 });

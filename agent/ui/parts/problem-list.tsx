@@ -146,8 +146,8 @@ function Title({ row: { Problem: problem, NodeKind, Group: group } }: { row: Row
 }
 
 /**
- * Returns the output of a card. A card for many nodes shows the output of only one of them, so it names that node. The
- * output of a service loses the lines that name the checks listed below it.
+ * Returns the output of a card. A card for many nodes shows the output of only one of them, so it names that
+ * node. The output of a service loses the lines that name the checks listed below it.
  */
 function cardOutput({ Problem: problem, Related, Group: group }: Row): string {
   if (problem.Kind !== 'service') {
@@ -161,7 +161,10 @@ function cardOutput({ Problem: problem, Related, Group: group }: Row): string {
   return [summary, ...causes.filter((line) => !isListed(line))].join('\n');
 }
 
-/** Shows a check that makes the card's service fail, a failing service that the card's host or check affects, or a node behind the card's link. */
+/**
+ * Shows a check that makes the card's service fail, a failing service that the card's host or check affects,
+ * or a node behind the card's link.
+ */
 function RelatedItem({ problem, isAlone }: { problem: ApiProblem; isAlone: boolean }) {
   const { Kind, Node, ServiceName, CheckName, CheckID, Status: status } = problem;
   if (Kind === 'service') {

@@ -1,4 +1,7 @@
-/** The search field and filters of a list. Their values are kept in the page's URL, so that a link can share them. */
+/**
+ * The search field and filters of a list. Their values are kept in the page's URL, so that a link can share
+ * them.
+ */
 
 import type { ComponentChildren } from 'preact';
 import { query, setQuery } from '../route.ts';

@@ -3,8 +3,8 @@ import { agentNowWallMs } from '../data/status.ts';
 import { formatAge, formatFull, formatTime } from '../text/time.ts';
 
 /**
- * Shows the time since `ms`, such as `for 12 min`, with the exact time as a tooltip. `exceptSeconds` are left out, such as
- * the time in which a check was healthy between two failures.
+ * Shows the time since `ms`, such as `for 12 min`, with the exact time as a tooltip. `exceptSeconds` are left
+ * out, such as the time in which a check was healthy between two failures.
  */
 export function Since({
   ms,
@@ -33,8 +33,8 @@ export function At({ ms }: { ms: number }) {
 }
 
 /**
- * Shows a local time with its distance from now, such as `20:41:07, 3 min ago`. Only with `isAhead` can it say `in 3 min`,
- * so that a small difference between clocks does not put an event into the future.
+ * Shows a local time with its distance from now, such as `20:41:07, 3 min ago`. Only with `isAhead` can it
+ * say `in 3 min`, so that a small difference between clocks does not put an event into the future.
  */
 export function When({ ms, isAhead = false }: { ms: number; isAhead?: boolean }) {
   const ageMs = agentNowWallMs.value - ms;

@@ -2,7 +2,9 @@
 import type { ComponentChildren } from 'preact';
 import { useMore } from './more.tsx';
 
-/** The content of each cell, by the heading of its column. The first two columns are the status and the name. */
+/**
+ * The content of each cell, by the heading of its column. The first two columns are the status and the name.
+ */
 export type Columns<Item> = Readonly<Record<string, (item: Item) => ComponentChildren>>;
 
 export interface TableProps<Item> {

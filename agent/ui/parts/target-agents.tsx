@@ -1,6 +1,7 @@
 /**
- * Shows the result that each checking agent gets for a target (a node without an agent, which other agents check). An
- * agent that disagrees with the majority causes no event, so the disagreement is visible only here.
+ * Shows the result that each checking agent gets for a target (a node without an agent, which other agents
+ * check). An agent that disagrees with the majority causes no event, so the disagreement is visible only
+ * here.
  */
 import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
 import { usePolled } from '../data/polled.ts';
@@ -11,8 +12,8 @@ import { Table } from './table.tsx';
 const everyMs = 5_000;
 
 /**
- * Shows the result of each agent that checks the node `target`. It shows one check, or all checks of that node if
- * `check` is not given.
+ * Shows the result of each agent that checks the node `target`. It shows one check, or all checks of that
+ * node if `check` is not given.
  */
 export function TargetAgents({ target, check }: { target: string; check?: string }) {
   const [found] = usePolled<ApiTarget>(`/v1/targets/${encodeURIComponent(target)}`, everyMs);

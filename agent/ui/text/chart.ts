@@ -23,7 +23,10 @@ export interface Chart {
   }>;
 }
 
-/** Computes the geometry of a chart whose y axis reaches at least `topMin`. Returns null if there are no points. */
+/**
+ * Computes the geometry of a chart whose y axis reaches at least `topMin`. Returns null if there are no
+ * points.
+ */
 export function drawChart(
   { Warning, Critical }: ApiValue,
   points: readonly Point[],
@@ -71,8 +74,8 @@ function splitAtMissingPoints(points: readonly Point[], stepSeconds: number): Po
   const parts: Point[][] = [];
   let before = Number.NEGATIVE_INFINITY;
   for (const point of points) {
-    // Break the line only where more than one data point in a row is missing. A single missing point is normal for a
-    // check that runs every minute.
+    // Break the line only where more than one data point in a row is missing. A single missing point is
+    // normal for a check that runs every minute.
     if (point[0] - before > 2 * stepSeconds) parts.push([]);
     parts.at(-1)!.push(point);
     before = point[0];

@@ -1,6 +1,6 @@
 /**
- * Combines the events of a start into one line. When an agent restarts, the log has an event for each of its services
- * and one or two for each of its checks, which would push everything else out of a list.
+ * Combines the events of a start into one line. When an agent restarts, the log has an event for each of its
+ * services and one or two for each of its checks, which would push everything else out of a list.
  */
 import type { ApiFoundEvents } from '../../api/http/events/event-routes-schemas.ts';
 
@@ -13,10 +13,16 @@ export interface EventLine {
   readonly events: readonly FoundEvent[];
 }
 
-/** The longest pause between two events of one start. A shutdown and a return that are further apart are two lines. */
+/**
+ * The longest pause between two events of one start. A shutdown and a return that are further apart are two
+ * lines.
+ */
 const pauseMsMax = 5 * 60_000;
 
-/** Whether every start has such events. A first result that is a failure is not among them, so it gets its own line. */
+/**
+ * Whether every start has such events. A first result that is a failure is not among them, so it gets its own
+ * line.
+ */
 function isRoutine({ Event: { Kind, From, To } }: FoundEvent): boolean {
   if (Kind === 'check.changed') return To === 'pending' || (From === 'pending' && To === 'passing');
   return Kind === 'check.added' || Kind === 'service.registered';
@@ -30,7 +36,10 @@ export function timeOf({ Event }: FoundEvent): number {
   return Date.parse(Event.ObservedAt || Event.Time);
 }
 
-/** Whether `older` is the next event of the start whose oldest event so far is `newer`. Both are of the same node. */
+/**
+ * Whether `older` is the next event of the start whose oldest event so far is `newer`. Both are of the same
+ * node.
+ */
 function continues(newer: FoundEvent, older: FoundEvent): boolean {
   if (Math.abs(timeOf(newer) - timeOf(older)) > pauseMsMax) return false;
   if (isRoutine(newer)) return isRoutine(older) || isReturn(older);
@@ -38,8 +47,8 @@ function continues(newer: FoundEvent, older: FoundEvent): boolean {
 }
 
 /**
- * Turns events, newest first, into at most `linesMax` lines, newest first. The lines hold exactly the first `used`
- * events, so the next page can begin after these without skipping or repeating any.
+ * Turns events, newest first, into at most `linesMax` lines, newest first. The lines hold exactly the first
+ * `used` events, so the next page can begin after these without skipping or repeating any.
  */
 export function linesOf(
   events: readonly FoundEvent[],

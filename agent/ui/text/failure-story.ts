@@ -16,7 +16,10 @@ export interface FailureStory {
   readonly doubt: string;
 }
 
-/** Returns null if the evidence has no details from gossip. The `Output` of the event then says all that is known. */
+/**
+ * Returns null if the evidence has no details from gossip. The `Output` of the event then says all that is
+ * known.
+ */
 export function tellFailure(node: string, evidence: unknown): FailureStory | null {
   if (!isFailureEvidence(evidence) || evidence.Gossip === null) return null;
   const { DeclaredBy, Gossip } = evidence;
@@ -61,7 +64,9 @@ function tellProbe(agent: string, { Address, TimeoutMs, Helpers, Tcp }: FailedPr
   return `${agent} pinged ${Address}: no answer within ${TimeoutMs} ms.${asked}`;
 }
 
-/** If the agent that declared the failure was overloaded, it may have missed the answers of a healthy node. */
+/**
+ * If the agent that declared the failure was overloaded, it may have missed the answers of a healthy node.
+ */
 function doubtOf(agent: string, { HealthScore, LoopLagMs }: GossipDetails): string {
   if (HealthScore === 0 && LoopLagMs < 500) return '';
   const stall = LoopLagMs < 500 ? '' : ` It had stood still for ${formatAge(Math.max(1_000, LoopLagMs))}.`;

@@ -17,8 +17,8 @@ export interface Period {
 }
 
 /**
- * The uptime figures of one day. For services and nodes, the servers compute them. Only checks have `WarningSeconds`,
- * which count as neither up nor down.
+ * The uptime figures of one day. For services and nodes, the servers compute them. Only checks have
+ * `WarningSeconds`, which count as neither up nor down.
  */
 export type Day = Availability['Days'][number] & { readonly WarningSeconds?: number };
 
@@ -35,8 +35,8 @@ export function periodOf({ From, To }: Span, { Until }: Timeline): Period {
 }
 
 /**
- * Computes a check's daily uptime from its history, by days of the local time zone. The oldest day is first, and today
- * is last.
+ * Computes a check's daily uptime from its history, by days of the local time zone. The oldest day is first,
+ * and today is last.
  */
 export function daysOfCheck(history: Timeline, days: number): Day[] {
   const calendar = new Calendar(localTimezone());

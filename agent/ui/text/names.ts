@@ -7,7 +7,10 @@ export function listText(first: readonly string[], count: number): string {
   );
 }
 
-/** Returns the name to show for a service. The servers register themselves as `consul`, because Consul's clients look for that name. */
+/**
+ * Returns the name to show for a service. The servers register themselves as `consul`, because Consul's
+ * clients look for that name.
+ */
 export function serviceTitle(name: string): string {
   return name === consulServiceName ? 'Servers' : name;
 }

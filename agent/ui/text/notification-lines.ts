@@ -9,7 +9,10 @@ export interface NotificationLine {
 /** A line shows only one time, so a later delivery, such as an escalation, gets its own line. */
 const spreadMsMax = 60_000;
 
-/** Keeps the order of `deliveries`. A failed delivery shares a line only with those that failed for the same reason. */
+/**
+ * Keeps the order of `deliveries`. A failed delivery shares a line only with those that failed for the same
+ * reason.
+ */
 export function notificationLines(deliveries: readonly ApiNotification[]): NotificationLine[] {
   const lines: NotificationLine[] = [];
   for (const delivery of deliveries) {

@@ -17,9 +17,9 @@ export function resourceRank({ Type }: ListedCheck): number {
 }
 
 /**
- * Chooses the check to show among a host's checks of one type, which are sorted worst first: a failing check, or else
- * the check of the package. For a failing file system such as `host-disks:/var`, it returns `host-disks`, which has the
- * values of all file systems.
+ * Chooses the check to show among a host's checks of one type, which are sorted worst first: a failing check,
+ * or else the check of the package. For a failing file system such as `host-disks:/var`, it returns
+ * `host-disks`, which has the values of all file systems.
  */
 export function shownCheck<Check extends Pick<ListedCheck, 'ID' | 'Status'>>(
   checks: readonly Check[],
@@ -31,7 +31,10 @@ export function shownCheck<Check extends Pick<ListedCheck, 'ID' | 'Status'>>(
 }
 
 export interface Reading {
-  /** For a file system its mount point, followed by what is measured unless that is the space: `/var`, `/srv inodes`. */
+  /**
+   * For a file system its mount point, followed by what is measured unless that is the space: `/var`,
+   * `/srv inodes`.
+   */
   readonly label: string;
   readonly amount: number;
   readonly tone: 'good' | 'warn' | 'bad';
@@ -39,8 +42,8 @@ export interface Reading {
 }
 
 /**
- * Returns what the last run of a check has measured, highest first, with only the highest value of each file system. A
- * file system that was unmounted or hangs has only older values, and is left out.
+ * Returns what the last run of a check has measured, highest first, with only the highest value of each file
+ * system. A file system that was unmounted or hangs has only older values, and is left out.
  */
 export function readingsOf(values: readonly ApiValue[]): Reading[] {
   const lastPoint = ({ Periods }: ApiValue) => Periods[0]?.Points.at(-1);

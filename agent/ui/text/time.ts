@@ -36,8 +36,8 @@ export function formatTime(wallMs: number, nowWallMs: number): string {
 }
 
 /**
- * Converts the UTC times in the first line of a cron job's output, which the servers write, to local time. Other text may
- * come first, as in `backup: The job …`. Any other output is returned as it is.
+ * Converts the UTC times in the first line of a cron job's output, which the servers write, to local time.
+ * Other text may come first, as in `backup: The job …`. Any other output is returned as it is.
  */
 export function withLocalTimes(output: string, nowWallMs: number): string {
   return output.replace(/^.*?\bThe (?:job|run) .*/, (line) =>
@@ -65,7 +65,8 @@ export function formatFull(wallMs: number): string {
 }
 
 /**
- * Formats a share as a percentage such as `99.98 %`. It rounds down, because showing 100 % would hide a short outage.
+ * Formats a share as a percentage such as `99.98 %`. It rounds down, because showing 100 % would hide a short
+ * outage.
  */
 export function formatShare(share: number): string {
   const percent = Math.floor(share * 10_000) / 100;

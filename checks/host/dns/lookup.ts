@@ -1,9 +1,10 @@
 /**
- * Resolves host names for checks with the same results as other programs of the host: it uses the sources of nsswitch.conf in their
- * order, /etc/hosts, and the search list and name servers of resolv.conf.
+ * Resolves host names for checks with the same results as other programs of the host: it uses the sources of
+ * nsswitch.conf in their order, /etc/hosts, and the search list and name servers of resolv.conf.
  *
- * `getaddrinfo` does the same, but blocks threads of Node's small thread pool: two names whose name server hangs would block all
- * checks that need a lookup. So it is used only for other sources, such as mDNS, LDAP and systemd-resolved.
+ * `getaddrinfo` does the same, but blocks threads of Node's small thread pool: two names whose name server
+ * hangs would block all checks that need a lookup. So it is used only for other sources, such as mDNS, LDAP
+ * and systemd-resolved.
  */
 
 import dns from 'node:dns';
@@ -32,9 +33,10 @@ import {
 export type { Address } from './resolver-files.ts';
 
 /**
- * Resolves a host name or IP address to at least one address, in the order in which to try them. Rejects with a
- * LookupError, or with the reason of the AbortSignal. `port` is the port that the check will connect to. The lookup
- * needs it because checks distributed with `rollcall apply` may be forbidden to connect to some addresses and ports.
+ * Resolves a host name or IP address to at least one address, in the order in which to try them. Rejects with
+ * a LookupError, or with the reason of the AbortSignal. `port` is the port that the check will connect to.
+ * The lookup needs it because checks distributed with `rollcall apply` may be forbidden to connect to some
+ * addresses and ports.
  */
 export type Lookup = (host: string, signal: LightAbortSignal, port?: number) => Promise<readonly Address[]>;
 
@@ -88,14 +90,14 @@ export function hostLookup(files: LookupFiles = hostFiles, nameServerPort = 53):
       const isLast = index === used.length - 1;
       const result = await (isLast ? pending : orNullAfter(clock, timeoutMs, pending));
       if (result === null) {
-        // This source of nsswitch.conf is slow, so go on with the next source. The slow result is still used if no
-        // other source knows the name.
+        // This source of nsswitch.conf is slow, so go on with the next source. The slow result is still used
+        // if no other source knows the name.
         late.push(pending);
         continue;
       }
       if (result.status === 'SUCCESS') return ipv6First(result.addresses);
-      // Keep the most useful error: if a source of nsswitch.conf has failed, a "no such host" from a later source must
-      // not hide that failure.
+      // Keep the most useful error: if a source of nsswitch.conf has failed, a "no such host" from a later
+      // source must not hide that failure.
       if (result.status !== 'NOTFOUND' || (failure?.code ?? 'ENOTFOUND') === 'ENOTFOUND') {
         failure = result.error;
       }
@@ -139,7 +141,8 @@ function isLocalhost(name: string): boolean {
 }
 
 /**
- * Whether a source of nsswitch.conf can resolve this name. For example, mDNS only resolves names that end in `.local`.
+ * Whether a source of nsswitch.conf can resolve this name. For example, mDNS only resolves names that end in
+ * `.local`.
  */
 function supports(source: string, name: string): boolean {
   // RFC 6761, section 6.3: clients must not query name servers for localhost.
@@ -152,8 +155,8 @@ function supports(source: string, name: string): boolean {
 }
 
 /**
- * Sorts IPv6 addresses first, as `getaddrinfo` does (RFC 6724). This costs no time on hosts without IPv6, where
- * connecting to them fails immediately.
+ * Sorts IPv6 addresses first, as `getaddrinfo` does (RFC 6724). This costs no time on hosts without IPv6,
+ * where connecting to them fails immediately.
  */
 function ipv6First(addresses: readonly Address[]): readonly Address[] {
   return addresses.toSorted((one, other) => other.family - one.family);
@@ -181,8 +184,8 @@ async function queryDns(name: string, conf: ResolvConf, signal: LightAbortSignal
 }
 
 /**
- * Returns the names to query, in order: `name` itself and `name` with each search domain. `name` comes first if it has
- * at least `ndots` dots.
+ * Returns the names to query, in order: `name` itself and `name` with each search domain. `name` comes first
+ * if it has at least `ndots` dots.
  */
 export function candidates(name: string, search: readonly string[], ndots: number): string[] {
   if (name.endsWith('.')) return [name.slice(0, -1)];
@@ -191,12 +194,14 @@ export function candidates(name: string, search: readonly string[], ndots: numbe
   return dots >= ndots ? [name, ...searched] : [...searched, name];
 }
 
-/** How long to keep waiting for IPv6 addresses after the IPv4 addresses have arrived, or the other way around. */
+/**
+ * How long to keep waiting for IPv6 addresses after the IPv4 addresses have arrived, or the other way around.
+ */
 const otherFamilyMs = 500;
 
 /**
- * Queries the IPv4 and IPv6 addresses of a name. One successful query is enough, because some name servers never answer
- * AAAA queries, or answer them with an error.
+ * Queries the IPv4 and IPv6 addresses of a name. One successful query is enough, because some name servers
+ * never answer AAAA queries, or answer them with an error.
  */
 async function addressesOf(resolver: dns.promises.Resolver, name: string): Promise<readonly Address[]> {
   const found: Address[] = [];
@@ -210,7 +215,8 @@ async function addressesOf(resolver: dns.promises.Resolver, name: string): Promi
   await Promise.race([settled, oneFound.catch(() => settled)]);
   if (found.length > 0) return found;
   const errors = (await settled).flatMap((result) => (result.status === 'rejected' ? [result.reason] : []));
-  // If one query failed and the other just found no records, report the failure, because it is the more likely cause.
+  // If one query failed and the other just found no records, report the failure, because it is the more
+  // likely cause.
   throw errors.find(({ code }) => !isNegative(code)) ?? errors[0];
 }
 

@@ -1,9 +1,10 @@
 /**
- * Queries name servers. As in glibc, the next server is queried when a server fails or does not respond, and the answer
- * of an earlier server has priority. Unlike glibc, this module sends the next query after one second instead of five,
- * and accepts late answers.
- * Each query uses its own c-ares resolver with a single server. A shared resolver would shorten its timeout to a few
- * times the latency that it has measured, and would ignore the answer to a query that it has already repeated.
+ * Queries name servers. As in glibc, the next server is queried when a server fails or does not respond, and
+ * the answer of an earlier server has priority. Unlike glibc, this module sends the next query after one
+ * second instead of five, and accepts late answers.
+ * Each query uses its own c-ares resolver with a single server. A shared resolver would shorten its timeout
+ * to a few times the latency that it has measured, and would ignore the answer to a query that it has already
+ * repeated.
  */
 
 import dns from 'node:dns';
@@ -37,8 +38,8 @@ const queriesPerServer = 5;
 const resolverTimeoutMs = 2 ** 31 - 1;
 
 /**
- * Queries a list of name servers during one lookup, which may try several names, and remembers which servers do not
- * respond.
+ * Queries a list of name servers during one lookup, which may try several names, and remembers which servers
+ * do not respond.
  */
 export class NameServers {
   readonly #servers: readonly Endpoint[];
@@ -47,8 +48,8 @@ export class NameServers {
   readonly #unavailable = new Map<Endpoint, string>();
 
   /**
-   * `timeoutMs` is how long to wait for the answer of an earlier server in the list before accepting "no such host"
-   * from a later server.
+   * `timeoutMs` is how long to wait for the answer of an earlier server in the list before accepting "no such
+   * host" from a later server.
    */
   constructor(servers: readonly Endpoint[], timeoutMs: number) {
     this.#servers = servers;
@@ -56,8 +57,8 @@ export class NameServers {
   }
 
   /**
-   * Queries the servers for one name. If no server answers, rejects with a LookupError that lists each server with its
-   * failure.
+   * Queries the servers for one name. If no server answers, rejects with a LookupError that lists each server
+   * with its failure.
    */
   async query<Found>(name: string, query: Query<Found>, signal: LightAbortSignal): Promise<Answer<Found>> {
     const startedAtMs = performance.now();
@@ -108,8 +109,8 @@ export class NameServers {
   }
 
   /**
-   * Delays a negative answer of `server` while servers listed before it in resolv.conf may still respond. Those servers
-   * have priority, and may know names that `server` does not know.
+   * Delays a negative answer of `server` while servers listed before it in resolv.conf may still respond.
+   * Those servers have priority, and may know names that `server` does not know.
    */
   async #waitForEarlier(
     server: Endpoint,
@@ -136,7 +137,10 @@ const failureTexts: Readonly<Record<string, string>> = {
   EBADRESP: 'invalid response',
 };
 
-/** Whether the error code is a negative answer ("no such name" or "no records") rather than a failure of the server. */
+/**
+ * Whether the error code is a negative answer ("no such name" or "no records") rather than a failure of the
+ * server.
+ */
 export function isNegative(code: string): boolean {
   return code === 'ENOTFOUND' || code === 'ENODATA' || code === 'EBADNAME';
 }
@@ -155,8 +159,8 @@ async function queryOnce<Found>(
     return { found: await query(resolver, name), missing: 'ENODATA', server };
   } catch (error) {
     const { code = '' } = error as NodeJS.ErrnoException;
-    // c-ares also reports ECONNREFUSED when the process is out of file descriptors. In that case, opening a file throws
-    // the real error.
+    // c-ares also reports ECONNREFUSED when the process is out of file descriptors. In that case, opening a
+    // file throws the real error.
     if (code === 'ECONNREFUSED') await (await open('/dev/null')).close();
     if (!isNegative(code)) throw error;
     return { found: [], missing: code === 'ENODATA' ? code : 'ENOTFOUND', server };

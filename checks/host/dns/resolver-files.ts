@@ -42,7 +42,9 @@ export interface ResolvConf {
 
 const serversMax = 3;
 
-/** Parses resolv.conf. If the file has no search list, the domain of `hostName` is used as the search list. */
+/**
+ * Parses resolv.conf. If the file has no search list, the domain of `hostName` is used as the search list.
+ */
 export function parseResolvConf(text: string, hostName = '', port = 53): ResolvConf {
   const servers: Endpoint[] = [];
   let search: readonly string[] = hostName.split('.').slice(1).join('.').split(' ');
@@ -78,8 +80,8 @@ export interface NameSource {
 const statuses: readonly SourceStatus[] = ['SUCCESS', 'NOTFOUND', 'UNAVAIL', 'TRYAGAIN'];
 
 /**
- * Returns the sources in the `hosts` line of nsswitch.conf, in order. The default without such a line is `files` and
- * `dns`.
+ * Returns the sources in the `hosts` line of nsswitch.conf, in order. The default without such a line is
+ * `files` and `dns`.
  */
 export function parseNsswitch(text: string): readonly NameSource[] {
   const line = linesOf(text, /#.*/).find(([key]) => key === 'hosts:' || key?.startsWith('hosts:'));
@@ -93,8 +95,8 @@ export function parseNsswitch(text: string): readonly NameSource[] {
 }
 
 /**
- * Applies an action such as `NOTFOUND=return` to a source's set of final results. With `!`, as in `!UNAVAIL=return`,
- * the action applies to all results except the named one.
+ * Applies an action such as `NOTFOUND=return` to a source's set of final results. With `!`, as in
+ * `!UNAVAIL=return`, the action applies to all results except the named one.
  */
 function applyAction(final: Set<SourceStatus> | undefined, action: string): void {
   const [, not, status, verb] = /^(!?)(\w+)=(\w+)$/.exec(action.toUpperCase()) ?? [];
@@ -115,9 +117,9 @@ function linesOf(text: string, comment: RegExp): string[][] {
 }
 
 /**
- * Returns a function that returns the parsed file, and reads the file again only when it has changed. A missing or
- * unreadable file counts as empty. If the process is out of file descriptors, the function rejects instead, because the
- * empty result would stay in the cache.
+ * Returns a function that returns the parsed file, and reads the file again only when it has changed. A
+ * missing or unreadable file counts as empty. If the process is out of file descriptors, the function rejects
+ * instead, because the empty result would stay in the cache.
  */
 export function cachedFile<Content>(
   path: string,

@@ -1,6 +1,6 @@
 /**
- * Sends the DNS queries of `dns` checks, either to the host's name servers or to the server that is set in the check's
- * definition.
+ * Sends the DNS queries of `dns` checks, either to the host's name servers or to the server that is set in
+ * the check's definition.
  */
 
 import type dns from 'node:dns';
@@ -16,7 +16,10 @@ import { hostLookup, type Lookup } from './lookup.ts';
 import { LookupError, NameServers } from './name-servers.ts';
 import { cachedFile, parseResolvConf } from './resolver-files.ts';
 
-/** Creates the resolver for `dns` checks. `lookup` finds the addresses of a name server that is given by host name. */
+/**
+ * Creates the resolver for `dns` checks. `lookup` finds the addresses of a name server that is given by host
+ * name.
+ */
 export function hostResolver(resolvConfPath = '/etc/resolv.conf', lookup: Lookup = hostLookup()): Resolver {
   const resolvConf = cachedFile(resolvConfPath, parseResolvConf);
   return {

@@ -12,14 +12,16 @@ import { trustedCertificates } from './trusted-cas.ts';
 const certificatesMax = 20;
 
 /**
- * Returns the certificate whose expiry will make clients reject the server, or null if the server presented none.
+ * Returns the certificate whose expiry will make clients reject the server, or null if the server presented
+ * none.
  *
- * There can be several paths from the server's certificate to a trusted authority, for example after an authority was
- * renewed with the same key, or was signed by two roots. A client needs only one valid path, so the result is the first
- * certificate to expire on the path that stays valid longest. If no path leads to a trusted authority, which
- * `tls_skip_verify` allows, the paths end where the server's certificates end.
+ * There can be several paths from the server's certificate to a trusted authority, for example after an
+ * authority was renewed with the same key, or was signed by two roots. A client needs only one valid path, so
+ * the result is the first certificate to expire on the path that stays valid longest. If no path leads to a
+ * trusted authority, which `tls_skip_verify` allows, the paths end where the server's certificates end.
  *
- * Call this function only once for a socket, because Node.js 20 forgets the certificates when all of them are read.
+ * Call this function only once for a socket, because Node.js 20 forgets the certificates when all of them are
+ * read.
  */
 export async function certificateOf(
   socket: TLSSocket,
@@ -58,8 +60,9 @@ export function earlierOf(
 }
 
 /**
- * Finds the path that stays valid longest among those that lead from `own`, through `authorities`, to a certificate for
- * which `isEnd` is true. Returns the first certificate to expire on that path, or undefined if there is no path.
+ * Finds the path that stays valid longest among those that lead from `own`, through `authorities`, to a
+ * certificate for which `isEnd` is true. Returns the first certificate to expire on that path, or undefined
+ * if there is no path.
  */
 function firstToExpireOnBestPath(
   own: X509Certificate,
@@ -86,7 +89,9 @@ function firstToExpireOnBestPath(
   return undefined;
 }
 
-/** Whether `issuer` has signed the certificate. An authority that is not valid yet is of no use to clients. */
+/**
+ * Whether `issuer` has signed the certificate. An authority that is not valid yet is of no use to clients.
+ */
 function hasIssued(issuer: X509Certificate, certificate: X509Certificate): boolean {
   return (
     certificate.checkIssued(issuer) &&
@@ -100,8 +105,8 @@ function endOf({ validTo }: X509Certificate): number {
 }
 
 /**
- * Returns one chain of the server. It begins with the server's own certificate, and continues with the first issuer that
- * Node.js finds for each certificate.
+ * Returns one chain of the server. It begins with the server's own certificate, and continues with the first
+ * issuer that Node.js finds for each certificate.
  */
 function linkedChainOf(socket: TLSSocket): X509Certificate[] {
   const chain: X509Certificate[] = [];
@@ -124,7 +129,10 @@ const recentlySent =
     ? new LRUCache<string, X509Certificate[]>({ max: 256, ttl: 3_600_000 })
     : null;
 
-/** Returns all certificates that the server has sent after its own, including those that are not in `linkedChain`. */
+/**
+ * Returns all certificates that the server has sent after its own, including those that are not in
+ * `linkedChain`.
+ */
 function sentAuthoritiesOf(socket: TLSSocket, linkedChain: readonly X509Certificate[]): X509Certificate[] {
   const key = [
     socket.remoteAddress,
@@ -151,8 +159,8 @@ function factsOf(certificate: X509Certificate, isAuthority: boolean): Certificat
 }
 
 /**
- * Returns the certificate's common name. Without one, it returns the first alternative name or the last part of the
- * subject. The subject can be missing altogether, as in the profile `tlsserver` of Let's Encrypt.
+ * Returns the certificate's common name. Without one, it returns the first alternative name or the last part
+ * of the subject. The subject can be missing altogether, as in the profile `tlsserver` of Let's Encrypt.
  */
 function nameOf({ subject = '', subjectAltName, serialNumber }: X509Certificate): string {
   const parts = subject.split('\n');

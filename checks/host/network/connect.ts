@@ -9,12 +9,14 @@ import { formatAddress } from '../../../proto/text/address.ts';
 import type { Lookup } from '../dns/lookup.ts';
 import { firstSuccess } from './first-success.ts';
 
-/** Time until the next address is tried in parallel: the "Connection Attempt Delay" of RFC 8305, section 8. */
+/**
+ * Time until the next address is tried in parallel: the "Connection Attempt Delay" of RFC 8305, section 8.
+ */
 export const nextAddressMs = 250;
 
 /**
- * Connects to the first address of `target` that accepts the connection. Earlier attempts keep running while later
- * attempts start, because the kernel takes a second to resend a lost packet.
+ * Connects to the first address of `target` that accepts the connection. Earlier attempts keep running while
+ * later attempts start, because the kernel takes a second to resend a lost packet.
  */
 export async function connectTcp(
   target: Endpoint,
@@ -53,9 +55,10 @@ export function startTls(
 const closeWaitMs = 500;
 
 /**
- * Sends `lastText`, if any, closes the TLS connection, and waits briefly for the server to close it too. Never rejects.
- * Destroying the socket instead would make the server log an error: in TLS 1.3 the client's last handshake message is
- * not sent yet at `secureConnect`, and data that the server sends afterwards would be answered with a reset.
+ * Sends `lastText`, if any, closes the TLS connection, and waits briefly for the server to close it too.
+ * Never rejects. Destroying the socket instead would make the server log an error: in TLS 1.3 the client's
+ * last handshake message is not sent yet at `secureConnect`, and data that the server sends afterwards would
+ * be answered with a reset.
  */
 export function closeTls(
   socket: tls.TLSSocket,
@@ -79,8 +82,8 @@ export function closeTls(
 }
 
 /**
- * Awaits `step`. If the step times out, throws an error with `text`, so that the check's output names the step that
- * hung.
+ * Awaits `step`. If the step times out, throws an error with `text`, so that the check's output names the
+ * step that hung.
  */
 async function withTimeoutText<Result>(
   text: string,
@@ -96,8 +99,8 @@ async function withTimeoutText<Result>(
 }
 
 /**
- * A closed socket stays in the heap until a full garbage collection, and so does everything that its listeners refer to. This
- * function is outside `ready`, so that it refers to nothing.
+ * A closed socket stays in the heap until a full garbage collection, and so does everything that its
+ * listeners refer to. This function is outside `ready`, so that it refers to nothing.
  */
 function ignore(): void {}
 

@@ -13,9 +13,9 @@ export interface Deadline {
 const clock = hostClock({ keepAlive: true });
 
 /**
- * Runs the function `work` until the timeout, or until the check is stopped. `work` must end when the AbortSignal that
- * it receives fires. `work` may then reject with an error that names the step it was waiting for; otherwise the error
- * from `timedOut` is used.
+ * Runs the function `work` until the timeout, or until the check is stopped. `work` must end when the
+ * AbortSignal that it receives fires. `work` may then reject with an error that names the step it was waiting
+ * for; otherwise the error from `timedOut` is used.
  */
 export function withinDeadline<Result>(
   { timeoutMs, signal }: Deadline,
@@ -44,7 +44,10 @@ export function withinDeadline<Result>(
   });
 }
 
-/** Awaits a promise that cannot be cancelled, but rejects with the abort reason as soon as the AbortSignal fires. */
+/**
+ * Awaits a promise that cannot be cancelled, but rejects with the abort reason as soon as the AbortSignal
+ * fires.
+ */
 export function unlessAborted<Result>(signal: LightAbortSignal, promise: Promise<Result>): Promise<Result> {
   return new Promise((resolve, reject) => {
     const onAbort = () => reject(signal.reason);

@@ -92,8 +92,8 @@ async function testTls(
 }
 
 /**
- * Opens a TCP connection, with TLS if the request has TLS settings. `alpn` lists the protocols to offer in the
- * handshake, and `preferred` is the kind of key to ask for first.
+ * Opens a TCP connection, with TLS if the request has TLS settings. `alpn` lists the protocols to offer in
+ * the handshake, and `preferred` is the kind of key to ask for first.
  */
 export async function connect(
   { target, tls, starttls }: Pick<DialRequest, 'target' | 'tls' | 'starttls'>,
@@ -109,8 +109,8 @@ export async function connect(
 }
 
 /**
- * Sends an empty UDP datagram to the target. Returns true if the target responds, and false if neither a response nor
- * an error arrives before the timeout.
+ * Sends an empty UDP datagram to the target. Returns true if the target responds, and false if neither a
+ * response nor an error arrives before the timeout.
  */
 async function sendEmptyDatagram(
   { target }: UdpRequest,
@@ -127,7 +127,10 @@ async function sendEmptyDatagram(
   }
 }
 
-/** Resolves when a response has arrived. ICMP "port unreachable" is reported as ECONNREFUSED on a connected socket. */
+/**
+ * Resolves when a response has arrived. ICMP "port unreachable" is reported as ECONNREFUSED on a connected
+ * socket.
+ */
 function sendTo({ address, family }: Address, port: number, signal: LightAbortSignal): Promise<true> {
   return new Promise((resolve, reject) => {
     const socket = dgram.createSocket(family === 6 ? 'udp6' : 'udp4');

@@ -4,9 +4,9 @@ import { LightAbortController, type LightAbortSignal } from '../../../proto/runt
 export type Attempt<Result> = (signal: LightAbortSignal) => Promise<Result>;
 
 /**
- * Resolves with the first success and aborts the other attempts ("Happy Eyeballs", RFC 8305, section 5). Each attempt starts when
- * the previous one has failed, or after `delayMs`. When all have failed, it rejects with an AggregateError of their errors in
- * order. `attempts` must not be empty.
+ * Resolves with the first success and aborts the other attempts ("Happy Eyeballs", RFC 8305, section 5). Each
+ * attempt starts when the previous one has failed, or after `delayMs`. When all have failed, it rejects with
+ * an AggregateError of their errors in order. `attempts` must not be empty.
  */
 export function firstSuccess<Result>(
   attempts: ReadonlyArray<Attempt<Result>>,

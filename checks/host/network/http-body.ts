@@ -17,8 +17,8 @@ const decompressors: Readonly<Record<string, () => zlib.Unzip | zlib.BrotliDecom
 };
 
 /**
- * Reads up to `bytesMax` decompressed bytes. `encoding` is the Content-Encoding. An error or an abort ends the body and is
- * returned as `bodyError`, because the status of the response is still useful.
+ * Reads up to `bytesMax` decompressed bytes. `encoding` is the Content-Encoding. An error or an abort ends
+ * the body and is returned as `bodyError`, because the status of the response is still useful.
  */
 export async function readBody(
   source: AsyncIterable<Buffer>,

@@ -30,17 +30,17 @@ export interface ConnectOptions {
 }
 
 /**
- * Opens a connection for a request to `url`. With a proxy and an `http:` URL, the connection only leads to the proxy,
- * so the request line must contain the whole URL.
+ * Opens a connection for a request to `url`. With a proxy and an `http:` URL, the connection only leads to
+ * the proxy, so the request line must contain the whole URL.
  */
 export async function connectToUrl(
   url: URL,
   { proxy, tls = defaultTls, protocols, lookup, signal }: ConnectOptions,
 ): Promise<Socket> {
   const target = endpointOf(url);
-  // The proxy resolves host names, because this host may be unable to. IP addresses and localhost still go through
-  // `lookup`, which rejects forbidden addresses. Otherwise a check distributed with `rollcall apply` could reach such
-  // an address through the proxy.
+  // The proxy resolves host names, because this host may be unable to. IP addresses and localhost still go
+  // through `lookup`, which rejects forbidden addresses. Otherwise a check distributed with `rollcall apply`
+  // could reach such an address through the proxy.
   if (proxy !== null && (isIP(target.host) !== 0 || target.host === 'localhost'))
     await lookup(target.host, signal, target.port);
   const socket =

@@ -1,6 +1,6 @@
 /**
- * Selects the proxy for an HTTP check. As in Consul, HTTP_PROXY, HTTPS_PROXY and NO_PROXY are interpreted by the rules
- * of Go's `http.ProxyFromEnvironment`.
+ * Selects the proxy for an HTTP check. As in Consul, HTTP_PROXY, HTTPS_PROXY and NO_PROXY are interpreted by
+ * the rules of Go's `http.ProxyFromEnvironment`.
  */
 
 import { BlockList, isIP, type Socket } from 'node:net';
@@ -12,7 +12,10 @@ import { unlessAborted } from './deadline.ts';
 /** Returns the proxy to use for a URL, or null to connect directly. */
 export type ProxyFor = (url: URL) => URL | null;
 
-/** Tests whether one NO_PROXY entry matches a host and port. `host` must be in lower case and without brackets. */
+/**
+ * Tests whether one NO_PROXY entry matches a host and port. `host` must be in lower case and without
+ * brackets.
+ */
 type Exclusion = (host: string, port: string) => boolean;
 
 export function proxyFromEnvironment(env: Readonly<Record<string, string | undefined>>): ProxyFor {
@@ -45,8 +48,8 @@ function parseProxy(text: string): URL | null {
 }
 
 /**
- * Parses one NO_PROXY entry: `*`, a subnet, an IP address, or a domain, which includes its subdomains. `.domain` and
- * `*.domain` match only the subdomains.
+ * Parses one NO_PROXY entry: `*`, a subnet, an IP address, or a domain, which includes its subdomains.
+ * `.domain` and `*.domain` match only the subdomains.
  */
 function parseExclusion(entry: string): Exclusion {
   if (entry === '*') return () => true;
@@ -73,8 +76,8 @@ function familyOf(address: string): 'ipv4' | 'ipv6' {
 }
 
 /**
- * Asks the proxy at the other end of `socket` to open a tunnel to `target` (`host:port`). Afterwards the socket is
- * connected to the target.
+ * Asks the proxy at the other end of `socket` to open a tunnel to `target` (`host:port`). Afterwards the
+ * socket is connected to the target.
  */
 export async function openTunnel(
   socket: Socket,

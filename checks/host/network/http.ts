@@ -1,6 +1,6 @@
 /**
- * HTTP client for checks. Every request opens its own connection, as in Consul, so that a check also notices when a server
- * accepts no new connections.
+ * HTTP client for checks. Every request opens its own connection, as in Consul, so that a check also notices
+ * when a server accepts no new connections.
  */
 
 import { once } from 'node:events';
@@ -77,13 +77,13 @@ async function followRedirects(first: HttpRequest, context: Context): Promise<Ht
 }
 
 /**
- * Builds the request that follows a redirect, or returns null if the redirect is not followed. As in Go, 307 and 308
- * repeat the request, and other redirects become a GET.
+ * Builds the request that follows a redirect, or returns null if the redirect is not followed. As in Go, 307
+ * and 308 repeat the request, and other redirects become a GET.
  */
 function redirected(request: HttpRequest, response: HttpResponse): HttpRequest | null {
   const repeats = response.status >= 307;
-  // Percent-encode the non-ASCII bytes of the URL. Headers are read as latin1, so each character is one byte of the
-  // original text.
+  // Percent-encode the non-ASCII bytes of the URL. Headers are read as latin1, so each character is one byte
+  // of the original text.
   const location = (response.headers.location ?? '').replace(/[\x80-\xff]/g, percentEncode);
   if (location === '') {
     if (repeats) return null;
@@ -173,11 +173,12 @@ async function exchangeHttp1(
   proxy: URL | null,
   signal: LightAbortSignal,
 ): Promise<Exchanged> {
-  // Start to read before the wait, because a server may respond and reset the connection without reading the request.
+  // Start to read before the wait, because a server may respond and reset the connection without reading the
+  // request.
   const reader = new Http1Reader(chunksOf(socket, signal));
   await afterPoll();
-  // For plain HTTP, the proxy needs the whole URL in the request line. For https, the proxy is only a tunnel and never
-  // sees the request.
+  // For plain HTTP, the proxy needs the whole URL in the request line. For https, the proxy is only a tunnel
+  // and never sees the request.
   const usesProxy = proxy !== null && url.protocol === 'http:';
   let text = `${request.method} ${usesProxy ? url.origin : ''}${url.pathname}${url.search} HTTP/1.1\r\n`;
   text += `Host: ${hostHeader(request, url)}\r\n`;
@@ -204,8 +205,8 @@ async function exchangeHttp1(
 }
 
 /**
- * Sends the request with HTTP/2. Used when the server chooses HTTP/2 in the TLS handshake; some servers support nothing
- * else.
+ * Sends the request with HTTP/2. Used when the server chooses HTTP/2 in the TLS handshake; some servers
+ * support nothing else.
  */
 async function exchangeHttp2(
   socket: Socket,
@@ -265,8 +266,8 @@ function requestHeaders(request: HttpRequest, url: URL): Array<readonly [name: s
 }
 
 /**
- * Encodes a header value as UTF-8, with one character per byte, because both the HTTP/1 and the HTTP/2 code write each
- * character as one byte.
+ * Encodes a header value as UTF-8, with one character per byte, because both the HTTP/1 and the HTTP/2 code
+ * write each character as one byte.
  */
 function asBytes(value: string): string {
   return /^[ -~]*$/.test(value) ? value : Buffer.from(value).toString('latin1');

@@ -1,15 +1,16 @@
 /**
- * Parses HTTP/1 responses by the rules of Go's client, so that a service that is healthy for Consul is also healthy for rollcall.
- * Node's parser (llhttp, also used by undici) rejects some responses that Go accepts, even in its lenient mode: for example two
- * equal Content-Length headers, or a space in the name of a header. http-parser-js differs from Go in other points.
+ * Parses HTTP/1 responses by the rules of Go's client, so that a service that is healthy for Consul is also
+ * healthy for rollcall. Node's parser (llhttp, also used by undici) rejects some responses that Go accepts,
+ * even in its lenient mode: for example two equal Content-Length headers, or a space in the name of a header.
+ * http-parser-js differs from Go in other points.
  */
 import { NetworkError } from '../../../proto/runtime/check-host.ts';
 
 /** Maximum size of the status line and headers of a response, equal to Go's `MaxResponseHeaderBytes`. */
 const headBytesMax = 10_485_760;
 /**
- * Maximum total size of the headers that are returned to the caller. Further headers are dropped, but Content-Length
- * and Transfer-Encoding still determine the length of the body.
+ * Maximum total size of the headers that are returned to the caller. Further headers are dropped, but
+ * Content-Length and Transfer-Encoding still determine the length of the body.
  */
 const returnedBytesMax = 262_144;
 /** Maximum number of 1xx responses before the final response, equal to Go's `max1xxResponses`. */
@@ -26,8 +27,8 @@ export interface Head {
 }
 
 /**
- * A step of the parser, as a generator that yields null when it needs more bytes. This way, bytes that have already
- * arrived are parsed without creating a promise for each line.
+ * A step of the parser, as a generator that yields null when it needs more bytes. This way, bytes that have
+ * already arrived are parsed without creating a promise for each line.
  */
 type Parsing<Result, Part = never> = Generator<Part | null, Result>;
 
@@ -47,8 +48,8 @@ export class Http1Reader {
   }
 
   /**
-   * Reads the status and headers of the final response, skipping 1xx responses. Rejects with a NetworkError in Go's
-   * wording.
+   * Reads the status and headers of the final response, skipping 1xx responses. Rejects with a NetworkError
+   * in Go's wording.
    */
   async head(method: string): Promise<Head> {
     const parsing = this.#head(method);
@@ -64,7 +65,9 @@ export class Http1Reader {
     return typeof length === 'number' && length <= this.#chunk.length - this.#at ? this.#take(length) : null;
   }
 
-  /** Yields the parts of the body as they arrive. Throws if the connection ends before the body is complete. */
+  /**
+   * Yields the parts of the body as they arrive. Throws if the connection ends before the body is complete.
+   */
   async *body(length: Head['bodyLength']): AsyncGenerator<Buffer> {
     for (const part of this.#body(length)) {
       if (part === null) this.#receive(await this.#nextChunk());
@@ -84,8 +87,8 @@ export class Http1Reader {
     for (let informational = 0; informational <= informationalMax; informational++) {
       const { status, statusText, version } = parseStatusLine(yield* this.#line(budget));
       const headers = yield* this.#headers(budget);
-      // Skip 1xx responses, because the final response follows them. The exception is 101 Switching Protocols, which is
-      // final.
+      // Skip 1xx responses, because the final response follows them. The exception is 101 Switching
+      // Protocols, which is final.
       if (status >= 100 && status <= 199 && status !== 101) continue;
       const bodyLength = headers.bodyLength(version, method, status);
       return { status, statusText, headers: headers.joined(), bodyLength };
@@ -139,8 +142,8 @@ export class Http1Reader {
   }
 
   /**
-   * Reads the next line, without its line break. `budget` counts down the bytes that the status line and headers may
-   * still use.
+   * Reads the next line, without its line break. `budget` counts down the bytes that the status line and
+   * headers may still use.
    */
   *#line(budget = { bytes: returnedBytesMax }): Parsing<string> {
     let line = '';

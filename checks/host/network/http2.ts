@@ -62,8 +62,8 @@ export function unlessClosed<Result>(
 
 function ping(session: http2.ClientHttp2Session): Promise<number> {
   return new Promise((resolve, reject) => {
-    // Wait for the server's SETTINGS frame, which proves that it speaks HTTP/2. A ping to any other kind of server
-    // would wait forever.
+    // Wait for the server's SETTINGS frame, which proves that it speaks HTTP/2. A ping to any other kind of
+    // server would wait forever.
     session.once('remoteSettings', () => {
       session.ping((error, durationMs) => (error ? reject(error) : resolve(durationMs)));
     });
@@ -108,7 +108,9 @@ function post(session: http2.ClientHttp2Session, request: Http2Request): Promise
   });
 }
 
-/** Converts HTTP/2 headers to plain strings. Values of a repeated header are joined with commas, as in HTTP/1. */
+/**
+ * Converts HTTP/2 headers to plain strings. Values of a repeated header are joined with commas, as in HTTP/1.
+ */
 export function joinHeaders(headers: http2.IncomingHttpHeaders): Record<string, string> {
   return Object.fromEntries(
     Object.entries(headers).map(([name, value]) => [name, [value ?? ''].flat().join(', ')]),

@@ -1,4 +1,6 @@
-/** Converts Node's network errors to `NetworkError`. The messages use Go's wording, which Consul users know. */
+/**
+ * Converts Node's network errors to `NetworkError`. The messages use Go's wording, which Consul users know.
+ */
 
 import { NetworkError } from '../../../proto/runtime/check-host.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
@@ -16,8 +18,8 @@ const connectTexts: Readonly<Record<string, string>> = {
 };
 
 /**
- * Converts any error to a NetworkError. `network` is `tcp`, `udp` or `unix`, and `target` is the address or path that
- * the check connected to.
+ * Converts any error to a NetworkError. `network` is `tcp`, `udp` or `unix`, and `target` is the address or
+ * path that the check connected to.
  */
 export function networkError(error: unknown, network: string, target: Endpoint | string): NetworkError {
   if (error instanceof LookupError)
@@ -63,7 +65,10 @@ const localCodes = new Set(
     ' ',
   ),
 );
-/** Error codes that come either from the routing table of this host, or in an ICMP message from a router on the way. */
+/**
+ * Error codes that come either from the routing table of this host, or in an ICMP message from a router on
+ * the way.
+ */
 const routeCodes = new Set(['ENETUNREACH', 'EHOSTUNREACH', 'EACCES', 'EINVAL']);
 
 /** Whether the attempt failed before a packet left this host. See `NetworkError.isLocal`. */
@@ -86,8 +91,8 @@ interface DialError {
 }
 
 /**
- * Picks the error to report when several addresses were tried: the first error that this host has not caused itself. On
- * a host without IPv6, that is the error of the IPv4 address.
+ * Picks the error to report when several addresses were tried: the first error that this host has not caused
+ * itself. On a host without IPv6, that is the error of the IPv4 address.
  */
 function mostUseful(error: unknown, network: string): DialError {
   if (error instanceof AggregateError && error.errors.length > 0) {

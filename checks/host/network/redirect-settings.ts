@@ -2,8 +2,9 @@
 import type { HttpRequest } from '../../../proto/runtime/check-host.ts';
 
 /**
- * Returns `request` with the settings that its server may get. `request` still has all settings of the definition, and
- * `definedUrl` is the URL of that definition. So a redirect back to the first server gets the settings again.
+ * Returns `request` with the settings that its server may get. `request` still has all settings of the
+ * definition, and `definedUrl` is the URL of that definition. So a redirect back to the first server gets the
+ * settings again.
  */
 export function withSettingsForServer(request: HttpRequest, definedUrl: string): HttpRequest {
   const [defined, url] = [new URL(definedUrl), new URL(request.url)];

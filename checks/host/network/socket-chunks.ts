@@ -1,25 +1,26 @@
 /**
- * Reads a socket chunk by chunk. A stream's async iterator does the same, but setting it up costs more than reading a
- * small response.
+ * Reads a socket chunk by chunk. A stream's async iterator does the same, but setting it up costs more than
+ * reading a small response.
  */
 import type { Socket } from 'node:net';
 import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import { afterPoll } from '../after-poll.ts';
 
 /**
- * The socket is paused when this many bytes or chunks are unread. Chunks have their own limit, because a TLS server can send each
- * byte as a chunk. The limits let a usual response arrive without a pause, because Node.js drops what a paused socket has buffered
- * if the server then resets the connection.
+ * The socket is paused when this many bytes or chunks are unread. Chunks have their own limit, because a TLS
+ * server can send each byte as a chunk. The limits let a usual response arrive without a pause, because
+ * Node.js drops what a paused socket has buffered if the server then resets the connection.
  */
 const unreadBytesMax = 65_536;
 const unreadChunksMax = 64;
 
 /**
- * Returns a function that resolves with the socket's next chunk, or with null at the end. After a socket error or an
- * abort, the function first returns the chunks that have already arrived, and then rejects. Do not call it again before
- * the previous call has settled.
+ * Returns a function that resolves with the socket's next chunk, or with null at the end. After a socket
+ * error or an abort, the function first returns the chunks that have already arrived, and then rejects. Do
+ * not call it again before the previous call has settled.
  *
- * To save CPU time, the first chunk is returned after `afterPoll`, unless a limit is reached or `signal` fires before that.
+ * To save CPU time, the first chunk is returned after `afterPoll`, unless a limit is reached or `signal`
+ * fires before that.
  */
 export function chunksOf(socket: Socket, signal: LightAbortSignal): () => Promise<Buffer | null> {
   const chunks: Buffer[] = [];
@@ -43,12 +44,14 @@ export function chunksOf(socket: Socket, signal: LightAbortSignal): () => Promis
     wakeNow();
   };
   const onClose = () => {
-    // A closed socket stays in the heap until a full garbage collection, and would keep all that its listeners refer to.
+    // A closed socket stays in the heap until a full garbage collection, and would keep all that its
+    // listeners refer to.
     socket.off('data', onData).off('end', onChange).off('close', onClose);
     onChange();
   };
   socket.on('data', onData).on('end', onChange).on('close', onClose);
-  // An abort must not wait, because `withinDeadline` would then replace the caller's error with a less specific one.
+  // An abort must not wait, because `withinDeadline` would then replace the caller's error with a less
+  // specific one.
   signal.addEventListener('abort', wakeNow);
   return async () => {
     while (chunks.length === 0) {

@@ -11,8 +11,8 @@ const receivedBytesMax = 65_536;
 const shownCharsMax = 200;
 
 /**
- * Runs the protocol's STARTTLS dialog. On success, the server is waiting for the TLS handshake. On an error, the socket
- * is destroyed.
+ * Runs the protocol's STARTTLS dialog. On success, the server is waiting for the TLS handshake. On an error,
+ * the socket is destroyed.
  */
 export async function requestTls(
   socket: Socket,
@@ -33,8 +33,8 @@ export async function requestTls(
 }
 
 /**
- * The command that ends a session in each protocol that expects one. Without it, Postfix logs "lost connection", which
- * fail2ban can count as an attack.
+ * The command that ends a session in each protocol that expects one. Without it, Postfix logs "lost
+ * connection", which fail2ban can count as an attack.
  */
 export const quitCommands: Readonly<Partial<Record<StarttlsProtocol, string>>> = {
   smtp: 'QUIT\r\n',
@@ -108,8 +108,8 @@ function expectLine(line: string, expected: RegExp): void {
 }
 
 /**
- * Reads an SMTP or FTP reply, and throws unless it has the expected `code`. A reply can span several lines: `250-`
- * means that more lines follow, and `250 ` marks the last line.
+ * Reads an SMTP or FTP reply, and throws unless it has the expected `code`. A reply can span several lines:
+ * `250-` means that more lines follow, and `250 ` marks the last line.
  */
 async function numberedReply(reader: Reader, code: string): Promise<void> {
   let line = await reader.line();
@@ -119,8 +119,8 @@ async function numberedReply(reader: Reader, code: string): Promise<void> {
 }
 
 /**
- * Reads the tag and length of a BER-encoded LDAP value, and returns the length. Both forms of the length are accepted,
- * because Active Directory always uses the long form.
+ * Reads the tag and length of a BER-encoded LDAP value, and returns the length. Both forms of the length are
+ * accepted, because Active Directory always uses the long form.
  */
 async function berHeader(reader: Reader, tag: number): Promise<number> {
   const [found, first = 0] = await reader.bytes(2);

@@ -1,7 +1,8 @@
 /**
- * Builds the TLS options of checks and commands, which trust the same authorities: those in `ca_file` or, as in Go and curl,
- * the host's CA bundle. Node's built-in list is not enough, because it lacks the authorities that companies install on
- * their hosts. The caller reads the files, because only an agent must survive a file system that hangs.
+ * Builds the TLS options of checks and commands, which trust the same authorities: those in `ca_file` or, as
+ * in Go and curl, the host's CA bundle. Node's built-in list is not enough, because it lacks the authorities
+ * that companies install on their hosts. The caller reads the files, because only an agent must survive a
+ * file system that hangs.
  */
 
 import { constants } from 'node:crypto';
@@ -19,7 +20,9 @@ export interface PemReader {
 /** The PEM texts of a TLS context. */
 export type Pems = readonly [main: string, extra: string, cert: string | undefined, key: string | undefined];
 
-/** Paths of the CA bundle on Debian, Fedora, openSUSE, RHEL and Alpine. The first file that exists is used. */
+/**
+ * Paths of the CA bundle on Debian, Fedora, openSUSE, RHEL and Alpine. The first file that exists is used.
+ */
 const hostBundles = [
   '/etc/ssl/certs/ca-certificates.crt',
   '/etc/pki/tls/certs/ca-bundle.crt',
@@ -32,9 +35,9 @@ const { SSL_CERT_FILE, NODE_EXTRA_CA_CERTS } = process.env;
 let builtIn: string | undefined;
 
 /**
- * Returns the trusted authorities as two PEM texts: the main bundle, and the file in NODE_EXTRA_CA_CERTS. Node's
- * built-in list is used if the host has no bundle. The texts stay separate, because joining them would copy 200 kB for
- * each run.
+ * Returns the trusted authorities as two PEM texts: the main bundle, and the file in NODE_EXTRA_CA_CERTS.
+ * Node's built-in list is used if the host has no bundle. The texts stay separate, because joining them would
+ * copy 200 kB for each run.
  */
 export async function trustedPems(
   { caFile, caPem }: TlsSettings,
@@ -51,7 +54,10 @@ export async function trustedPems(
   return [builtIn, extra];
 }
 
-/** Reads the authorities, the certificate and the key. Rejects if a file is unreadable, or if the CA file has no certificate. */
+/**
+ * Reads the authorities, the certificate and the key. Rejects if a file is unreadable, or if the CA file has
+ * no certificate.
+ */
 export async function readPems(settings: TlsSettings, read: PemReader): Promise<Pems> {
   const { caFile, caPem, certFile, keyFile } = settings;
   const trusted = await trustedPems(settings, read);
@@ -79,11 +85,12 @@ const algorithms = {
 const rareSignatures = 'ed25519:ed448:rsa_pss_pss_sha256:rsa_pss_pss_sha384:rsa_pss_pss_sha512';
 
 /**
- * Returns the options that decide which servers OpenSSL accepts. It accepts some servers that it rejects by default,
- * because Go, and therefore Consul, accepts them.
+ * Returns the options that decide which servers OpenSSL accepts. It accepts some servers that it rejects by
+ * default, because Go, and therefore Consul, accepts them.
  */
 function handshakeOptions(allowLegacy: boolean, preferred: KeyKind | undefined): tls.SecureContextOptions {
-  // Level 1 allows 1024-bit keys, which Node rejects since version 24. TLS 1.0, TLS 1.1 and SHA-1 need level 0.
+  // Level 1 allows 1024-bit keys, which Node rejects since version 24. TLS 1.0, TLS 1.1 and SHA-1 need
+  // level 0.
   const ciphers = `${tls.DEFAULT_CIPHERS}:@SECLEVEL=${allowLegacy ? 0 : 1}`;
   const options: tls.SecureContextOptions = {
     // Trust intermediate authorities in the file, too.
@@ -121,7 +128,9 @@ export function createContext(
   });
 }
 
-/** The server's certificate must be valid for `settings.serverName` if that is set, and otherwise for `host`. */
+/**
+ * The server's certificate must be valid for `settings.serverName` if that is set, and otherwise for `host`.
+ */
 export function verifyOptions(settings: TlsSettings, host: string): tls.ConnectionOptions {
   return {
     host,

@@ -8,8 +8,8 @@ import { type KeyKind, verifyOptions } from './tls-context.ts';
 import { secureContext } from './trusted-cas.ts';
 
 /**
- * Builds the options for a TLS connection. The server's certificate must be valid for `settings.serverName` if that is
- * set, and otherwise for `host`. `preferred` is the kind of key to ask the server for first.
+ * Builds the options for a TLS connection. The server's certificate must be valid for `settings.serverName`
+ * if that is set, and otherwise for `host`. `preferred` is the kind of key to ask the server for first.
  */
 export async function tlsOptions(
   settings: TlsSettings,
@@ -23,7 +23,10 @@ export async function tlsOptions(
   };
 }
 
-/** Marks an error in loading the CA file, the certificate or the key as a fault of this host and not of the server. */
+/**
+ * Marks an error in loading the CA file, the certificate or the key as a fault of this host and not of the
+ * server.
+ */
 export function rethrowAsLocal(error: NodeJS.ErrnoException): never {
   throw new NetworkError(error.code ?? 'TLS_FILES', findOpenFileError(error) ?? error.message, true);
 }

@@ -1,4 +1,7 @@
-/** Reads the TLS files of checks without blocking the agent, and caches what is built from them. See `tls-context.ts`. */
+/**
+ * Reads the TLS files of checks without blocking the agent, and caches what is built from them. See
+ * `tls-context.ts`.
+ */
 
 import { X509Certificate } from 'node:crypto';
 import type tls from 'node:tls';
@@ -23,15 +26,15 @@ function readerFor(signal?: LightAbortSignal): PemReader {
 }
 
 /**
- * Cache of TLS contexts, each with the PEM texts and options that it was built from. Building a context is slow: loading a host's
- * 150 authorities takes 0.1 s.
+ * Cache of TLS contexts, each with the PEM texts and options that it was built from. Building a context is
+ * slow: loading a host's 150 authorities takes 0.1 s.
  */
 const contexts = new LRUCache<tls.SecureContext, readonly unknown[]>({ max: 32 });
 
 /**
- * Returns the TLS context for these settings. The files are read on every run, so that a renewed certificate is used at
- * once. `preferred` is the kind of key to ask for first; by default OpenSSL's order applies. If `signal` fires while a
- * file system hangs, this rejects with an error that names the mount.
+ * Returns the TLS context for these settings. The files are read on every run, so that a renewed certificate
+ * is used at once. `preferred` is the kind of key to ask for first; by default OpenSSL's order applies. If
+ * `signal` fires while a file system hangs, this rejects with an error that names the mount.
  */
 export async function secureContext(
   settings: TlsSettings,
@@ -55,13 +58,17 @@ const parsedPems = new LRUCache<string, readonly X509Certificate[]>({
       try {
         return [new X509Certificate(text)];
       } catch {
-        // A damaged entry in the bundle does not fail the handshake, so it must not fail the check here either.
+        // A damaged entry in the bundle does not fail the handshake, so it must not fail the check here
+        // either.
         return [];
       }
     }),
 });
 
-/** Returns the certificates of the authorities that a check with these settings trusts. See `secureContext` for `signal`. */
+/**
+ * Returns the certificates of the authorities that a check with these settings trusts. See `secureContext`
+ * for `signal`.
+ */
 export async function trustedCertificates(
   settings: TlsSettings,
   signal: LightAbortSignal,

@@ -1,10 +1,10 @@
 /**
- * Manages the agent's own control group (cgroup v2), which helps to find processes that script checks have left behind.
- * The agent creates it below the cgroup in which the agent was started, and moves into it before running the first
- * script. Every process that starts in the cgroup stays there, even after `setsid`, a double fork or clearing its
- * environment. So a process in the cgroup that belongs to no running script has been left behind.
- * There is one cgroup for the whole agent instead of one per script run, because the kernel needs about 10 ms to move a
- * process.
+ * Manages the agent's own control group (cgroup v2), which helps to find processes that script checks have
+ * left behind. The agent creates it below the cgroup in which the agent was started, and moves into it before
+ * running the first script. Every process that starts in the cgroup stays there, even after `setsid`, a
+ * double fork or clearing its environment. So a process in the cgroup that belongs to no running script has
+ * been left behind. There is one cgroup for the whole agent instead of one per script run, because the kernel
+ * needs about 10 ms to move a process.
  */
 
 import { createHash } from 'node:crypto';
@@ -15,8 +15,8 @@ import { parseMountinfo } from '../mounts.ts';
 import { readKernelFile } from '../read-kernel-file.ts';
 
 /**
- * Maximum number of attempts to remove the cgroup. Removal fails while killed processes are still in the cgroup, which
- * lasts a moment.
+ * Maximum number of attempts to remove the cgroup. Removal fails while killed processes are still in the
+ * cgroup, which lasts a moment.
  */
 const removeAttemptsMax = 20;
 const removeRetryMs = 10;
@@ -29,13 +29,14 @@ export interface ControlGroupOptions {
 }
 
 /**
- * Creates the agent's cgroup. Its name is a hash of the string `owner`, so that the agent finds the cgroup again after
- * a restart. On hosts without a writable cgroup v2, the returned object never lists any process.
+ * Creates the agent's cgroup. Its name is a hash of the string `owner`, so that the agent finds the cgroup
+ * again after a restart. On hosts without a writable cgroup v2, the returned object never lists any process.
  */
 export function hostControlGroup(owner: string, options: ControlGroupOptions = {}): ControlGroup {
   const { pid = process.pid, proc = '/proc/self' } = options;
   const name = `rollcall-${createHash('sha256').update(owner).digest('hex').slice(0, 16)}`;
-  // The parent group is read only once, before the process moves. Afterwards /proc would show the new group instead.
+  // The parent group is read only once, before the process moves. Afterwards /proc would show the new group
+  // instead.
   let parentGroup: Promise<string | null> | null = null;
   const findParent = () => {
     parentGroup ??= findGroup(proc).catch(() => null);
@@ -59,7 +60,8 @@ export function hostControlGroup(owner: string, options: ControlGroupOptions = {
       if (parent === null) return;
       if (await entering) await writeFile(posix.join(parent, 'cgroup.procs'), `${pid}`).catch(() => {});
       entering = null;
-      // Remove the group even if this process never entered it, because it may be left over from before a restart.
+      // Remove the group even if this process never entered it, because it may be left over from before a
+      // restart.
       await remove(posix.join(parent, name));
     },
   };

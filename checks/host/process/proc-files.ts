@@ -1,8 +1,8 @@
 /**
  * Reads the files in /proc/PID without letting one process hold up the checks of all others.
  *
- * A read of `cmdline`, `environ` or `stat` needs a lock of the examined process. That process can hold the lock
- * for as long as it waits for a dead NFS server, and Node.js cannot cancel a read.
+ * A read of `cmdline`, `environ` or `stat` needs a lock of the examined process. That process can hold the
+ * lock for as long as it waits for a dead NFS server, and Node.js cannot cancel a read.
  */
 
 import { spawn } from 'node:child_process';
@@ -15,7 +15,10 @@ import { readKernelFile } from '../read-kernel-file.ts';
 export class ProcFiles {
   readonly #clock = hostClock();
   readonly #timeoutMs: number;
-  /** The paths whose read has not ended. Such a file is not read again, so each blocked file delays only one scan. */
+  /**
+   * The paths whose read has not ended. Such a file is not read again, so each blocked file delays only one
+   * scan.
+   */
   readonly #pending = new Set<string>();
   #isThreadInUse = false;
   #last: Promise<unknown> = Promise.resolve();
@@ -26,8 +29,8 @@ export class ProcFiles {
   }
 
   /**
-   * Returns the text of the file, '' if the process has ended or permission is denied, and null if the read blocks.
-   * Rejects if the agent is out of file descriptors or cannot start a child process.
+   * Returns the text of the file, '' if the process has ended or permission is denied, and null if the read
+   * blocks. Rejects if the agent is out of file descriptors or cannot start a child process.
    */
   read(path: string): Promise<string | null> {
     const text = this.#last.then(() =>
@@ -40,8 +43,8 @@ export class ProcFiles {
   async #readNow(path: string): Promise<string> {
     this.#pending.add(path);
     try {
-      // Files are read one at a time, so the thread is in use only if an earlier read blocks. Node.js has only four
-      // threads for files, so child processes take over until that read ends.
+      // Files are read one at a time, so the thread is in use only if an earlier read blocks. Node.js has
+      // only four threads for files, so child processes take over until that read ends.
       return await (this.#isThreadInUse ? readInChild(path) : this.#readInThread(path));
     } finally {
       this.#pending.delete(path);

@@ -45,16 +45,17 @@ export function hostProcesses(proc: Proc = { root: '/proc', files: new ProcFiles
 }
 
 /**
- * Number of scans after which the environment of all processes is read again. The scans in between skip the pids of
- * processes that no script has started, but the kernel may have reused such a pid.
+ * Number of scans after which the environment of all processes is read again. The scans in between skip the
+ * pids of processes that no script has started, but the kernel may have reused such a pid.
  */
 const scansUntilFull = 10;
 
 /**
- * Repeatedly scans for processes that scripts have started. Such a process has an environment variable whose name
- * begins with `prefix`, or is in the agent's cgroup. A process can only inherit the variable when it starts, so most
- * scans skip processes that were already seen without it. Direct children of the agent without the variable are
- * ignored: they are the agent's own helpers, such as the configuration reader, or scripts that end with their run.
+ * Repeatedly scans for processes that scripts have started. Such a process has an environment variable whose
+ * name begins with `prefix`, or is in the agent's cgroup. A process can only inherit the variable when it
+ * starts, so most scans skip processes that were already seen without it. Direct children of the agent
+ * without the variable are ignored: they are the agent's own helpers, such as the configuration reader, or
+ * scripts that end with their run.
  */
 class ScriptProcessScan {
   readonly #proc: Proc;
@@ -75,7 +76,8 @@ class ScriptProcessScan {
       if (pid === process.pid) continue;
       const isMember = members.has(pid);
       const environ = skipped.has(pid) && !isMember ? '' : await readProcFile(this.#proc, pid, 'environ');
-      // Leave a process whose environment cannot be read now to a later scan, because its script may still be running.
+      // Leave a process whose environment cannot be read now to a later scan, because its script may still be
+      // running.
       if (environ === null) continue;
       const run = this.#runIn(environ);
       if (run === null && !isMember) {
@@ -89,7 +91,10 @@ class ScriptProcessScan {
     return found;
   }
 
-  /** Returns the value of the environment entry that begins with the prefix, or null if there is no such entry. */
+  /**
+   * Returns the value of the environment entry that begins with the prefix, or null if there is no such
+   * entry.
+   */
   #runIn(environ: string): string | null {
     const start = `\0${environ}`.indexOf(`\0${this.#prefix}`);
     if (start === -1) return null;
@@ -128,9 +133,9 @@ async function processIds({ root }: Proc): Promise<number[]> {
 }
 
 /**
- * Reads the name, parent, start time and arguments of a process. Returns null for zombies and for processes that have
- * ended. If a file of the process blocks, the facts come from `earlier`, the previous list of processes, so that a
- * script that waits for a file system still counts as running.
+ * Reads the name, parent, start time and arguments of a process. Returns null for zombies and for processes
+ * that have ended. If a file of the process blocks, the facts come from `earlier`, the previous list of
+ * processes, so that a script that waits for a file system still counts as running.
  */
 async function readFacts(
   proc: Proc,
@@ -150,8 +155,8 @@ async function readFacts(
 }
 
 /**
- * Reads the executable or working directory of a process. Returns null for kernel threads, and if permission is denied.
- * The read is synchronous because, unlike the files in /proc, a link never blocks.
+ * Reads the executable or working directory of a process. Returns null for kernel threads, and if permission
+ * is denied. The read is synchronous because, unlike the files in /proc, a link never blocks.
  */
 function readProcLink({ root }: Proc, pid: number, link: 'exe' | 'cwd'): string | null {
   try {
@@ -161,13 +166,17 @@ function readProcLink({ root }: Proc, pid: number, link: 'exe' | 'cwd'): string 
   }
 }
 
-/** Reads a file in /proc/PID. Returns '' if the process has ended or permission is denied, and null if the read blocks. */
+/**
+ * Reads a file in /proc/PID. Returns '' if the process has ended or permission is denied, and null if the
+ * read blocks.
+ */
 function readProcFile({ root, files }: Proc, pid: number, file: string): Promise<string | null> {
   return files.read(`${root}/${pid}/${file}`);
 }
 
 /**
- * Parses /proc/PID/stat, see proc_pid_stat(5). The process name is in parentheses and may itself contain parentheses.
+ * Parses /proc/PID/stat, see proc_pid_stat(5). The process name is in parentheses and may itself contain
+ * parentheses.
  */
 function parseStat(text: string): { name: string; state: string; parentPid: number; startTicks: number } {
   const nameEnd = text.lastIndexOf(')');

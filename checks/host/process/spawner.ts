@@ -1,7 +1,7 @@
 /**
- * Runs each program in its own process group, and returns even if the program hangs. After the timeout, the group
- * receives SIGTERM and later SIGKILL. Processes that are still in the group when the program ends are killed.
- * `checks/script/orphan-reaper.ts` finds processes that have left the group.
+ * Runs each program in its own process group, and returns even if the program hangs. After the timeout, the
+ * group receives SIGTERM and later SIGKILL. Processes that are still in the group when the program ends are
+ * killed. `checks/script/orphan-reaper.ts` finds processes that have left the group.
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { type EventEmitter, once } from 'node:events';
@@ -24,7 +24,8 @@ const loadExeca = lazyImport(() => import('execa'));
 /** Time to read the rest of the output after the program has ended. */
 const drainMs = 200;
 /**
- * How long the spawner waits for a process to end after SIGKILL. A process that takes longer is stuck in the kernel.
+ * How long the spawner waits for a process to end after SIGKILL. A process that takes longer is stuck in the
+ * kernel.
  */
 const killTimeoutMs = 5_000;
 /** Maximum time to wait for killed processes to disappear. */
@@ -33,8 +34,8 @@ const disappearStepMs = 2;
 /** Maximum delay between SIGTERM and SIGKILL when a run is aborted, for example because the agent stops. */
 const killAfterAbortMsMax = 1_000;
 /**
- * Rate limit for reading a program's output: `windowBytesMax` per `windowMs`. Without it, a program that writes very
- * fast would block the agent.
+ * Rate limit for reading a program's output: `windowBytesMax` per `windowMs`. Without it, a program that
+ * writes very fast would block the agent.
  */
 const windowMs = 16;
 const windowBytesMax = 1_048_576;
@@ -90,8 +91,8 @@ async function run(request: SpawnRequest): Promise<SpawnResult> {
     outputBytes: output.totalBytes,
     leftProcesses: leftInGroup || closed.includes(false),
   };
-  // The child process and its pipes refer to the buffer, and often stay in the heap until a full garbage collection,
-  // which an idle agent runs only every few hours.
+  // The child process and its pipes refer to the buffer, and often stay in the heap until a full garbage
+  // collection, which an idle agent runs only every few hours.
   output.clear();
   return result;
 }
@@ -99,7 +100,9 @@ async function run(request: SpawnRequest): Promise<SpawnResult> {
 type Child = Pick<ChildProcessByStdio<null, Readable, Readable>, 'stdout' | 'stderr'> &
   Pick<EventEmitter, 'once'>;
 
-/** Starts a process with pipes for its output. Resolves with the reason if the process could not be started. */
+/**
+ * Starts a process with pipes for its output. Resolves with the reason if the process could not be started.
+ */
 type Start = (
   program: string,
   args: readonly string[],
@@ -124,8 +127,8 @@ async function loadExecaStart(): Promise<Start> {
 }
 
 /**
- * Starts a system tool without execa. The packages run `systemctl` on every host, and execa would add about 3 MiB to
- * each of these agents.
+ * Starts a system tool without execa. The packages run `systemctl` on every host, and execa would add about
+ * 3 MiB to each of these agents.
  */
 const startWithNode: Start = async (program, args, options) => {
   try {
@@ -141,7 +144,9 @@ const startWithNode: Start = async (program, args, options) => {
 
 type Exit = Pick<SpawnResult, 'exitCode' | 'signal'>;
 
-/** A POSIX process group. Its id is the pid of its first process, and it exists as long as it has any member. */
+/**
+ * A POSIX process group. Its id is the pid of its first process, and it exists as long as it has any member.
+ */
 class ProcessGroup {
   readonly #id: number;
 
@@ -160,8 +165,8 @@ class ProcessGroup {
   }
 
   /**
-   * Waits until the killed processes of the group have disappeared. The wait is limited, because zombies may never be
-   * reaped.
+   * Waits until the killed processes of the group have disappeared. The wait is limited, because zombies may
+   * never be reaped.
    */
   async disappear(): Promise<void> {
     for (let waitedMs = 0; waitedMs < disappearMsMax && this.signal(0); waitedMs += disappearStepMs) {
@@ -212,7 +217,9 @@ class OutputPipe {
     }, windowMs);
   }
 
-  /** Reads the remaining output and closes the pipe. Returns false if another process still has the pipe open. */
+  /**
+   * Reads the remaining output and closes the pipe. Returns false if another process still has the pipe open.
+   */
   async close(): Promise<boolean> {
     this.#closing = true;
     if (this.#pause !== null) clearTimeout(this.#pause);
@@ -266,8 +273,8 @@ function limitTime(request: SpawnRequest, group: ProcessGroup): TimeLimit {
 }
 
 /**
- * Whether the program, its interpreter or its working directory is on a file system that may hang. Node.js blocks its
- * main thread until a new process has changed to its directory and loaded its program.
+ * Whether the program, its interpreter or its working directory is on a file system that may hang. Node.js
+ * blocks its main thread until a new process has changed to its directory and loaded its program.
  */
 async function startMayHang({ argv, cwd = '.', env }: SpawnRequest): Promise<boolean> {
   // With one signal, the calls share one reading of the mounts.
@@ -285,12 +292,14 @@ async function startMayHang({ argv, cwd = '.', env }: SpawnRequest): Promise<boo
 }
 
 /**
- * Wraps the command in a shell where that is needed: to set resource limits, which Node.js cannot do itself, or so that
- * the shell and not the agent waits for a file system that may hang. The shell then replaces itself with the program.
+ * Wraps the command in a shell where that is needed: to set resource limits, which Node.js cannot do itself,
+ * or so that the shell and not the agent waits for a file system that may hang. The shell then replaces
+ * itself with the program.
  */
 function commandOf({ argv, cwd = '.', limits }: SpawnRequest, mayHang: boolean): readonly string[] {
   const commands = limits === undefined ? [] : ulimitCommands(limits);
-  // A failed `cd` ends with 126, "cannot execute". In some shells its own exit code is 1, which would be a warning.
+  // A failed `cd` ends with 126, "cannot execute". In some shells its own exit code is 1, which would be a
+  // warning.
   if (mayHang) commands.push('{ cd -P -- "$1" || exit 126; }', 'shift');
   if (commands.length === 0) return argv;
   return ['/bin/sh', '-c', `${commands.join(' && ')} && exec "$@"`, 'sh', ...(mayHang ? [cwd] : []), ...argv];

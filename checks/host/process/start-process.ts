@@ -5,8 +5,8 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 type Subprocess = Promise<{ readonly cause?: unknown }> & { readonly pid?: number | undefined };
 
 /**
- * The started child process, or the reason why it did not start. The child is wrapped in an object because an execa
- * process is also a promise: returned directly, it would be awaited until it exits.
+ * The started child process, or the reason why it did not start. The child is wrapped in an object because an
+ * execa process is also a promise: returned directly, it would be awaited until it exits.
  */
 export type Started<Child> =
   | { readonly child: Child & { readonly pid: number }; readonly error: null }
@@ -21,9 +21,9 @@ export async function startProcess<Child extends Subprocess>(spawn: () => Child)
       spawnError ??= error;
     });
   };
-  // When the agent is out of file descriptors, Node.js creates a child process without streams, and execa throws a
-  // misleading error. The real error is an event on that child process, which can only be reached through this
-  // diagnostics channel.
+  // When the agent is out of file descriptors, Node.js creates a child process without streams, and execa
+  // throws a misleading error. The real error is an event on that child process, which can only be reached
+  // through this diagnostics channel.
   subscribe('child_process', onProcess);
   let failed: Promise<{ readonly cause?: unknown }>;
   try {

@@ -1,7 +1,7 @@
 /**
- * Encodes and decodes Consul's events. They are Serf user events named `consul:event:NAME`, whose payload contains the
- * event's ID, its filters and the user's own payload (`docs/internals/gossip-protocol.md`, Consul). Other events that begin with
- * `consul:` are internal to Consul.
+ * Encodes and decodes Consul's events. They are Serf user events named `consul:event:NAME`, whose payload
+ * contains the event's ID, its filters and the user's own payload (`docs/internals/gossip-protocol.md`,
+ * Consul). Other events that begin with `consul:` are internal to Consul.
  */
 import { decodeUntrusted, encode } from '../../encoding/codec.ts';
 import { isRecord } from '../../encoding/type-guards.ts';
@@ -14,7 +14,10 @@ export interface ConsulEvent {
   readonly id: string;
   readonly name: string;
   readonly payload: Uint8Array;
-  /** Regular expressions for the node name, the name of a service of the node, and a tag of that service; '' for any. */
+  /**
+   * Regular expressions for the node name, the name of a service of the node, and a tag of that service; ''
+   * for any.
+   */
   readonly nodeFilter: string;
   readonly serviceFilter: string;
   readonly tagFilter: string;
@@ -38,7 +41,8 @@ export function encodeConsulEvent(event: ConsulEvent): Uint8Array {
     ['tf', tagFilter, tagFilter === ''],
     ['v', version, false],
   ];
-  // Encoding a Map takes two bytes less than encoding an object, which matters because events are limited to 512 bytes.
+  // Encoding a Map takes two bytes less than encoding an object, which matters because events are limited to
+  // 512 bytes.
   return encode(new Map(fields.filter(([, , isEmpty]) => !isEmpty).map(([key, value]) => [key, value])));
 }
 
@@ -57,8 +61,8 @@ export function decodeConsulEvent(payload: Uint8Array): ConsulEvent | undefined 
 }
 
 /**
- * Returns a copy of a byte field, not a view into the packet. A string is accepted too, because old MessagePack codecs
- * send bytes as text.
+ * Returns a copy of a byte field, not a view into the packet. A string is accepted too, because old
+ * MessagePack codecs send bytes as text.
  */
 function bytesOf(value: unknown): Uint8Array | undefined {
   if (typeof value === 'string') return new Uint8Array(Buffer.from(value, 'utf8'));

@@ -1,4 +1,7 @@
-/** Encodes and decodes network coordinates, the payload of acks (`docs/internals/gossip-protocol.md`, Coordinates). */
+/**
+ * Encodes and decodes network coordinates, the payload of acks (`docs/internals/gossip-protocol.md`,
+ * Coordinates).
+ */
 import { assert } from '../../assert.ts';
 import { decodeOrError } from '../decode-error.ts';
 import { encodeWithType, float, list, readOrZero, struct, type ValueOf } from '../go-struct.ts';
@@ -9,7 +12,8 @@ export const coordinateDimensions = 8;
 const formatVersion = 1;
 
 /**
- * A Vivaldi network coordinate with a height component. All values are in seconds, except `error`, which has no unit.
+ * A Vivaldi network coordinate with a height component. All values are in seconds, except `error`, which has
+ * no unit.
  */
 const coordinate = struct({
   Adjustment: ['adjustment', float],
@@ -26,8 +30,8 @@ export function encodePingPayload(value: Coordinate): Uint8Array {
 }
 
 /**
- * Returns the coordinate in the payload of an ack, or undefined if the coordinate is missing or invalid. An ack without
- * a valid coordinate is still a valid reply to the ping.
+ * Returns the coordinate in the payload of an ack, or undefined if the coordinate is missing or invalid. An
+ * ack without a valid coordinate is still a valid reply to the ping.
  */
 export function decodePingPayload(payload: Uint8Array | null): Coordinate | undefined {
   if (payload?.[0] !== formatVersion) return undefined;

@@ -13,8 +13,8 @@ export interface TagFilter {
   readonly kind: 'tag';
   readonly tag: string;
   /**
-   * An unanchored RE2 regular expression. It comes from another agent, so do not run it with a backtracking engine,
-   * which a crafted pattern could block.
+   * An unanchored RE2 regular expression. It comes from another agent, so do not run it with a backtracking
+   * engine, which a crafted pattern could block.
    */
   readonly expression: string;
 }

@@ -1,6 +1,7 @@
 /**
- * Encodes and decodes Serf's messages (`docs/internals/gossip-protocol.md`, Serf messages). They are sent as memberlist user messages, as the
- * user state of a push/pull, and as payloads of internal queries and their responses.
+ * Encodes and decodes Serf's messages (`docs/internals/gossip-protocol.md`, Serf messages). They are sent as
+ * memberlist user messages, as the user state of a push/pull, and as payloads of internal queries and their
+ * responses.
  */
 import { assert } from '../../assert.ts';
 import { type Decoded, DecodeError, decodeOrError } from '../decode-error.ts';
@@ -92,7 +93,10 @@ function readRelay(encoded: Uint8Array, reader: MsgpackReader): SerfRelay {
   };
 }
 
-/** Whether the query would make Serf 0.9 panic: it has an empty filter, or it is a keyring query without a key. */
+/**
+ * Whether the query would make Serf 0.9 panic: it has an empty filter, or it is a keyring query without a
+ * key.
+ */
 function crashesStockAgents(message: SerfQuery): boolean {
   if (message.filters.some((filter) => filter.length === 0)) return true;
   return keyQueries.has(message.name) && (message.payload === null || message.payload.length === 0);

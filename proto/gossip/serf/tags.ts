@@ -23,8 +23,8 @@ export function encodeTags(tags: ReadonlyMap<string, string>): Uint8Array {
 }
 
 /**
- * Decodes the tags in a meta field. Very old Serf versions send only the value of the tag `role`. Invalid data results
- * in an empty map.
+ * Decodes the tags in a meta field. Very old Serf versions send only the value of the tag `role`. Invalid
+ * data results in an empty map.
  */
 export function decodeTags(meta: Uint8Array): ReadonlyMap<string, string> {
   if (meta[0] !== tagsMark) return new Map([['role', decodeText(meta)]]);

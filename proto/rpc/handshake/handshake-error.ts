@@ -1,7 +1,7 @@
 /**
- * The errors with which an RPC connection is rejected or closed. Each has a short reason, by which such errors are
- * counted, and a message for the log. The reasons tell apart, for example, port scans, agents of another cluster and
- * wrong gossip keys.
+ * The errors with which an RPC connection is rejected or closed. Each has a short reason, by which such
+ * errors are counted, and a message for the log. The reasons tell apart, for example, port scans, agents of
+ * another cluster and wrong gossip keys.
  */
 
 import { decodeUntrusted, encode } from '../../encoding/codec.ts';
@@ -22,8 +22,8 @@ export type HandshakeErrorReason =
   /** The gossip keys of the two sides differ, or only one side has a key. */
   | 'encrypt_key'
   /**
-   * Another process uses the ID of a server that is already connected. This happens if the server's data directory or
-   * whole machine was copied.
+   * Another process uses the ID of a server that is already connected. This happens if the server's data
+   * directory or whole machine was copied.
    */
   | 'id_in_use'
   | 'too_many_connections'
@@ -47,8 +47,8 @@ export function invalidInput(detail: string): HandshakeError {
 }
 
 /**
- * Converts an error from `FrameReader` or the codec into a `HandshakeError` with the matching reason. Rethrows
- * unexpected errors.
+ * Converts an error from `FrameReader` or the codec into a `HandshakeError` with the matching reason.
+ * Rethrows unexpected errors.
  */
 export function toHandshakeError(error: unknown): HandshakeError {
   if (error instanceof HandshakeError) return error;

@@ -1,20 +1,22 @@
 /**
- * Reads the frames of a handshake one at a time. It limits the memory that an unauthenticated caller can use, and
- * recognises other protocols, such as HTTP, by their first bytes.
+ * Reads the frames of a handshake one at a time. It limits the memory that an unauthenticated caller can use,
+ * and recognises other protocols, such as HTTP, by their first bytes.
  */
 import type { ByteStream } from '../byte-stream.ts';
 import { type Frame, type FrameKind, FrameReader, handshakeFrameBytesMax } from '../frames.ts';
 import { decodeRejection, HandshakeError, invalidInput, toHandshakeError } from './handshake-error.ts';
 
 /**
- * Maximum number of unread bytes before the handshake is complete. The limit is larger than the handshake itself,
- * because the other side may send requests right after its last handshake frame.
+ * Maximum number of unread bytes before the handshake is complete. The limit is larger than the handshake
+ * itself, because the other side may send requests right after its last handshake frame.
  */
 const waitingBytesMax = 1024 * 1024;
 
 export class HandshakeReader {
   readonly #magic: Buffer;
-  /** The connection keeps using this reader after the handshake. It holds any bytes that have already arrived. */
+  /**
+   * The connection keeps using this reader after the handshake. It holds any bytes that have already arrived.
+   */
   readonly frames = new FrameReader(handshakeFrameBytesMax);
   /** The bytes of the preamble (the magic bytes) received so far, or null once the preamble is complete. */
   #preamble: Buffer | null = Buffer.alloc(0);
@@ -36,7 +38,8 @@ export class HandshakeReader {
   }
 
   /**
-   * Waits for the next frame, which must be of this kind. Rejects if another frame arrives or the handshake has failed.
+   * Waits for the next frame, which must be of this kind. Rejects if another frame arrives or the handshake
+   * has failed.
    */
   async next(kind: FrameKind): Promise<Frame> {
     for (;;) {
@@ -52,7 +55,9 @@ export class HandshakeReader {
     }
   }
 
-  /** Ends the handshake with an error. Frames received before are still returned; only the first error counts. */
+  /**
+   * Ends the handshake with an error. Frames received before are still returned; only the first error counts.
+   */
   fail(reason: Error): void {
     this.#failure ??= reason;
     this.#wake();

@@ -1,21 +1,22 @@
 /**
- * The handshake of an RPC connection. Both sides send their protocol versions, identity and cluster ID in a hello. With
- * `encrypt` set, both sides also prove that they know the gossip key:
+ * The handshake of an RPC connection. Both sides send their protocol versions, identity and cluster ID in a
+ * hello. With `encrypt` set, both sides also prove that they know the gossip key:
  *
  *     caller    "ROLL" 1, hello ─▶
  *                              ◀─ "ROLL" 1, hello       (or a rejection with its reason)
  *     caller    proof ─▶
  *                              ◀─ proof                 (or a rejection: wrong key)
  *
- * A proof is an HMAC-SHA256 over the sender's role (caller or listener) and both hellos. Each hello has a new nonce, so
- * a proof cannot be replayed. Because the role is included, an attacker cannot send the caller's own proof back to it.
- * The proof protects only the handshake; the traffic after it needs TLS. A remote agent has no gossip key, so on the
- * remote port the proofs are empty, and only the certificates count.
+ * A proof is an HMAC-SHA256 over the sender's role (caller or listener) and both hellos. Each hello has a new
+ * nonce, so a proof cannot be replayed. Because the role is included, an attacker cannot send the caller's
+ * own proof back to it. The proof protects only the handshake; the traffic after it needs TLS. A remote agent
+ * has no gossip key, so on the remote port the proofs are empty, and only the certificates count.
  *
- * The byte after "ROLL" is the version of the handshake itself. The versions in the hello apply to everything after the
- * handshake.
+ * The byte after "ROLL" is the version of the handshake itself. The versions in the hello apply to everything
+ * after the handshake.
  *
- * Before it sends its proof, each side can reject a server whose ID is used by another connected process (`admit`).
+ * Before it sends its proof, each side can reject a server whose ID is used by another connected process
+ * (`admit`).
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { encode } from '../../encoding/codec.ts';
@@ -40,7 +41,9 @@ export const handshakeTimeoutMs = 5_000;
 export const remoteHandshakeTimeoutMs = 20_000;
 const textMax = 512;
 
-/** Identity of this process. It is read for each connection, because the cluster id can become known later. */
+/**
+ * Identity of this process. It is read for each connection, because the cluster id can become known later.
+ */
 export type RpcIdentity = Pick<RpcPeer, 'kind' | 'nodeId' | 'node' | 'clusterId' | 'formerly'>;
 
 /** The hello of an enrolled server, whose certificate this side has verified. */
@@ -49,20 +52,23 @@ export interface ServerHello extends Required<Omit<RpcIdentity, 'kind'>> {
 }
 
 export interface HandshakeHost {
-  /** Returns what this server tells other enrolled servers about its history; undefined while it has no Raft log. */
+  /**
+   * Returns what this server tells other enrolled servers about its history; undefined while it has no Raft
+   * log.
+   */
   summary?(): ServerSummary | undefined;
   /**
-   * Called with the hello of an enrolled server before the cluster IDs and gossip keys are compared, because those may
-   * differ on a server whose disk was restored.
+   * Called with the hello of an enrolled server before the cluster IDs and gossip keys are compared, because
+   * those may differ on a server whose disk was restored.
    */
   onServerHello?(hello: ServerHello): void;
   readonly clock: Clock;
   readonly random: Random;
   identity(): RpcIdentity;
   /**
-   * Returns the gossip keys. In the handshake, each side proves with an HMAC that it knows a gossip key. This side uses
-   * the first key for its own proof, and accepts a proof made with any of the keys. If there are no keys, no proof is
-   * required.
+   * Returns the gossip keys. In the handshake, each side proves with an HMAC that it knows a gossip key. This
+   * side uses the first key for its own proof, and accepts a proof made with any of the keys. If there are no
+   * keys, no proof is required.
    */
   keys(): readonly Uint8Array[];
   /** Eight random bytes per process, which distinguish a restarted peer from the earlier process. */
@@ -70,15 +76,18 @@ export interface HandshakeHost {
   /** Nonces received in all running handshakes, in hexadecimal. See `RpcConnection.hasSeen`. */
   readonly seenNonces: Set<string>;
   /**
-   * Decides whether the server with this ID may connect, and rejects with a `HandshakeError` if not. `nonce` is the
-   * nonce that this side sent to it in the current handshake. By default, every server is admitted.
+   * Decides whether the server with this ID may connect, and rejects with a `HandshakeError` if not. `nonce`
+   * is the nonce that this side sent to it in the current handshake. By default, every server is admitted.
    */
   admit?(serverId: string, nonce: string): Promise<void>;
-  /** Whether one more client agent may connect. If not, the agent is rejected with BUSY, and tries another server. Default: true. */
+  /**
+   * Whether one more client agent may connect. If not, the agent is rejected with BUSY, and tries another
+   * server. Default: true.
+   */
   hasRoomForAgent?(): boolean;
   /**
-   * Throws a `HandshakeError` if `node` may not use this certificate, or not on this port. It is also called repeatedly
-   * on open connections. By default, every certificate is accepted.
+   * Throws a `HandshakeError` if `node` may not use this certificate, or not on this port. It is also called
+   * repeatedly on open connections. By default, every certificate is accepted.
    */
   readonly checkCertificate?:
     | ((node: string, certificate: PeerCertificate, isRemote: boolean) => void)
@@ -106,7 +115,8 @@ export interface Hello extends RpcIdentity {
 export type Side = 'caller' | 'listener';
 
 /**
- * Performs the handshake. If either side refuses the connection, this closes the stream and rejects with the reason.
+ * Performs the handshake. If either side refuses the connection, this closes the stream and rejects with the
+ * reason.
  */
 export async function handshake(
   stream: ByteStream,
@@ -160,8 +170,8 @@ async function answer(stream: ByteStream, reader: HandshakeReader, host: Handsha
     peerNonce = rememberNonce(hello, host);
     stream.write(magic);
     isRpc = true;
-    // Our hello is sent first, so that a rejected caller can also log our identity. The remote port is open to the
-    // internet, so there only a caller with an accepted certificate gets the hello.
+    // Our hello is sent first, so that a rejected caller can also log our identity. The remote port is open
+    // to the internet, so there only a caller with an accepted certificate gets the hello.
     if (stream.isRemote) checkRole(hello, stream, host);
     const own = sendHello(stream, host);
     const transcript = Buffer.concat([theirs.body, own.body]);
@@ -187,9 +197,9 @@ async function answer(stream: ByteStream, reader: HandshakeReader, host: Handsha
 }
 
 /**
- * Records the other side's nonce in `seenNonces`. Call this before sending the `proof` frame. After that frame, the
- * other side may ask over an older connection whether this process has seen the nonce (`RpcConnection.hasSeen`), in
- * order to detect a cloned server.
+ * Records the other side's nonce in `seenNonces`. Call this before sending the `proof` frame. After that
+ * frame, the other side may ask over an older connection whether this process has seen the nonce
+ * (`RpcConnection.hasSeen`), in order to detect a cloned server.
  */
 function rememberNonce({ nonce }: Hello, host: HandshakeHost): string {
   const text = hexOf(nonce);
@@ -197,7 +207,10 @@ function rememberNonce({ nonce }: Hello, host: HandshakeHost): string {
   return text;
 }
 
-/** Calls `onServerHello`. The summary is not validated, because an enrolled server is trusted as for Raft messages. */
+/**
+ * Calls `onServerHello`. The summary is not validated, because an enrolled server is trusted as for Raft
+ * messages.
+ */
 function reportServer(hello: Hello, stream: ByteStream, host: HandshakeHost): void {
   const { kind, nodeId, node, clusterId, formerly = [], summary } = hello;
   if (kind !== 'server' || summary === undefined || !isEnrolledServer(stream)) return;
@@ -286,8 +299,9 @@ function checkHello(hello: Hello, host: HandshakeHost): number {
 }
 
 /**
- * Throws a `HandshakeError` if the other side's certificate does not support the identity that it claims. For example,
- * claiming to be a server in the hello is not enough if the TLS settings require a server certificate.
+ * Throws a `HandshakeError` if the other side's certificate does not support the identity that it claims. For
+ * example, claiming to be a server in the hello is not enough if the TLS settings require a server
+ * certificate.
  */
 export function checkRole(
   { kind, node }: Pick<RpcPeer, 'kind' | 'node'>,
@@ -307,19 +321,24 @@ export function sameCluster(one: string, other: string): boolean {
 }
 
 /**
- * Whether `agent` is a client agent that still has a former cluster ID of `server`. A cluster gets a new ID when it is
- * recovered after losing its quorum. Client agents with the former ID may still connect, but servers with the former ID
- * may not.
+ * Whether `agent` is a client agent that still has a former cluster ID of `server`. A cluster gets a new ID
+ * when it is recovered after losing its quorum. Client agents with the former ID may still connect, but
+ * servers with the former ID may not.
  */
 function isRecoveredFrom(server: RpcIdentity, agent: RpcIdentity): boolean {
   const isPair = server.kind === 'server' && agent.kind === 'agent';
   return isPair && isFormerCluster(server, agent.clusterId);
 }
 
-/** In the list of former cluster IDs of a cluster that was restored from a backup, this stands for every ID. */
+/**
+ * In the list of former cluster IDs of a cluster that was restored from a backup, this stands for every ID.
+ */
 export const anyClusterId = '00000000-0000-0000-0000-000000000000';
 
-/** Whether a cluster accepts the client agents that have another cluster ID, because it has replaced that cluster. */
+/**
+ * Whether a cluster accepts the client agents that have another cluster ID, because it has replaced that
+ * cluster.
+ */
 export function isFormerCluster(
   { formerly = [] }: Pick<RpcIdentity, 'formerly'>,
   clusterId: string,

@@ -9,7 +9,10 @@ import type { Clock } from '../host.ts';
 import { hostClock } from '../host-clock.ts';
 import { Semaphore } from './semaphore.ts';
 
-/** The disk counts as hanging while an operation has been running for this long. A busy disk can take several seconds. */
+/**
+ * The disk counts as hanging while an operation has been running for this long. A busy disk can take several
+ * seconds.
+ */
 export const hangSeconds = 10;
 
 export class DiskOperations {
@@ -33,7 +36,10 @@ export class DiskOperations {
     return this.#isHanging;
   }
 
-  /** Calls `listener` when the disk begins to hang, and when it responds again. Returns a function that unsubscribes. */
+  /**
+   * Calls `listener` when the disk begins to hang, and when it responds again. Returns a function that
+   * unsubscribes.
+   */
   onChange(listener: (isHanging: boolean) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

@@ -1,7 +1,7 @@
 /**
- * The real disk. `disk-operations.ts` limits how many of its operations run at the same time, and notices when they hang.
- * New files get mode 0600 and new folders 0700, because many contain secrets. This is not done with the umask, because
- * scripts would inherit it.
+ * The real disk. `disk-operations.ts` limits how many of its operations run at the same time, and notices
+ * when they hang. New files get mode 0600 and new folders 0700, because many contain secrets. This is not
+ * done with the umask, because scripts would inherit it.
  */
 import * as fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -10,7 +10,8 @@ import type { Disk, DiskFile, DiskSpace, OpenOptions } from '../host.ts';
 import { diskOperations } from './disk-operations.ts';
 
 /**
- * The block of zeros that `preallocate` writes per step. It is small because other writes have to wait for each step.
+ * The block of zeros that `preallocate` writes per step. It is small because other writes have to wait for
+ * each step.
  */
 let zeros: Buffer | undefined;
 
@@ -31,8 +32,8 @@ export class RealDisk implements Disk {
     let flags = fs.constants.O_RDWR;
     if (options.create) flags |= fs.constants.O_CREAT;
     if (options.create && options.exclusive) flags |= fs.constants.O_EXCL;
-    // With O_DSYNC the kernel flushes within the write call, which saves a second trip through the thread pool. A write
-    // of 300 bytes took 0.17 ms instead of 0.19 ms, and the difference is larger under load.
+    // With O_DSYNC the kernel flushes within the write call, which saves a second trip through the thread
+    // pool. A write of 300 bytes took 0.17 ms instead of 0.19 ms, and the difference is larger under load.
     if (options.durable) flags |= fs.constants.O_DSYNC;
     const { mode = 0o600 } = options;
     const fd = await diskOperations.run(() => open(path, flags, mode));
@@ -72,8 +73,8 @@ export class RealDisk implements Disk {
   }
 
   /**
-   * Sets a mode explicitly, to restore permissions that the umask has removed. Errors are ignored, because some file
-   * systems have no modes.
+   * Sets a mode explicitly, to restore permissions that the umask has removed. Errors are ignored, because
+   * some file systems have no modes.
    */
   #setMode(change: () => Promise<void>): Promise<void> {
     return diskOperations.run(change).catch(() => {});
@@ -133,8 +134,8 @@ class RealFile implements DiskFile {
       write(this.#fd, bytes, 0, bytes.length, position),
     );
     if (bytesWritten === bytes.length) return;
-    // Treat a short write as a full disk. The rest is not written, because the caller may already have moved on to
-    // another position.
+    // Treat a short write as a full disk. The rest is not written, because the caller may already have moved
+    // on to another position.
     const text = `${this.#path}: wrote ${bytesWritten} of ${bytes.length} bytes`;
     throw Object.assign(new Error(text), { code: 'ENOSPC' });
   }

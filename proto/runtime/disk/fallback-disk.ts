@@ -1,7 +1,7 @@
 /**
- * Lets an agent keep running when its disk is full or read-only. After the first failed write, changes are kept in
- * memory. Every ten seconds this class tries to write them to the real disk, and switches back once that succeeds. A
- * restart before then loses the changes.
+ * Lets an agent keep running when its disk is full or read-only. After the first failed write, changes are
+ * kept in memory. Every ten seconds this class tries to write them to the real disk, and switches back once
+ * that succeeds. A restart before then loses the changes.
  */
 import type { Clock, Disk, DiskFile, OpenOptions } from '../host.ts';
 import { writeFileAtomically } from '../store/atomic-file.ts';
@@ -43,8 +43,8 @@ export class FallbackDisk implements Disk {
   }
 
   /**
-   * Subscribes to disk problems. The listener is called with a description when the disk fails, or at once if it has
-   * already failed, and with null when the disk works again.
+   * Subscribes to disk problems. The listener is called with a description when the disk fails, or at once if
+   * it has already failed, and with null when the disk works again.
    */
   onProblem(listener: (problem: string | null) => void): void {
     this.#listeners.add(listener);

@@ -1,4 +1,6 @@
-/** A disk in memory, for `--dev` and for agents whose real disk fails. Folders exist when they contain a file. */
+/**
+ * A disk in memory, for `--dev` and for agents whose real disk fails. Folders exist when they contain a file.
+ */
 import type { Disk, DiskFile, OpenOptions } from '../host.ts';
 
 export class MemoryDisk implements Disk {

@@ -8,8 +8,8 @@ export class Semaphore {
   }
 
   /**
-   * Runs `operation` as soon as a slot is free. The queue needs no size limit, because each writer has only one
-   * operation at a time and limits what it buffers meanwhile.
+   * Runs `operation` as soon as a slot is free. The queue needs no size limit, because each writer has only
+   * one operation at a time and limits what it buffers meanwhile.
    */
   async run<Result>(operation: () => Promise<Result>): Promise<Result> {
     if (this.#free > 0) this.#free--;

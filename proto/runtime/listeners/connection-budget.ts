@@ -1,8 +1,9 @@
 /**
- * Limits the resources that unauthenticated connections can use on a listening port: the number of connections, the
- * number of connections from one address, and bytes in memory. When a limit is reached, a new connection is never
- * refused, because a flood would then lock everybody out. Instead, the budget closes an old connection of the address
- * that uses the most. A legitimate caller authenticates within moments, and then stops counting against the limits.
+ * Limits the resources that unauthenticated connections can use on a listening port: the number of
+ * connections, the number of connections from one address, and bytes in memory. When a limit is reached, a
+ * new connection is never refused, because a flood would then lock everybody out. Instead, the budget closes
+ * an old connection of the address that uses the most. A legitimate caller authenticates within moments, and
+ * then stops counting against the limits.
  */
 import type { Socket } from 'node:net';
 import { formatAddress, isIPv6Address } from '../../text/address.ts';
@@ -14,28 +15,28 @@ export interface BudgetLimits {
   /** Maximum memory in bytes for all unauthenticated connections together. */
   readonly bytesMax: number;
   /**
-   * How long a TLS connection may take to authenticate before it can be closed to make room for a waiting connection.
-   * Without this grace period, no handshake in a large burst would finish. Default: 2 s.
+   * How long a TLS connection may take to authenticate before it can be closed to make room for a waiting
+   * connection. Without this grace period, no handshake in a large burst would finish. Default: 2 s.
    */
   readonly tlsGraceMs?: number;
 }
 
 /**
- * Called for each connection that a listener has closed. `text` is a line for the log. Calls with the same `source`
- * count as repetitions of one message.
+ * Called for each connection that a listener has closed. `text` is a line for the log. Calls with the same
+ * `source` count as repetitions of one message.
  */
 export type OnRefused = (source: string, text: string) => void;
 
 /**
- * An unauthenticated connection that counts against the limits of a `ConnectionBudget`. Once the connection is closed
- * or released, these methods do nothing.
+ * An unauthenticated connection that counts against the limits of a `ConnectionBudget`. Once the connection
+ * is closed or released, these methods do nothing.
  */
 export interface BudgetedConnection {
   /** Whether the budget has closed the connection and reported the reason. */
   readonly isEvicted: boolean;
   /**
-   * Adds `bytes` to the memory counted for this connection (negative to subtract). If the budget is exceeded, this
-   * closes connections, possibly including this one.
+   * Adds `bytes` to the memory counted for this connection (negative to subtract). If the budget is exceeded,
+   * this closes connections, possibly including this one.
    */
   hold(bytes: number): void;
   /** Takes the connection out of the budget, because the caller has authenticated. */
@@ -43,26 +44,26 @@ export interface BudgetedConnection {
   /** Closes the connection, and reports the reason. */
   evict(reason: string): void;
   /**
-   * Calls `start` once the budget has enough memory for a TLS handshake, unless the connection closes first. `received`
-   * is the data read so far, which is put back into the socket before `start` runs.
+   * Calls `start` once the budget has enough memory for a TLS handshake, unless the connection closes first.
+   * `received` is the data read so far, which is put back into the socket before `start` runs.
    */
   queueForTls(received: Buffer, start: () => void): void;
 }
 
 /**
- * Approximate memory of one TLS connection in OpenSSL and Node.js. With `tlsShare`, a budget of 16 MiB has room for 224
- * connections.
+ * Approximate memory of one TLS connection in OpenSSL and Node.js. With `tlsShare`, a budget of 16 MiB has
+ * room for 224 connections.
  */
 const tlsBytes = 64 * 1024;
 /**
- * Share of the memory budget that TLS connections may use. The rest is kept for the ClientHello messages of connections
- * that wait for their handshake. Without this reserve, each new ClientHello would exceed the budget and cause a
- * handshake that has just begun to be closed.
+ * Share of the memory budget that TLS connections may use. The rest is kept for the ClientHello messages of
+ * connections that wait for their handshake. Without this reserve, each new ClientHello would exceed the
+ * budget and cause a handshake that has just begun to be closed.
  */
 const tlsShare = 7 / 8;
 /**
- * Maximum data that a caller may send while it waits for its TLS handshake. A legitimate caller sends only its
- * ClientHello, of about 2 KiB.
+ * Maximum data that a caller may send while it waits for its TLS handshake. A legitimate caller sends only
+ * its ClientHello, of about 2 KiB.
  */
 const clientHelloBytesMax = 16 * 1024;
 
@@ -88,12 +89,15 @@ export class ConnectionBudget {
   readonly #onEvicted: (remote: Endpoint, reason: string) => void;
   /** All connections in the budget, keyed by `connectionKey`, oldest first. */
   readonly #entries = new Map<string, Entry>();
-  /** Sockets that have left the budget. They never return, so `find` need not build their key for every request. */
+  /**
+   * Sockets that have left the budget. They never return, so `find` need not build their key for every
+   * request.
+   */
   readonly #outside = new WeakSet<Socket>();
   readonly #sources = new Map<string, Source>();
   /**
-   * Connections that wait for their TLS handshake, each with the function that starts it. `#withTls` holds those whose
-   * handshake has started. Both are ordered oldest first.
+   * Connections that wait for their TLS handshake, each with the function that starts it. `#withTls` holds
+   * those whose handshake has started. Both are ordered oldest first.
    */
   readonly #waitingForTls = new Map<Entry, () => void>();
   readonly #withTls = new Set<Entry>();
@@ -111,8 +115,8 @@ export class ConnectionBudget {
     const remote = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
     const name = sourceOf(remote.host);
     const key = connectionKey(socket);
-    // The kernel reuses the same addresses and port only after a connection has ended. An existing entry with this key
-    // is therefore left over from a dead connection.
+    // The kernel reuses the same addresses and port only after a connection has ended. An existing entry with
+    // this key is therefore left over from a dead connection.
     const ended = this.#entries.get(key);
     if (ended !== undefined) this.#close(ended);
     this.#makeRoomForConnection(name);
@@ -133,8 +137,8 @@ export class ConnectionBudget {
   }
 
   /**
-   * Finds the budgeted connection for a TCP socket, or for the TLS socket that wraps it. Returns undefined if the
-   * connection has left the budget.
+   * Finds the budgeted connection for a TCP socket, or for the TLS socket that wraps it. Returns undefined if
+   * the connection has left the budget.
    */
   find(socket: Socket): BudgetedConnection | undefined {
     if (this.#entries.size === 0 || this.#outside.has(socket)) return undefined;
@@ -167,9 +171,9 @@ export class ConnectionBudget {
     entry.source.bytes += bytes;
     this.#bytes += bytes;
     while (this.#bytes > this.#limits().bytesMax) {
-      // Close the oldest connection that holds memory. If one address holds more than half of the memory, choose among
-      // its connections. Closing the largest connection instead would hit the legitimate caller during a flood of small
-      // connections.
+      // Close the oldest connection that holds memory. If one address holds more than half of the memory,
+      // choose among its connections. Closing the largest connection instead would hit the legitimate caller
+      // during a flood of small connections.
       const candidates = this.#sourceWithMostBytes()?.entries ?? this.#entries.values();
       this.#evictForBytes(first(candidates, (candidate) => candidate.bytes > 0));
     }
@@ -201,8 +205,8 @@ export class ConnectionBudget {
 
   #startTlsHandshakes(): void {
     while (this.#waitingForTls.size > 0) {
-      // Serve the newest connection of the address with the fewest connections, so that a legitimate caller does not
-      // wait behind a flood.
+      // Serve the newest connection of the address with the fewest connections, so that a legitimate caller
+      // does not wait behind a flood.
       let next = first(this.#waitingForTls.keys());
       for (const entry of this.#waitingForTls.keys())
         if (entry.source.entries.size <= next.source.entries.size) next = entry;
@@ -271,8 +275,8 @@ export class ConnectionBudget {
 }
 
 /**
- * Adapts `onRefused` to the `onEvicted` callback of `ConnectionBudget`. `port` names the listener in the log, for
- * example `the DNS port`.
+ * Adapts `onRefused` to the `onEvicted` callback of `ConnectionBudget`. `port` names the listener in the log,
+ * for example `the DNS port`.
  */
 export function reportTo(onRefused: OnRefused, port: string): (remote: Endpoint, reason: string) => void {
   return (remote, reason) =>
@@ -283,8 +287,8 @@ export function reportTo(onRefused: OnRefused, port: string): (remote: Endpoint,
 }
 
 /**
- * Returns the address that a connection is counted under: its IPv4 address, or its IPv6 /64 network, because a single
- * host can use every address of such a network.
+ * Returns the address that a connection is counted under: its IPv4 address, or its IPv6 /64 network, because
+ * a single host can use every address of such a network.
  */
 export function sourceOf(host: string): string {
   if (!isIPv6Address(host)) return host;
@@ -295,7 +299,8 @@ export function sourceOf(host: string): string {
 }
 
 /**
- * Returns a key that identifies an open connection. A TCP socket and the TLS socket that wraps it have the same key.
+ * Returns a key that identifies an open connection. A TCP socket and the TLS socket that wraps it have the
+ * same key.
  */
 export function connectionKey({ remoteAddress, remotePort, localAddress }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress}`;

@@ -1,5 +1,6 @@
 /**
- * Divides the open files of the process, so that connections never take the files that Raft, the disk and the checks need.
+ * Divides the open files of the process, so that connections never take the files that Raft, the disk and the
+ * checks need.
  *
  *     reserve   1,024 for files, checks and outgoing connections
  *               1,024 for handshakes on the RPC port, so that servers always reach each other
@@ -17,7 +18,9 @@ export type Port = (typeof ports)[number];
 const reservedFiles = 3_072;
 /** With fewer open files, all parts of the reserve shrink in proportion. */
 const fullReserveFromFiles = 8_192;
-/** Bounds the memory of a port however many files the process may open. It is enough for all enrolled hosts. */
+/**
+ * Bounds the memory of a port however many files the process may open. It is enough for all enrolled hosts.
+ */
 const portMax = 32_768;
 
 export class ConnectionLimit {
@@ -56,7 +59,10 @@ export class ConnectionLimit {
     this.#used[port] -= 1;
   }
 
-  /** Counts a socket until it closes. If the port is full, returns false instead, and the caller must close the socket. */
+  /**
+   * Counts a socket until it closes. If the port is full, returns false instead, and the caller must close
+   * the socket.
+   */
   admit(port: Port, socket: Socket): boolean {
     if (!this.hasRoom(port)) return false;
     this.add(port);

@@ -1,6 +1,6 @@
 /**
- * Logs the first refused requests or connections of each minute and only counts the rest, so that callers cannot fill
- * the log.
+ * Logs the first refused requests or connections of each minute and only counts the rest, so that callers
+ * cannot fill the log.
  */
 import type { Clock, Timer } from '../host.ts';
 import type { Logger } from '../logger.ts';
@@ -15,8 +15,8 @@ export interface RefusalLogOptions {
   /** Maximum number of log lines per minute for one source. Default: 1. */
   readonly linesPerSourceMax?: number;
   /**
-   * Maximum number of log lines per minute for all sources together. This also limits how many sources are tracked.
-   * Default: 10.
+   * Maximum number of log lines per minute for all sources together. This also limits how many sources are
+   * tracked. Default: 10.
    */
   readonly linesMax?: number;
 }
@@ -45,9 +45,9 @@ export class RefusalLog {
   }
 
   /**
-   * Logs `text` as a warning, unless the limit for this minute is reached. `source` groups repetitions of the same
-   * refusal, and may be an address with a reason. Refusals over the limit are summarized in one line at the end of the
-   * minute.
+   * Logs `text` as a warning, unless the limit for this minute is reached. `source` groups repetitions of the
+   * same refusal, and may be an address with a reason. Refusals over the limit are summarized in one line at
+   * the end of the minute.
    */
   add(source: string, text: string): void {
     this.total += 1;
@@ -63,8 +63,8 @@ export class RefusalLog {
   }
 
   /**
-   * Logs how many refusals were omitted, and resets the counts and the timer. The owner also calls this when it shuts
-   * down.
+   * Logs how many refusals were omitted, and resets the counts and the timer. The owner also calls this when
+   * it shuts down.
    */
   endPeriod(): void {
     if (this.#omitted > 0)

@@ -11,8 +11,8 @@ export function proxyHeaders(proxy: URL): Record<string, string> {
 }
 
 /**
- * Builds the Basic authorization value from the user and password in a URL, or returns null if the URL has neither. The
- * credentials may contain any bytes, not only UTF-8.
+ * Builds the Basic authorization value from the user and password in a URL, or returns null if the URL has
+ * neither. The credentials may contain any bytes, not only UTF-8.
  */
 export function basicAuthorization({ username, password }: URL): string | null {
   if (username === '' && password === '') return null;
@@ -23,8 +23,8 @@ export function basicAuthorization({ username, password }: URL): string | null {
 }
 
 /**
- * Sends CONNECT for `target` (`host:port`) to the proxy at the other end of `socket`, and returns the answer. After the
- * status 200, the socket is connected to the target.
+ * Sends CONNECT for `target` (`host:port`) to the proxy at the other end of `socket`, and returns the answer.
+ * After the status 200, the socket is connected to the target.
  */
 export async function requestTunnel(socket: Socket, target: string, proxy: URL): Promise<IncomingMessage> {
   const headers = { Host: target, ...proxyHeaders(proxy) };

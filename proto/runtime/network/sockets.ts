@@ -1,6 +1,7 @@
 /**
- * Connects and sends to addresses that another host has stated. Node.js reports most failures later, but throws at once for some invalid
- * hosts and ports, such as the source port 0 of a packet. In a timer or an event handler, that would end the process.
+ * Connects and sends to addresses that another host has stated. Node.js reports most failures later, but
+ * throws at once for some invalid hosts and ports, such as the source port 0 of a packet. In a timer or an
+ * event handler, that would end the process.
  */
 import type { Socket as UdpSocket } from 'node:dgram';
 import { Socket } from 'node:net';

@@ -1,6 +1,6 @@
 /**
- * Limits how many reads or writes run at the same time. Further tasks wait in a queue, and are rejected if they wait
- * too long.
+ * Limits how many reads or writes run at the same time. Further tasks wait in a queue, and are rejected if
+ * they wait too long.
  */
 import { ExpectedError } from '../../errors.ts';
 import type { Clock } from '../host.ts';
@@ -14,8 +14,8 @@ interface Waiter {
 
 export interface AdmissionOptions {
   /**
-   * Whether tasks start strictly in order of arrival. By default, a light task may overtake heavier tasks that are
-   * waiting.
+   * Whether tasks start strictly in order of arrival. By default, a light task may overtake heavier tasks
+   * that are waiting.
    */
   readonly isOrdered?: boolean;
   /** Maximum total weight of the waiting tasks. Default: no limit. */
@@ -34,7 +34,10 @@ export class Admission {
   #waitingWeight = 0;
   #running = 0;
 
-  /** `capacity` is the maximum total weight of running tasks. A task that is heavier than `capacity` runs alone. */
+  /**
+   * `capacity` is the maximum total weight of running tasks. A task that is heavier than `capacity` runs
+   * alone.
+   */
   constructor(
     clock: Clock,
     capacity: number,
@@ -56,8 +59,8 @@ export class Admission {
   }
 
   /**
-   * Runs `task` once there is capacity for its weight. Rejects with the `overload` error if the queue is full or the
-   * wait is longer than `waitMs`, and otherwise passes on the task's error.
+   * Runs `task` once there is capacity for its weight. Rejects with the `overload` error if the queue is full
+   * or the wait is longer than `waitMs`, and otherwise passes on the task's error.
    */
   async run<Result>(weight: number, task: () => Promise<Result>): Promise<Result> {
     const isNext = !this.#options.isOrdered || this.#waiting.size === 0;

@@ -1,6 +1,7 @@
 /**
- * Operations on long lists that pause regularly, so that `runSliced` can run them in time slices. Each callback should
- * take only microseconds. For an expensive callback, write a loop with its own `yield` instead.
+ * Operations on long lists that pause regularly, so that `runSliced` can run them in time slices. Each
+ * callback should take only microseconds. For an expensive callback, write a loop with its own `yield`
+ * instead.
  */
 import type { Work } from './scheduler.ts';
 

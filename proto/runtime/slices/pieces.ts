@@ -1,6 +1,6 @@
 /**
- * Splits a large array or object into pieces that can be encoded one at a time, and joins the pieces again. Splitting
- * does not copy the data; the pieces refer to it.
+ * Splits a large array or object into pieces that can be encoded one at a time, and joins the pieces again.
+ * Splitting does not copy the data; the pieces refer to it.
  */
 import { ExpectedError } from '../../errors.ts';
 import type { Work } from './scheduler.ts';
@@ -9,8 +9,9 @@ import { estimateBytes } from './size.ts';
 /** Values up to this size, such as events, are encoded immediately instead of waiting for a time slice. */
 export const smallBytesMax = 16 * 1024;
 /**
- * Values larger than this many bytes are sent in several pieces, and may be refused when a server is overloaded with
- * large answers. The chunks of a Raft snapshot stay below this size, so that they are never refused.
+ * Values larger than this many bytes are sent in several pieces, and may be refused when a server is
+ * overloaded with large answers. The chunks of a Raft snapshot stay below this size, so that they are never
+ * refused.
  */
 export const wholeBytesMax = 320 * 1024;
 const pieceBytes = 64 * 1024;
@@ -19,8 +20,8 @@ const depthMax = 16;
 export type Container = unknown[] | Record<string, unknown>;
 
 /**
- * One piece of a split value. `open` begins a nested array or object, whose `key` is used only if the parent is an
- * object. `add` carries the next entries of the current array or object, and `close` ends it.
+ * One piece of a split value. `open` begins a nested array or object, whose `key` is used only if the parent
+ * is an object. `add` carries the next entries of the current array or object, and `close` ends it.
  */
 export type Piece =
   | { readonly kind: 'open'; readonly key: string; readonly isArray: boolean }
@@ -83,8 +84,8 @@ export class PieceJoiner {
   readonly #open: Container[] = [];
 
   /**
-   * Adds the next piece. Returns the complete value after the last piece, and undefined before. Throws PROTOCOL for
-   * input that `splitValue` would not produce.
+   * Adds the next piece. Returns the complete value after the last piece, and undefined before. Throws
+   * PROTOCOL for input that `splitValue` would not produce.
    */
   add(received: unknown): Container | undefined {
     const piece = received as Piece | null;
@@ -106,6 +107,7 @@ export class PieceJoiner {
 
 function append(target: Container, entries: Container): void {
   if (Array.isArray(target)) for (const item of Object.values(entries)) target.push(item);
-  // Define the properties instead of assigning them, because assigning a key `__proto__` would change the prototype.
+  // Define the properties instead of assigning them, because assigning a key `__proto__` would change the
+  // prototype.
   else Object.defineProperties(target, Object.getOwnPropertyDescriptors<object>(entries));
 }

@@ -1,29 +1,33 @@
 /**
- * Runs the computations of read requests in short time slices, so that Raft, the sync with agents, notifications and
- * checks can run in between. All computations in a thread share one time budget per turn of the event loop, so a
- * hundred readers delay a heartbeat no more than one reader does. In the simulator's virtual time, a computation takes
- * no time and therefore never has to wait.
+ * Runs the computations of read requests in short time slices, so that Raft, the sync with agents,
+ * notifications and checks can run in between. All computations in a thread share one time budget per turn of
+ * the event loop, so a hundred readers delay a heartbeat no more than one reader does. In the simulator's
+ * virtual time, a computation takes no time and therefore never has to wait.
  *
- * Each kind of work has its own queue, and the queues get the budget in round-robin order. For example, the search for late cron jobs
- * does not wait behind a thousand reads.
+ * Each kind of work has its own queue, and the queues get the budget in round-robin order. For example, the
+ * search for late cron jobs does not wait behind a thousand reads.
  */
 import { ExpectedError } from '../../errors.ts';
 import type { Clock } from '../host.ts';
 
-/** A computation that may be paused at each `yield`. The steps between them should take about a millisecond at most. */
+/**
+ * A computation that may be paused at each `yield`. The steps between them should take about a millisecond at
+ * most.
+ */
 export type Work<Result> = Generator<void, Result, void>;
 export type SliceClock = Pick<Clock, 'nowMs'>;
 /** The kinds of work. `own` is the default, for the work of the process itself. */
 type Queue = 'own' | 'reads' | 'streams' | 'answers' | 'sync' | `pings to ${'late' | 'punctual'} agents`;
 
 /**
- * Time budget per turn of the event loop. New computations get this much time together, and so do paused computations.
- * The budget is small because a write takes several turns on each server, and each turn can be delayed by it.
+ * Time budget per turn of the event loop. New computations get this much time together, and so do paused
+ * computations. The budget is small because a write takes several turns on each server, and each turn can be
+ * delayed by it.
  */
 export const sliceMs = 3;
 /**
- * Maximum time that a read may wait before it starts, and again between its time slices. Both waits together are
- * shorter than the time for which a follower that forwarded the read waits for the leader's answer.
+ * Maximum time that a read may wait before it starts, and again between its time slices. Both waits together
+ * are shorter than the time for which a follower that forwarded the read waits for the leader's answer.
  */
 export const readWaitMsMax = 3_000;
 /** Maximum number of reads that wait for their start. */
@@ -34,29 +38,32 @@ const promptMsMax = 30;
 const longStepMs = 10;
 
 /**
- * A function that continues one computation until the time budget is used up. It returns true when the computation has
- * finished.
+ * A function that continues one computation until the time budget is used up. It returns true when the
+ * computation has finished.
  */
 type Job = () => boolean;
 
 /**
- * Computations that have not started yet. They have their own queue, so that a small read does not wait for large reads
- * to finish.
+ * Computations that have not started yet. They have their own queue, so that a small read does not wait for
+ * large reads to finish.
  */
 const newJobs = new Map<Queue, Job[]>();
 /** Jobs that have started but ran out of time, oldest first. */
 const pausedJobs = new Map<Queue, Job[]>();
 /** The number of time slices that each queue's list of paused jobs has had. */
 const slicesOfPaused = new WeakMap<Job[], number>();
-/** The queues that are skipped after a long step, each with a function that is called once per turn and tells whether that is over. */
+/**
+ * The queues that are skipped after a long step, each with a function that is called once per turn and tells
+ * whether that is over.
+ */
 const suspended = new Map<Queue, () => boolean>();
 let usedMs = 0;
 let isTurnScheduled = false;
 
 /**
- * Runs the computation `work` in time slices and resolves with its result, or rejects with its error. It starts
- * immediately if this turn of the event loop has time left, and otherwise in a later turn. Other code can run at each
- * `yield`, so `work` must read mutable state without a `yield` in between.
+ * Runs the computation `work` in time slices and resolves with its result, or rejects with its error. It
+ * starts immediately if this turn of the event loop has time left, and otherwise in a later turn. Other code
+ * can run at each `yield`, so `work` must read mutable state without a `yield` in between.
  */
 export function runSliced<Result>(
   clock: SliceClock,
@@ -98,8 +105,9 @@ export function runStep<Result>(
 }
 
 /**
- * Runs a step that is usually tiny and should not wait for reads, such as the filter of a subscriber. Returns the result
- * at once while this turn has time left. Otherwise it queues the step like `runStep`, and returns a promise.
+ * Runs a step that is usually tiny and should not wait for reads, such as the filter of a subscriber. Returns
+ * the result at once while this turn has time left. Otherwise it queues the step like `runStep`, and returns
+ * a promise.
  */
 export function runPromptly<Result>(
   clock: SliceClock,
@@ -116,8 +124,8 @@ export function runPromptly<Result>(
 }
 
 /**
- * Runs the first step of a read under the time budget, like `runStep`. Rejects with TOO_MANY_READS, without running it,
- * if too many reads are queued or this read has waited too long.
+ * Runs the first step of a read under the time budget, like `runStep`. Rejects with TOO_MANY_READS, without
+ * running it, if too many reads are queued or this read has waited too long.
  */
 export function startRead<Result>(clock: SliceClock, read: () => Result): Promise<Awaited<Result>> {
   if ((newJobs.get('reads')?.length ?? 0) >= readsWaitingMax)
@@ -162,8 +170,9 @@ export function countTime(ms: number): void {
 }
 
 /**
- * Charges `ms` to the budget. A step cannot be interrupted, so a queue whose step took many slices is skipped for as many
- * turns, but for no longer than the step took. Otherwise every turn of the event loop could contain such a step.
+ * Charges `ms` to the budget. A step cannot be interrupted, so a queue whose step took many slices is skipped
+ * for as many turns, but for no longer than the step took. Otherwise every turn of the event loop could
+ * contain such a step.
  */
 function charge(clock: SliceClock, queue: Queue, ms: number): void {
   countTime(ms);
@@ -186,7 +195,8 @@ function scheduleTurn(): void {
   setImmediate(() => {
     isTurnScheduled = false;
     for (const [queue, isOver] of suspended) if (isOver()) suspended.delete(queue);
-    // Decide once per turn, so that a long step of a paused job does not keep its queue's new jobs from ever starting.
+    // Decide once per turn, so that a long step of a paused job does not keep its queue's new jobs from ever
+    // starting.
     const skipped = new Set(suspended.keys());
     runQueues(pausedJobs, skipped, continueJob);
     runQueues(newJobs, skipped, startJob);
@@ -194,7 +204,9 @@ function scheduleTurn(): void {
   });
 }
 
-/** Runs jobs until the time budget is used up. A queue that still has jobs then moves to the end of the order. */
+/**
+ * Runs jobs until the time budget is used up. A queue that still has jobs then moves to the end of the order.
+ */
 function runQueues(
   queues: Map<Queue, Job[]>,
   skipped: ReadonlySet<Queue>,
@@ -210,7 +222,10 @@ function runQueues(
   }
 }
 
-/** Every second time slice goes to the oldest job. If all jobs got equal shares, none would finish in time under overload. */
+/**
+ * Every second time slice goes to the oldest job. If all jobs got equal shares, none would finish in time
+ * under overload.
+ */
 function continueJob(jobs: Job[]): void {
   const slices = (slicesOfPaused.get(jobs) ?? 0) + 1;
   slicesOfPaused.set(jobs, slices);

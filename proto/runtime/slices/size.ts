@@ -1,6 +1,6 @@
 /**
- * Estimates the encoded size of plain data in bytes. It stops counting once the size exceeds `bytesMax`, which also
- * bounds its cost.
+ * Estimates the encoded size of plain data in bytes. It stops counting once the size exceeds `bytesMax`,
+ * which also bounds its cost.
  */
 export function estimateBytes(value: unknown, bytesMax: number): number {
   if (typeof value === 'string') return value.length + 3;

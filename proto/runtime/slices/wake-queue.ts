@@ -1,6 +1,6 @@
 /**
- * Spreads the waking of many streams over several turns of the event loop. The limit is a number and not a time, because
- * a woken stream continues in promise callbacks, whose time `scheduler.ts` cannot measure.
+ * Spreads the waking of many streams over several turns of the event loop. The limit is a number and not a
+ * time, because a woken stream continues in promise callbacks, whose time `scheduler.ts` cannot measure.
  */
 
 /** Maximum number of streams that are woken together. */
@@ -8,8 +8,8 @@ export const wakesAtOnceMax = 512;
 
 export class WakeQueue {
   /**
-   * The functions that wake the waiting streams, longest wait first. Each must delete itself from this set. It can be called without
-   * a change, so the stream must check its condition again.
+   * The functions that wake the waiting streams, longest wait first. Each must delete itself from this set.
+   * It can be called without a change, so the stream must check its condition again.
    */
   readonly waiting = new Set<() => void>();
   /** The number of streams that are left for later turns. */

@@ -12,12 +12,15 @@ import {
 } from './segment-files.ts';
 
 /**
- * Returns the data that the log's user wants to store at the start of a new segment file, such as the state that it
- * needs once earlier segments are deleted. Called only when a segment is created.
+ * Returns the data that the log's user wants to store at the start of a new segment file, such as the state
+ * that it needs once earlier segments are deleted. Called only when a segment is created.
  */
 export type HeaderFactory = () => Uint8Array;
 
-/** The records of one `append` call. They are atomic: after a crash, either all of them are in the log or none. */
+/**
+ * The records of one `append` call. They are atomic: after a crash, either all of them are in the log or
+ * none.
+ */
 export interface Group {
   readonly records: readonly LogRecord[];
   /** Size of the records in the file, including their headers. */
@@ -29,7 +32,8 @@ const nothing = new Uint8Array(0);
 /** Maximum size of the write buffer that is kept for reuse. A larger write uses a temporary buffer. */
 const keptBufferBytes = 1024 * 1024;
 /**
- * Maximum size of a segment's first record (the marker), not counting the `head` data that the log's user stores in it.
+ * Maximum size of a segment's first record (the marker), not counting the `head` data that the log's user
+ * stores in it.
  */
 const markerBytesMax = 4096;
 
@@ -45,7 +49,9 @@ export class ActiveSegment {
   #buffer = Buffer.allocUnsafeSlow(64 * 1024);
   #prepared: 'no' | 'yes' | Promise<void> = 'no';
 
-  /** `next` is the position of the next record to write, and `checksum` is the checksum of the last record. */
+  /**
+   * `next` is the position of the next record to write, and `checksum` is the checksum of the last record.
+   */
   constructor(
     place: LogLocation,
     segments: Segment[],
@@ -75,7 +81,9 @@ export class ActiveSegment {
     else await this.#beginSegment(nothing, 0);
   }
 
-  /** Resolves when all groups are durable. Must not be called again before it resolves, nor after a rejection. */
+  /**
+   * Resolves when all groups are durable. Must not be called again before it resolves, nor after a rejection.
+   */
   async write(groups: readonly Group[]): Promise<void> {
     let bytes = 0;
     for (const group of groups) bytes += group.bytes;
@@ -127,8 +135,8 @@ export class ActiveSegment {
   }
 
   async #beginSegment(head: Uint8Array, bytes: number): Promise<Segment> {
-    // Use the preallocated file for the new segment only if it is ready. Otherwise create another file instead of
-    // waiting.
+    // Use the preallocated file for the new segment only if it is ready. Otherwise create another file
+    // instead of waiting.
     const prepared = this.#prepared === 'yes';
     if (prepared) this.#prepared = 'no';
     const marker = {
@@ -152,8 +160,8 @@ export class ActiveSegment {
     const become = (state: 'yes' | 'no') => () => {
       this.#prepared = state;
     };
-    // Ignore a failure of the preallocation. The next segment is then created from scratch, and that step reports the
-    // disk error.
+    // Ignore a failure of the preallocation. The next segment is then created from scratch, and that step
+    // reports the disk error.
     this.#prepared = prepareSegment(this.#place, this.#segmentBytes).then(become('yes'), become('no'));
   }
 }

@@ -2,8 +2,8 @@
 import type { Disk } from '../host.ts';
 
 /**
- * Replaces a file so that after a crash it has either the old or the new content. The content may be given in parts.
- * Rejects with the error of the disk.
+ * Replaces a file so that after a crash it has either the old or the new content. The content may be given in
+ * parts. Rejects with the error of the disk.
  */
 export async function writeFileAtomically(
   disk: Disk,

@@ -1,5 +1,6 @@
 /**
- * The file of `rollcall backup`: a gzipped tar, so that an operator can take single files out of it with `tar`.
+ * The file of `rollcall backup`: a gzipped tar, so that an operator can take single files out of it with
+ * `tar`.
  *
  *     backup.json      the format, the server that wrote the backup, the CA, the gossip keys and the addresses of the members
  *     snapshot.snap    the same file that `rollcall snapshot save` writes
@@ -27,7 +28,10 @@ const manifestName = 'backup.json';
 const snapshotName = 'snapshot.snap';
 const filesFolder = 'files';
 
-/** Without `..` and without a final slash, so that comparing two paths as text tells whether one is inside the other. */
+/**
+ * Without `..` and without a final slash, so that comparing two paths as text tells whether one is inside the
+ * other.
+ */
 const absolutePath = z.string().refine((path) => isAbsolute(path) && resolve(path) === path);
 
 /** Something that must exist on a server for a receiver, watch or subscriber to work. */
@@ -75,7 +79,9 @@ export interface SavedFile {
   /** Null for a folder. */
   readonly content: Uint8Array | null;
   readonly mode: number;
-  /** The names of the owner and the group, or '' if they have none. Their numeric ids differ between hosts. */
+  /**
+   * The names of the owner and the group, or '' if they have none. Their numeric ids differ between hosts.
+   */
   readonly user: string;
   readonly group: string;
 }
@@ -108,8 +114,9 @@ export async function packBackup({ snapshot, files, ...manifest }: Backup): Prom
 }
 
 /**
- * Verifies and reads a backup file. Returns null for a file of `rollcall snapshot save`. The caller verifies the content of the
- * snapshot. Rejects with BAD_REQUEST if the file is damaged, is something else, or has the format of another version.
+ * Verifies and reads a backup file. Returns null for a file of `rollcall snapshot save`. The caller verifies
+ * the content of the snapshot. Rejects with BAD_REQUEST if the file is damaged, is something else, or has the
+ * format of another version.
  */
 export async function unpackBackup(bytes: Uint8Array): Promise<Backup | null> {
   const [first, second, ...rest] = await entriesOf(bytes);

@@ -1,8 +1,8 @@
 /**
- * The commit hint: a small file that stores the position (record number) of the last record of a log whose write was
- * acknowledged. It is written after the log, with a delay and without a flush, so the position may be too low but never
- * too high. When the last record of a log is unreadable, the hint shows whether that record had been acknowledged or
- * was only an incomplete write.
+ * The commit hint: a small file that stores the position (record number) of the last record of a log whose
+ * write was acknowledged. It is written after the log, with a delay and without a flush, so the position may
+ * be too low but never too high. When the last record of a log is unreadable, the hint shows whether that
+ * record had been acknowledged or was only an incomplete write.
  *
  * Format: u32 "HINT", u48 position, u32 checksum of both.
  */
@@ -41,8 +41,8 @@ export class CommitHint {
   }
 
   /**
-   * Records an acknowledged position, and writes it to the file after a delay. If more positions arrive during the
-   * delay, only the latest is written.
+   * Records an acknowledged position, and writes it to the file after a delay. If more positions arrive
+   * during the delay, only the latest is written.
    */
   acknowledge(position: number): void {
     this.#position = position;

@@ -7,8 +7,8 @@
  *   raft/  events/  snapshots/          on servers
  *   enrollment/                         after `rollcall init` or `rollcall enroll`
  *
- * The node id is created with the directory, so an agent with an emptied directory is a new node. When a directory was copied
- * and both agents run, the copy gets a new id (`takeNewId`).
+ * The node id is created with the directory, so an agent with an emptied directory is a new node. When a
+ * directory was copied and both agents run, the copy gets a new id (`takeNewId`).
  */
 
 import { isRecord } from '../../encoding/type-guards.ts';
@@ -22,8 +22,9 @@ import { readError, writeError } from './disk-errors.ts';
 import { verifiedContent, withChecksum, wrongChecksumText } from './json-checksum.ts';
 
 /**
- * Version of the data directory's layout. Increase it when older versions of rollcall cannot read the directory any
- * more, and when the stored Raft entries would now write other events than those in the stored event log.
+ * Version of the data directory's layout. Increase it when older versions of rollcall cannot read the
+ * directory any more, and when the stored Raft entries would now write other events than those in the stored
+ * event log.
  */
 export const layoutFormat = 8;
 
@@ -39,13 +40,14 @@ export interface Meta {
   /** The previous node ID, if the directory is a copy that was given a new ID by `takeNewId`. */
   readonly copyOf?: string;
   /**
-   * Subfolders that `takeNewId` has not finished emptying. If the agent crashes before it has finished, the next start
-   * empties them.
+   * Subfolders that `takeNewId` has not finished emptying. If the agent crashes before it has finished, the
+   * next start empties them.
    */
   readonly emptying?: readonly Subfolder[];
   /**
-   * The command level that the cluster of this server has reached, and the version of rollcall that has noted it. A
-   * program that supports only a lower level refuses the directory before it changes anything. Missing at level 1.
+   * The command level that the cluster of this server has reached, and the version of rollcall that has noted
+   * it. A program that supports only a lower level refuses the directory before it changes anything. Missing
+   * at level 1.
    */
   readonly finalized?: { readonly level: number; readonly version: string };
 }
@@ -53,8 +55,8 @@ export interface Meta {
 /** Prevents two processes from using one directory. Not needed in the simulator. */
 export interface FolderLock {
   /**
-   * Locks the directory and resolves to a function that releases the lock. If another process holds the lock, rejects
-   * with DISK_IN_USE, naming that process.
+   * Locks the directory and resolves to a function that releases the lock. If another process holds the lock,
+   * rejects with DISK_IN_USE, naming that process.
    */
   acquire(folder: string): Promise<() => Promise<void>>;
 }
@@ -71,22 +73,24 @@ export interface DataFolderPorts {
 export const subfolders = ['raft', 'events', 'snapshots', 'journal', 'local'] as const;
 type Subfolder = (typeof subfolders)[number];
 /**
- * The subfolders that `takeNewId` empties, because Raft votes and acknowledgements belong to the old node ID. The event
- * log is kept, because it is the same on all servers.
+ * The subfolders that `takeNewId` empties, because Raft votes and acknowledgements belong to the old node ID.
+ * The event log is kept, because it is the same on all servers.
  */
 const boundToNodeId: readonly Subfolder[] = ['raft', 'snapshots'];
 /**
- * Files that do not prevent a directory from counting as empty. Dot files such as `.ssh` are allowed, because the
- * directory is also the home of the service's user.
+ * Files that do not prevent a directory from counting as empty. Dot files such as `.ssh` are allowed, because
+ * the directory is also the home of the service's user.
  */
 const ignoredNames = /^(meta\.json\.tmp|address\.json(\.tmp)?|lost\+found|\..+)$/;
-/** File with the address that the agent advertises. `rollcall init` writes it before the agent first starts. */
+/**
+ * File with the address that the agent advertises. `rollcall init` writes it before the agent first starts.
+ */
 export const savedAddressFile = 'address.json';
 
 export class DataFolder {
   /**
-   * True once this process has given the directory a new random node ID (`takeNewId`). No other agent can then have the
-   * same ID.
+   * True once this process has given the directory a new random node ID (`takeNewId`). No other agent can
+   * then have the same ID.
    */
   hasNewId = false;
   readonly path: string;
@@ -103,7 +107,10 @@ export class DataFolder {
     this.#release = release;
   }
 
-  /** Opens or creates the directory. Rejects with CANNOT_WRITE, DISK_IN_USE, DISK_FOREIGN, DISK_DAMAGED or VERSION_TOO_OLD. */
+  /**
+   * Opens or creates the directory. Rejects with CANNOT_WRITE, DISK_IN_USE, DISK_FOREIGN, DISK_DAMAGED or
+   * VERSION_TOO_OLD.
+   */
   static async open(path: string, ports: DataFolderPorts): Promise<DataFolder> {
     const { disk, lock } = ports;
     try {
@@ -141,8 +148,9 @@ export class DataFolder {
   }
 
   /**
-   * Gives a copied data directory a new node ID. Deletes the Raft log and snapshots, which belong to the server with
-   * the old ID. No other code may use the directory until this resolves. Rejects with CANNOT_WRITE.
+   * Gives a copied data directory a new node ID. Deletes the Raft log and snapshots, which belong to the
+   * server with the old ID. No other code may use the directory until this resolves. Rejects with
+   * CANNOT_WRITE.
    */
   async takeNewId(): Promise<void> {
     const { nodeId: copyOf } = this.#meta;
@@ -221,8 +229,8 @@ function unreadableMeta(path: string, reason: string): ExpectedError {
 }
 
 /**
- * Reads the metadata of a data directory without writing anything. Returns undefined if no agent has used the directory
- * yet. Rejects with DISK_FOREIGN or DISK_DAMAGED if `open` would do so with this `nodeId`.
+ * Reads the metadata of a data directory without writing anything. Returns undefined if no agent has used the
+ * directory yet. Rejects with DISK_FOREIGN or DISK_DAMAGED if `open` would do so with this `nodeId`.
  */
 export async function inspectDataDir(disk: Disk, folder: string, nodeId?: string): Promise<Meta | undefined> {
   const meta = await readMeta(disk, folder);

@@ -30,8 +30,8 @@ export function diskErrorAdvice(error: unknown): string {
 }
 
 /**
- * Wraps a failed write in a CANNOT_WRITE error. The process must not retry, because after a failed flush the kernel may
- * have dropped the data (docs/internals/raft.md, Durability).
+ * Wraps a failed write in a CANNOT_WRITE error. The process must not retry, because after a failed flush the
+ * kernel may have dropped the data (docs/internals/raft.md, Durability).
  */
 export function writeError(path: string, cause: unknown): ExpectedError {
   return fault('CANNOT_WRITE', `cannot write ${path}: ${diskErrorAdvice(cause)}`, cause);
@@ -42,8 +42,8 @@ export function readError(path: string, cause: unknown): ExpectedError {
 }
 
 /**
- * Creates the DISK_DAMAGED error for a corrupt log. `what` names the lost items in the message: `records`, `entries` or
- * `events`.
+ * Creates the DISK_DAMAGED error for a corrupt log. `what` names the lost items in the message: `records`,
+ * `entries` or `events`.
  */
 export function damaged(damage: LogCorruption, what = 'records'): ExpectedError {
   const text = `${damage.file}: ${damage.reason}; ${what} ${damage.from} to ${damage.to} are lost on this disk`;

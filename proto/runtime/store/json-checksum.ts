@@ -1,6 +1,6 @@
 /**
- * Stores a checksum inside a JSON object. Parsing alone would not detect corruption, because a file usually remains
- * valid JSON when a byte changes.
+ * Stores a checksum inside a JSON object. Parsing alone would not detect corruption, because a file usually
+ * remains valid JSON when a byte changes.
  */
 import { crc32 } from 'node:zlib';
 import { isRecord } from '../../encoding/type-guards.ts';
@@ -15,8 +15,8 @@ export function withChecksum(content: object): object {
 const partLength = 262_144;
 
 /**
- * Yields the JSON text of `withChecksum({ value })` in parts, so that a long array is never in memory as one string.
- * `value` must be defined, and must not change until the last part was read.
+ * Yields the JSON text of `withChecksum({ value })` in parts, so that a long array is never in memory as one
+ * string. `value` must be defined, and must not change until the last part was read.
  */
 export function* partsWithChecksum(value: unknown): Generator<Buffer> {
   let text = '{"value":';
@@ -32,7 +32,9 @@ export function* partsWithChecksum(value: unknown): Generator<Buffer> {
   yield Buffer.from(`${text},"checksum":${crc32(`${text}}`, checksum)}}\n`);
 }
 
-/** Yields the same text as `JSON.stringify` for plain data, in pieces. Each element of an array is one piece. */
+/**
+ * Yields the same text as `JSON.stringify` for plain data, in pieces. Each element of an array is one piece.
+ */
 function* piecesOf(value: unknown): Generator<string> {
   if (Array.isArray(value)) {
     yield '[';
@@ -53,8 +55,8 @@ function* piecesOf(value: unknown): Generator<string> {
 }
 
 /**
- * Verifies the checksum of an object made by `withChecksum`, and returns the object without it. Returns undefined if
- * the checksum is missing or wrong.
+ * Verifies the checksum of an object made by `withChecksum`, and returns the object without it. Returns
+ * undefined if the checksum is missing or wrong.
  */
 export function verifiedContent(parsed: unknown): Readonly<Record<string, unknown>> | undefined {
   if (!isRecord(parsed)) return undefined;

@@ -9,9 +9,9 @@
  *     22  u8   type, 1 to 126; 127 is the marker at the start of a file. 0x80 is set on the last record of a group
  *     23  body
  *
- * `ahead` distinguishes damage from an incomplete write. For example, if a readable record says that everything up to
- * position 40 was durable, an unreadable record 38 must be damage. A group consists of the records of one `append`
- * call, and is valid only as a whole.
+ * `ahead` distinguishes damage from an incomplete write. For example, if a readable record says that
+ * everything up to position 40 was durable, an unreadable record 38 must be damage. A group consists of the
+ * records of one `append` call, and is valid only as a whole.
  *
  * CRC-32 is used because the implementation built into Node.js is faster than CRC-32C written in JavaScript.
  */
@@ -62,7 +62,9 @@ export function writeRecord(target: Buffer, at: number, record: LogRecord, place
   return checksum;
 }
 
-/** The record at `at`, or undefined when none is readable before `end`. The body shares memory with `bytes`. */
+/**
+ * The record at `at`, or undefined when none is readable before `end`. The body shares memory with `bytes`.
+ */
 export function parseRecord(bytes: Buffer, at: number, end: number): ParsedRecord | undefined {
   const next = recordEnd(bytes, at, end);
   if (next === undefined || next > end) return undefined;
@@ -83,8 +85,8 @@ export function parseRecord(bytes: Buffer, at: number, end: number): ParsedRecor
 }
 
 /**
- * Returns the offset at which the record at `at` ends according to its header, which may be beyond `end`. Returns
- * undefined if there is no complete header.
+ * Returns the offset at which the record at `at` ends according to its header, which may be beyond `end`.
+ * Returns undefined if there is no complete header.
  */
 export function recordEnd(bytes: Buffer, at: number, end: number): number | undefined {
   if (at + recordHeaderBytes > end || (bytes[at + 22]! & ~groupEnd) === 0) return undefined;
@@ -92,9 +94,9 @@ export function recordEnd(bytes: Buffer, at: number, end: number): number | unde
 }
 
 /**
- * Searches for readable records after an unreadable record at byte `at`. Each record stores how much of the log was
- * durable when it was written. Returns the highest such position, or 0 if no record is found. Every byte offset is
- * tried, because the size of the unreadable record is unknown.
+ * Searches for readable records after an unreadable record at byte `at`. Each record stores how much of the
+ * log was durable when it was written. Returns the highest such position, or 0 if no record is found. Every
+ * byte offset is tried, because the size of the unreadable record is unknown.
  */
 export function findDurableBehind(
   bytes: Buffer,

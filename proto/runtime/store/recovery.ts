@@ -1,6 +1,6 @@
 /**
- * Reads the files of a log when it is opened. An incomplete write at the end is removed, because it was never acknowledged.
- * Damage is only reported; `SegmentLog.setAside` removes it.
+ * Reads the files of a log when it is opened. An incomplete write at the end is removed, because it was never
+ * acknowledged. Damage is only reported; `SegmentLog.setAside` removes it.
  */
 import { ExpectedError } from '../../errors.ts';
 import type { DiskFile } from '../host.ts';
@@ -18,18 +18,22 @@ import {
 
 export interface RecoveryVisitor extends ScanVisitor {
   /**
-   * Called before the records of each segment, with the data that the log's user stored at the start of that segment
-   * (`Marker.head`).
+   * Called before the records of each segment, with the data that the log's user stored at the start of that
+   * segment (`Marker.head`).
    */
   head?(head: Uint8Array): void;
 }
 
 export interface RecoveryOptions {
   readonly owner: Readonly<Record<string, string>>;
-  /** `all` reads every segment. `last` reads only the last one; the others are verified when they are first used. */
+  /**
+   * `all` reads every segment. `last` reads only the last one; the others are verified when they are first
+   * used.
+   */
   readonly scan: 'all' | 'last';
   /**
-   * Position of the last record that is known to have been acknowledged, as stored in the hint file (`commit-hint.ts`).
+   * Position of the last record that is known to have been acknowledged, as stored in the hint file
+   * (`commit-hint.ts`).
    */
   readonly acknowledged: number;
 }
@@ -64,8 +68,8 @@ export async function recover(
     return { ...result, next: 1, damage: { file, byte: 0, reason: 'the files are missing', from: 1, to } };
   }
 
-  // All records before a broken segment must have been durable, because a segment is created only after everything
-  // before it is durable.
+  // All records before a broken segment must have been durable, because a segment is created only after
+  // everything before it is durable.
   const acknowledged = Math.max(options.acknowledged, broken ? broken.first - 1 : 0);
   for (const [at, segment] of segments.entries()) {
     const following = segments[at + 1] ?? null;
@@ -96,8 +100,8 @@ export async function recover(
 }
 
 /**
- * Describes the first segment that cannot be used, because its first record (the marker) is unreadable or the segment
- * file before it is missing.
+ * Describes the first segment that cannot be used, because its first record (the marker) is unreadable or the
+ * segment file before it is missing.
  */
 interface Broken {
   readonly first: number;
@@ -112,8 +116,8 @@ interface Heads {
 }
 
 /**
- * Reads the first record (the marker) of every segment. This comes before reading the other records, because the
- * markers show which segments are missing and where each segment must end.
+ * Reads the first record (the marker) of every segment. This comes before reading the other records, because
+ * the markers show which segments are missing and where each segment must end.
  */
 async function readHeads(place: LogLocation, owner: Readonly<Record<string, string>>): Promise<Heads> {
   const segments: Segment[] = [];
@@ -155,8 +159,8 @@ async function describeBroken(
 }
 
 /**
- * Throws DISK_FOREIGN if the segment file belongs to another node or cluster. An ID that is '' on either side matches
- * any ID.
+ * Throws DISK_FOREIGN if the segment file belongs to another node or cluster. An ID that is '' on either side
+ * matches any ID.
  */
 function refuseForeign(path: string, marker: ScannedMarker, owner: Readonly<Record<string, string>>): void {
   for (const [name, id] of Object.entries(owner)) {
@@ -169,8 +173,8 @@ function refuseForeign(path: string, marker: ScannedMarker, owner: Readonly<Reco
 }
 
 /**
- * Overwrites everything after the last valid record with zeros, because leftovers of an incomplete write could later
- * look like a record.
+ * Overwrites everything after the last valid record with zeros, because leftovers of an incomplete write
+ * could later look like a record.
  */
 async function cutTail(place: LogLocation, segment: Segment): Promise<void> {
   await changeFile(segment, place, async (file) => {
@@ -180,9 +184,9 @@ async function cutTail(place: LogLocation, segment: Segment): Promise<void> {
 }
 
 /**
- * Writes and flushes the last records of a segment again, before anything relies on them. They may have been read from
- * the kernel's cache without ever reaching the disk. A flush alone is not enough, because after a write error the
- * kernel skips the affected pages (docs/internals/raft.md, Durability).
+ * Writes and flushes the last records of a segment again, before anything relies on them. They may have been
+ * read from the kernel's cache without ever reaching the disk. A flush alone is not enough, because after a
+ * write error the kernel skips the affected pages (docs/internals/raft.md, Durability).
  */
 async function makeDurable(
   place: LogLocation,
@@ -196,7 +200,10 @@ async function makeDurable(
   await place.disk.syncFolder(place.folder);
 }
 
-/** Renames damaged files to `.damaged`, newest first, and keeps the records before the damage. It can be repeated after a crash. */
+/**
+ * Renames damaged files to `.damaged`, newest first, and keeps the records before the damage. It can be
+ * repeated after a crash.
+ */
 export async function setAsideFiles(
   place: LogLocation,
   kept: readonly Segment[],

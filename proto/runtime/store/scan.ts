@@ -5,8 +5,8 @@
  *     torn     the end is unreadable and was probably never durable, so it can be removed
  *     damaged  records that were durable are missing; only the user of the log may decide to remove the damage
  *
- * A record is known to have been durable if a later record, a later segment or the hint file (`commit-hint.ts`) says
- * so.
+ * A record is known to have been durable if a later record, a later segment or the hint file
+ * (`commit-hint.ts`) says so.
  */
 import { decode, encode } from '../../encoding/codec.ts';
 import { ExpectedError } from '../../errors.ts';
@@ -20,27 +20,29 @@ import {
 
 /** Version of the segment file format. Increase it when the format changes. */
 const segmentFormat = 1;
-/** Distance between the records in a segment's index: the index stores the byte offset of every 64th record. */
+/**
+ * Distance between the records in a segment's index: the index stores the byte offset of every 64th record.
+ */
 export const indexStride = 64;
 
 /** The marker is the first record of each segment, and describes the segment. */
 export interface Marker {
   /**
-   * The IDs of the node, cluster or journal that the log belongs to, keyed by name (`node`, `cluster`, `journal` …). An
-   * ID is '' if it was not known yet.
+   * The IDs of the node, cluster or journal that the log belongs to, keyed by name (`node`, `cluster`,
+   * `journal` …). An ID is '' if it was not known yet.
    */
   readonly owner: Readonly<Record<string, string>>;
   /**
-   * Log position of the first record of this segment. `previousFirst` is the same for the previous segment, or 0 if
-   * there is none.
+   * Log position of the first record of this segment. `previousFirst` is the same for the previous segment,
+   * or 0 if there is none.
    */
   readonly first: number;
   readonly previousFirst: number;
   /** Checksum of the last record of the previous segment. */
   readonly previousChecksum: number;
   /**
-   * Data that the log's user stores at the start of this segment: the state that it could not rebuild once the earlier
-   * segments are deleted.
+   * Data that the log's user stores at the start of this segment: the state that it could not rebuild once
+   * the earlier segments are deleted.
    */
   readonly head: Uint8Array;
 }
@@ -51,20 +53,20 @@ export interface ScannedMarker extends Marker {
 }
 
 /**
- * What is known about a segment before its records are scanned, from its file name, the next segment and the hint file
- * (`commit-hint.ts`).
+ * What is known about a segment before its records are scanned, from its file name, the next segment and the
+ * hint file (`commit-hint.ts`).
  */
 export interface SegmentContext {
   /** Position of the first record, from the file name. */
   readonly first: number;
   /**
-   * The first record (marker) of the next segment, or null if there is none. A segment is created only after all
-   * earlier records are durable, so if a next segment exists, all of this segment was durable.
+   * The first record (marker) of the next segment, or null if there is none. A segment is created only after
+   * all earlier records are durable, so if a next segment exists, all of this segment was durable.
    */
   readonly following: Pick<Marker, 'first' | 'previousChecksum'> | null;
   /**
-   * Position of the last record that is known to have been acknowledged, as stored in the hint file (`commit-hint.ts`);
-   * 0 if unknown.
+   * Position of the last record that is known to have been acknowledged, as stored in the hint file
+   * (`commit-hint.ts`); 0 if unknown.
    */
   readonly acknowledged: number;
 }
@@ -77,8 +79,8 @@ export interface Scan {
   /** Byte offsets of every 64th record: those at the positions first, first + 64, first + 128 … */
   readonly index: number[];
   /**
-   * Byte offset from which the records may not be durable, because no later record proves that they were flushed. Equal
-   * to `end` if all are proven.
+   * Byte offset from which the records may not be durable, because no later record proves that they were
+   * flushed. Equal to `end` if all are proven.
    */
   readonly unproven: number;
   readonly result: 'clean' | 'torn' | 'damaged';
@@ -89,8 +91,8 @@ export interface Scan {
 }
 
 /**
- * Callbacks that receive the records of a scan. Record bodies are views into the buffer of the whole file, so copy any
- * body that you keep.
+ * Callbacks that receive the records of a scan. Record bodies are views into the buffer of the whole file, so
+ * copy any body that you keep.
  */
 export interface ScanVisitor {
   record?(record: StoredRecord): void;
@@ -99,16 +101,16 @@ export interface ScanVisitor {
 }
 
 /**
- * Encodes a marker, the first record of a segment. The format number is the first byte, so that every version of
- * rollcall can find it.
+ * Encodes a marker, the first record of a segment. The format number is the first byte, so that every version
+ * of rollcall can find it.
  */
 export function encodeMarker(marker: Marker): Uint8Array {
   return Buffer.concat([Uint8Array.of(segmentFormat), encode(marker)]);
 }
 
 /**
- * Parses the marker at the start of a segment, or returns undefined if it is unreadable. Throws VERSION_TOO_OLD if the
- * file has a newer format.
+ * Parses the marker at the start of a segment, or returns undefined if it is unreadable. Throws
+ * VERSION_TOO_OLD if the file has a newer format.
  */
 export function readMarker(bytes: Buffer): ScannedMarker | undefined {
   const record = parseRecord(bytes, 0, bytes.length);

@@ -28,16 +28,16 @@ export function segmentPath({ folder, prefix }: LogLocation, first: number): str
 }
 
 /**
- * Returns the path of a temporary file: `zeros` is a preallocated file for a future segment, and `next` is a segment
- * that is being created.
+ * Returns the path of a temporary file: `zeros` is a preallocated file for a future segment, and `next` is a
+ * segment that is being created.
  */
 function temporaryPath({ folder, prefix }: LogLocation, name: 'zeros' | 'next'): string {
   return `${folder}/${prefix}${name}.tmp`;
 }
 
 /**
- * Returns the log position of each segment's first record, in ascending order. It also deletes leftover temporary
- * files.
+ * Returns the log position of each segment's first record, in ascending order. It also deletes leftover
+ * temporary files.
  */
 export async function listSegments(place: LogLocation): Promise<number[]> {
   const firsts: number[] = [];
@@ -61,8 +61,8 @@ export async function readWhole(disk: Disk, path: string): Promise<Buffer> {
 }
 
 /**
- * Number of bytes to read from the start of a segment in order to get its first record (the marker). This covers most
- * markers; a longer marker is read again in full.
+ * Number of bytes to read from the start of a segment in order to get its first record (the marker). This
+ * covers most markers; a longer marker is read again in full.
  */
 const markerReadBytes = 4096;
 
@@ -79,7 +79,10 @@ export async function readHead(disk: Disk, path: string): Promise<{ bytes: Buffe
   }
 }
 
-/** Creates a file of zeros for the next segment. Appends then do not change the file size, which makes flushes faster. */
+/**
+ * Creates a file of zeros for the next segment. Appends then do not change the file size, which makes flushes
+ * faster.
+ */
 export async function prepareSegment(place: LogLocation, capacity: number): Promise<void> {
   const file = await place.disk.open(temporaryPath(place, 'zeros'), { create: true });
   try {
@@ -94,8 +97,8 @@ export function removePrepared(place: LogLocation): Promise<void> {
 }
 
 /**
- * Creates a segment atomically and opens it for durable writes. Also returns the checksum of its first record (the
- * marker). Pass true as `prepared` to use the file that `prepareSegment` has preallocated.
+ * Creates a segment atomically and opens it for durable writes. Also returns the checksum of its first record
+ * (the marker). Pass true as `prepared` to use the file that `prepareSegment` has preallocated.
  */
 export async function makeSegment(
   place: LogLocation,

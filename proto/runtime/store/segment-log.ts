@@ -1,8 +1,9 @@
 /**
  * An append-only log in segment files. Records have the positions 1, 2, 3 …
  *
- * Only one write is pending at a time. Records that are appended in the meantime share the next write (group commit). A failed
- * write is final: all later calls reject with CANNOT_WRITE, because after a failed flush the state of the disk is unknown.
+ * Only one write is pending at a time. Records that are appended in the meantime share the next write (group
+ * commit). A failed write is final: all later calls reject with CANNOT_WRITE, because after a failed flush
+ * the state of the disk is unknown.
  *
  * See `record.ts` for the format and `scan.ts` for the checks after a crash.
  */
@@ -19,8 +20,8 @@ import { readSegment, verifySegment } from './segment-reader.ts';
 
 export interface SegmentLogOptions {
   /**
-   * IDs of the node, cluster or journal that the log belongs to. They are stored in each segment and must match when
-   * the log is opened. An ID is '' if it is not known yet.
+   * IDs of the node, cluster or journal that the log belongs to. They are stored in each segment and must
+   * match when the log is opened. An ID is '' if it is not known yet.
    */
   readonly owner?: Readonly<Record<string, string>>;
   /** First part of the file names, so that several logs can share a folder. Default ''. */
@@ -30,13 +31,13 @@ export interface SegmentLogOptions {
   /** Position of the first record of a new log. Default 1. */
   readonly firstPosition?: number;
   /**
-   * Which segments `open` reads and verifies. With `last`, the earlier segments are verified when they are first used.
-   * Default: `all`.
+   * Which segments `open` reads and verifies. With `last`, the earlier segments are verified when they are
+   * first used. Default: `all`.
    */
   readonly scan?: 'all' | 'last';
   /**
-   * Clock for the delayed writes of the hint file, which stores the last acknowledged position (`commit-hint.ts`).
-   * Without a clock, that file is written only by `close`.
+   * Clock for the delayed writes of the hint file, which stores the last acknowledged position
+   * (`commit-hint.ts`). Without a clock, that file is written only by `close`.
    */
   readonly clock?: Clock;
   /**
@@ -44,7 +45,10 @@ export interface SegmentLogOptions {
    * milliseconds. Default: 1,000.
    */
   readonly hintDelayMs?: number;
-  /** Maximum bytes of records waiting to be written. Beyond this, `append` rejects with BUSY. Default: 256 MiB. */
+  /**
+   * Maximum bytes of records waiting to be written. Beyond this, `append` rejects with BUSY. Default:
+   * 256 MiB.
+   */
   readonly queueBytesMax?: number;
 }
 
@@ -84,9 +88,10 @@ export class SegmentLog {
   }
 
   /**
-   * Opens or creates a log and passes its records to the visitor. Rejects with CANNOT_WRITE, with DISK_FOREIGN, or with
-   * DISK_DAMAGED if the disk reports a read error. Corrupt records do not cause a rejection, but are reported in
-   * `damage`. The records before them can then be read, but nothing can be written.
+   * Opens or creates a log and passes its records to the visitor. Rejects with CANNOT_WRITE, with
+   * DISK_FOREIGN, or with DISK_DAMAGED if the disk reports a read error. Corrupt records do not cause a
+   * rejection, but are reported in `damage`. The records before them can then be read, but nothing can be
+   * written.
    */
   static async open(
     disk: Disk,
@@ -123,7 +128,9 @@ export class SegmentLog {
     return this.#damage;
   }
 
-  /** Describes an incomplete write that `open` removed from the end of the log, or is null if there was none. */
+  /**
+   * Describes an incomplete write that `open` removed from the end of the log, or is null if there was none.
+   */
   get torn(): string | null {
     return this.#torn;
   }
@@ -133,7 +140,10 @@ export class SegmentLog {
     return this.#broken;
   }
 
-  /** Appends records, and resolves when they are durable. After a crash, either all of them are in the log or none. */
+  /**
+   * Appends records, and resolves when they are durable. After a crash, either all of them are in the log or
+   * none.
+   */
   append(records: readonly LogRecord[], head?: HeaderFactory): Promise<void> {
     const refused = this.#closedReason();
     if (refused) return Promise.reject(refused);
@@ -159,8 +169,9 @@ export class SegmentLog {
   }
 
   /**
-   * Reads durable records starting at `position`, up to `countMax` records and `bytesMax` bytes of bodies. Returns at
-   * least one record, or `[]` if `position` is past the end. Rejects with OFFSET_TRIMMED or DISK_DAMAGED.
+   * Reads durable records starting at `position`, up to `countMax` records and `bytesMax` bytes of bodies.
+   * Returns at least one record, or `[]` if `position` is past the end. Rejects with OFFSET_TRIMMED or
+   * DISK_DAMAGED.
    */
   async read(position: number, countMax: number, bytesMax: number): Promise<StoredRecord[]> {
     const found: StoredRecord[] = [];
@@ -215,16 +226,16 @@ export class SegmentLog {
   }
 
   /**
-   * Renames the damaged files to `.damaged` and continues after the last valid record. The caller must have recorded the damage
-   * durably. Rejects with CANNOT_WRITE.
+   * Renames the damaged files to `.damaged` and continues after the last valid record. The caller must have
+   * recorded the damage durably. Rejects with CANNOT_WRITE.
    */
   async setAside(): Promise<void> {
     const damage = this.#damage;
     assert(damage, 'the log is damaged');
     await setAsideFiles(this.#place, this.#segments, damage);
     try {
-      // Lower the acknowledged position in the hint file. Otherwise the next start would report the removed records as
-      // lost again.
+      // Lower the acknowledged position in the hint file. Otherwise the next start would report the removed
+      // records as lost again.
       await this.#hint.reset(this.#segments.length === 0 ? 0 : damage.from - 1);
     } catch (error) {
       throw writeError(damage.file, error);
@@ -245,8 +256,8 @@ export class SegmentLog {
   }
 
   /**
-   * Deletes the log. The hint file with the last acknowledged position is deleted first: if only that file survived a
-   * crash, the deleted records would look lost. Rejects with CANNOT_WRITE.
+   * Deletes the log. The hint file with the last acknowledged position is deleted first: if only that file
+   * survived a crash, the deleted records would look lost. Rejects with CANNOT_WRITE.
    */
   async destroy(): Promise<void> {
     await this.close();
@@ -312,8 +323,8 @@ export class SegmentLog {
   }
 
   /**
-   * Takes the queued `append` calls that the next write will contain: up to half a segment of data, but at least one
-   * call.
+   * Takes the queued `append` calls that the next write will contain: up to half a segment of data, but at
+   * least one call.
    */
   #takeGroups(): WaitingGroup[] {
     const bytesMax = this.#segmentBytes / 2;

@@ -8,7 +8,9 @@ import { indexStride, readMarker, scanSegment } from './scan.ts';
 import { asBuffer, readWhole, type Segment } from './segment-files.ts';
 
 export interface ReadRange {
-  /** The positions to read, from `from` (inclusive) to `until` (exclusive). The range lies within one segment. */
+  /**
+   * The positions to read, from `from` (inclusive) to `until` (exclusive). The range lies within one segment.
+   */
   readonly from: number;
   readonly until: number;
   /** Reading stops once the record bodies reach this many bytes. At least one record is returned. */
@@ -91,8 +93,8 @@ function isCutOff(chunk: Buffer, at: number): boolean {
 }
 
 /**
- * Converts a failure to open a segment. A missing file becomes OFFSET_TRIMMED, because the segment may have been
- * trimmed since the caller chose it.
+ * Converts a failure to open a segment. A missing file becomes OFFSET_TRIMMED, because the segment may have
+ * been trimmed since the caller chose it.
  */
 function openError({ path }: Segment, error: unknown): ExpectedError {
   if ((error as { code?: unknown }).code !== 'ENOENT') return readError(path, error);

@@ -1,5 +1,6 @@
 /**
- * The file of `/v1/snapshot` and `rollcall snapshot`: a gzipped tar of three files in this order, as Consul's clients know it.
+ * The file of `/v1/snapshot` and `rollcall snapshot`: a gzipped tar of three files in this order, as Consul's
+ * clients know it.
  *
  *     meta.json     for people and tools: index, term, servers, size
  *     state.bin     the snapshot in the format of `proto/runtime/store/snapshot-file.ts`
@@ -17,7 +18,9 @@ import { ExpectedError, isExpected, messageOf } from '../../errors.ts';
 import type { SnapshotMeta } from '../../raft/raft.ts';
 import { type SnapshotHeader, SnapshotReader, type SnapshotSource } from './snapshot-file.ts';
 
-/** Default limit for a decompressed archive: 1 GiB. In the servers' memory the state takes several times that. */
+/**
+ * Default limit for a decompressed archive: 1 GiB. In the servers' memory the state takes several times that.
+ */
 const archiveBytesMax = 1024 ** 3;
 /** Limit for `meta.json` and `SHA256SUMS`. */
 const textBytesMax = 1024 ** 2;
@@ -43,9 +46,9 @@ export function writeArchive(content: ArchiveContent): Readable {
 }
 
 /**
- * Reads a compressed archive and passes its content to `handler`. The handler must not apply that content until the
- * returned promise has resolved, because the checksums are at the end of the archive. Rejects with BAD_REQUEST if the
- * archive is damaged, or larger than `bytesMax` after decompression.
+ * Reads a compressed archive and passes its content to `handler`. The handler must not apply that content
+ * until the returned promise has resolved, because the checksums are at the end of the archive. Rejects with
+ * BAD_REQUEST if the archive is damaged, or larger than `bytesMax` after decompression.
  */
 export async function readArchive(
   bytes: AsyncIterable<Uint8Array>,
@@ -104,8 +107,8 @@ function metaJson({ index, term, membership, membershipIndex }: SnapshotMeta, Si
 }
 
 /**
- * Passes the decompressed chunks through, and throws once they exceed `bytesMax`. A small upload could otherwise
- * decompress to any size.
+ * Passes the decompressed chunks through, and throws once they exceed `bytesMax`. A small upload could
+ * otherwise decompress to any size.
  */
 async function* limitSize(chunks: AsyncIterable<Uint8Array>, bytesMax: number): AsyncGenerator<Uint8Array> {
   let size = 0;
@@ -123,8 +126,8 @@ async function readFiles(
 ): Promise<void> {
   const meta = await readText(files, 'meta.json');
   const { header: file, body } = await nextFile(files, 'state.bin');
-  // Check the size before passing any content to the handler, so that no part of an oversized snapshot is written to
-  // the Raft log.
+  // Check the size before passing any content to the handler, so that no part of an oversized snapshot is
+  // written to the Raft log.
   if (file.size > bytesMax) throw tooLarge(bytesMax);
   const state = new StateFile(body, file.size);
   const { reader, header } = await SnapshotReader.from(state);

@@ -17,8 +17,8 @@ import type { Disk, DiskFile } from '../host.ts';
 export interface SnapshotHeader {
   readonly meta: SnapshotMeta;
   /**
-   * ID of the event log. `firstOffset` and `lastOffset` are the offsets of its first and last event. The log is empty
-   * if `lastOffset` is less than `firstOffset`.
+   * ID of the event log. `firstOffset` and `lastOffset` are the offsets of its first and last event. The log
+   * is empty if `lastOffset` is less than `firstOffset`.
    */
   readonly logId: string;
   readonly firstOffset: number;
@@ -39,8 +39,8 @@ const hashBytes = 32;
 /** Maximum size of a frame. A frame that claims to be larger is treated as damage. */
 const frameBytesMax = 64 * 1024 * 1024;
 /**
- * While a snapshot is written, the file is flushed after every this many bytes. One large flush at the end would delay
- * the writes of the logs on the same disk.
+ * While a snapshot is written, the file is flushed after every this many bytes. One large flush at the end
+ * would delay the writes of the logs on the same disk.
  */
 const bytesBetweenSyncs = 4 * 1024 * 1024;
 
@@ -114,8 +114,8 @@ export class SnapshotReader {
   }
 
   /**
-   * Opens a snapshot file and reads its header. The caller must close the reader. Throws `CorruptSnapshotError`, or the
-   * error of the disk.
+   * Opens a snapshot file and reads its header. The caller must close the reader. Throws
+   * `CorruptSnapshotError`, or the error of the disk.
    */
   static async open(disk: Disk, path: string): Promise<{ reader: SnapshotReader; header: SnapshotHeader }> {
     return SnapshotReader.from(await disk.open(path));

@@ -1,10 +1,13 @@
 /**
- * A cheap replacement for AbortController, for code that creates hundreds per second. In Node.js 20, an AbortSignal is
- * expensive to create and to garbage-collect, and `abort` creates a DOMException with a stack trace. Node.js's own
- * functions do not accept the light signal.
+ * A cheap replacement for AbortController, for code that creates hundreds per second. In Node.js 20, an
+ * AbortSignal is expensive to create and to garbage-collect, and `abort` creates a DOMException with a stack
+ * trace. Node.js's own functions do not accept the light signal.
  */
 
-/** The subset of AbortSignal that both the native and the light signal implement. Listeners are called at most once. */
+/**
+ * The subset of AbortSignal that both the native and the light signal implement. Listeners are called at most
+ * once.
+ */
 export interface LightAbortSignal {
   readonly aborted: boolean;
   /** Why the signal was aborted, or undefined if it has not been aborted. */

@@ -25,8 +25,9 @@ export async function sleep(
 }
 
 /**
- * Wakes all waiters at once, like a condition variable. Notifications are not queued: a waiter reads the current state,
- * waits, and reads the state again. To avoid missing a change, it must not await anything between reading and waiting.
+ * Wakes all waiters at once, like a condition variable. Notifications are not queued: a waiter reads the
+ * current state, waits, and reads the state again. To avoid missing a change, it must not await anything
+ * between reading and waiting.
  */
 export class Notifier {
   readonly #clock: Clock;

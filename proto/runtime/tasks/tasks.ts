@@ -12,15 +12,21 @@ export interface LoopOptions {
   /** Time until the first run. Default: `intervalMs`. */
   readonly firstMs?: number;
   /**
-   * Called when a run throws an `ExpectedError`, for example because there is no leader. By default, the error is
-   * ignored.
+   * Called when a run throws an `ExpectedError`, for example because there is no leader. By default, the
+   * error is ignored.
    */
   readonly onError?: (error: ExpectedError) => void;
-  /** Called before each wait with a function that ends the wait. Returns a function that unsubscribes. Default: waits are never cut short. */
+  /**
+   * Called before each wait with a function that ends the wait. Returns a function that unsubscribes.
+   * Default: waits are never cut short.
+   */
   readonly wakeEarly?: (wake: () => void) => () => void;
 }
 
-/** Repeats `attempt` until it returns true. It is also repeated after an `ExpectedError`; any other error is a bug and rejects. */
+/**
+ * Repeats `attempt` until it returns true. It is also repeated after an `ExpectedError`; any other error is a
+ * bug and rejects.
+ */
 export async function retryUntilDone(options: LoopOptions, attempt: () => Promise<boolean>): Promise<void> {
   const { clock, signal, intervalMs, firstMs = intervalMs, onError, wakeEarly } = options;
   await sleep(clock, firstMs, signal, wakeEarly);
@@ -36,8 +42,8 @@ export async function retryUntilDone(options: LoopOptions, attempt: () => Promis
 }
 
 /**
- * Repeats `run` until `options.signal` aborts. After an `ExpectedError` the loop continues; any other error is a bug
- * and rejects.
+ * Repeats `run` until `options.signal` aborts. After an `ExpectedError` the loop continues; any other error
+ * is a bug and rejects.
  */
 export function every(options: LoopOptions, run: () => void | Promise<void>): Promise<void> {
   return retryUntilDone(options, async () => {
@@ -51,13 +57,17 @@ export interface BackoffOptions {
   readonly firstMs: number;
   /** Maximum wait between attempts. May be left out only if every call passes its own maximum. */
   readonly maxMs?: number;
-  /** Shortens each wait by a random amount of up to half, so that many agents do not retry at the same moment. Default: exact waits. */
+  /**
+   * Shortens each wait by a random amount of up to half, so that many agents do not retry at the same moment.
+   * Default: exact waits.
+   */
   readonly random?: Pick<Random, 'unit'>;
 }
 
 /**
- * The waits between the attempts of something that keeps failing. Each wait is twice as long as the one before, up to a limit: with
- * `firstMs` 250 and `maxMs` 1,000 they are 250, 500, 1,000, 1,000, … milliseconds.
+ * The waits between the attempts of something that keeps failing. Each wait is twice as long as the one
+ * before, up to a limit: with `firstMs` 250 and `maxMs` 1,000 they are 250, 500, 1,000, 1,000, …
+ * milliseconds.
  */
 export class Backoff {
   readonly #options: BackoffOptions;
@@ -72,13 +82,18 @@ export class Backoff {
     return this.#failures;
   }
 
-  /** Counts a failure and returns the wait before the next attempt. `maxMs` replaces the limit for this wait. */
+  /**
+   * Counts a failure and returns the wait before the next attempt. `maxMs` replaces the limit for this wait.
+   */
   nextMs(maxMs?: number): number {
     this.#failures += 1;
     return this.waitMs(this.#failures, maxMs);
   }
 
-  /** The wait after this number of failures in a row (at least 1), for a caller that counts the failures itself. */
+  /**
+   * The wait after this number of failures in a row (at least 1), for a caller that counts the failures
+   * itself.
+   */
   waitMs(failures: number, maxMs = this.#options.maxMs ?? Number.POSITIVE_INFINITY): number {
     const { firstMs, random } = this.#options;
     const fullMs = Math.min(maxMs, firstMs * 2 ** (failures - 1));
@@ -97,7 +112,10 @@ export function onAbort(signal: AbortSignal, cleanUp: () => void): void {
   else signal.addEventListener('abort', cleanUp, { once: true });
 }
 
-/** Starts a task with a new AbortSignal. The returned function aborts that signal and waits for the task to end. */
+/**
+ * Starts a task with a new AbortSignal. The returned function aborts that signal and waits for the task to
+ * end.
+ */
 export function startTask(task: (signal: AbortSignal) => Promise<void>): () => Promise<void> {
   const controller = new AbortController();
   const ended = task(controller.signal);

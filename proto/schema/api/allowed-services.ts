@@ -4,7 +4,10 @@ import { servicePattern, servicePatternLengthMax, servicePatternRule } from '../
 import { text } from './fields.ts';
 import { type JsonOf, validated } from './operation.ts';
 
-/** Patterns for service names, as `matchesPatterns` reads them. The list is short, because a host's certificate contains it. */
+/**
+ * Patterns for service names, as `matchesPatterns` reads them. The list is short, because a host's
+ * certificate contains it.
+ */
 export const servicePatterns = z
   .array(z.string().max(servicePatternLengthMax).regex(servicePattern, servicePatternRule))
   .min(1, 'needs at least one pattern; * allows all services, and !* allows none')

@@ -1,4 +1,7 @@
-/** The parts of the declaration of an HTTP route, which the router, the OpenAPI document and the response types are derived from. */
+/**
+ * The parts of the declaration of an HTTP route, which the router, the OpenAPI document and the response
+ * types are derived from.
+ */
 import { z } from 'zod';
 import type { Permission } from '../../acl/permission.ts';
 import { ExpectedError } from '../../errors.ts';
@@ -6,18 +9,21 @@ import type { QueryParameters } from '../../text/query-parameters.ts';
 import type * as fields from './fields.ts';
 
 /**
- * The declaration of a route, without its handler. It refers to schemas by the names under which the module `Schemas`
- * exports them, because zod needs 12 MiB of memory and most agents never load it.
+ * The declaration of a route, without its handler. It refers to schemas by the names under which the module
+ * `Schemas` exports them, because zod needs 12 MiB of memory and most agents never load it.
  */
 export interface Operation<Schemas = Record<string, z.ZodType>> {
   readonly summary: string;
   readonly access: RouteAccess;
   /**
-   * Says which permission is needed when, for a route whose permissions depend on the request. The text continues
-   * "With access control, ", and replaces the sentence that is generated from `access`.
+   * Says which permission is needed when, for a route whose permissions depend on the request. The text
+   * continues "With access control, ", and replaces the sentence that is generated from `access`.
    */
   readonly rights?: string;
-  /** The query parameters and what they do. A forwarded route names an exported object of `Parameter`s instead. */
+  /**
+   * The query parameters and what they do. A forwarded route names an exported object of `Parameter`s
+   * instead.
+   */
   readonly query?: Readonly<Record<string, string>> | (keyof Schemas & `${string}Query`);
   /** Names of parameters that the route accepts, but that the OpenAPI document leaves out. */
   readonly undocumented?: readonly string[];
@@ -28,8 +34,8 @@ export interface Operation<Schemas = Record<string, z.ZodType>> {
 
 /**
  * The ACL permission that a route needs when ACLs are on (`acl:` in the configuration).
- * - a permission: checked before the handler runs, for the path parameter (`event`, `key`) or for this host (`agent`,
- *   `node`);
+ * - a permission: checked before the handler runs, for the path parameter (`event`, `key`) or for this host
+ *   (`agent`, `node`);
  * - `inHandler`: the handler checks the permission, because it depends on the body or on the catalog;
  * - `filtered`: the response contains only what the token may read;
  * - `anyone`: no permission is needed. If such a route changes something, it must check a secret of its own.
@@ -43,7 +49,10 @@ export type RouteAccess =
 /** The type of a body that is not JSON. */
 export type ContentType = `${'text' | 'application'}/${string}`;
 
-/** The name of a schema in `Schemas` or in `fields.ts`, such as `silence`. `silence[]` stands for an array of silences. */
+/**
+ * The name of a schema in `Schemas` or in `fields.ts`, such as `silence`. `silence[]` stands for an array of
+ * silences.
+ */
 export type SchemaName<Schemas> = `${(keyof Schemas & string) | keyof typeof fields}${'' | '[]'}`;
 
 /** The type of the JSON that the schema with this name describes, or `never` if there is no such schema. */
@@ -78,7 +87,10 @@ export function parameter<Value>(read: Parameter<Value>['read']) {
   return (name: string, description: string): Parameter<Value> => ({ name, description, read });
 }
 
-/** Defines a kind of parameter whose text `schema` validates. If `schema` is an array, the parameter can be repeated. */
+/**
+ * Defines a kind of parameter whose text `schema` validates. If `schema` is an array, the parameter can be
+ * repeated.
+ */
 export function validated<Value>(schema: z.ZodType<Value>) {
   return parameter((query, name): Readonly<Value> => {
     const parsed = schema.safeParse(schema instanceof z.ZodArray ? query.all(name) : query.get(name));

@@ -1,6 +1,6 @@
 /**
- * Describes one check type: its configuration keys, and how they are converted to the spec, that is, the validated
- * settings with which a check of this type runs.
+ * Describes one check type: its configuration keys, and how they are converted to the spec, that is, the
+ * validated settings with which a check of this type runs.
  */
 import type { z } from 'zod';
 import type { Refuse } from './fields.ts';
@@ -12,15 +12,15 @@ export interface CheckTypeSchema<Name extends string, Shape extends z.ZodRawShap
   /** Schemas of the keys that this type accepts in addition to the keys common to all checks. */
   readonly keys: Shape;
   /**
-   * Whether a check of this type needs a schedule (`interval` or `cron`). It is optional for alias checks, and TTL
-   * checks have none.
+   * Whether a check of this type needs a schedule (`interval` or `cron`). It is optional for alias checks,
+   * and TTL checks have none.
    */
   readonly timetable: 'required' | 'optional' | 'none';
   /** Default timeout of a run, in milliseconds. */
   readonly timeoutMs: number;
   /**
-   * Builds the check's type-specific settings (the spec) from the parsed keys, and reports invalid values through
-   * `refuse`. If any value is reported, the returned spec is discarded.
+   * Builds the check's type-specific settings (the spec) from the parsed keys, and reports invalid values
+   * through `refuse`. If any value is reported, the returned spec is discarded.
    */
   spec(raw: z.output<z.ZodObject<Shape>>, refuse: Refuse): Spec;
 }

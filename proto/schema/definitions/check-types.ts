@@ -1,6 +1,6 @@
 /**
- * The list of all check types. To add a type, write its schema and an implementation in `checks/types`, and add it both
- * to this list and to the list of implementations.
+ * The list of all check types. To add a type, write its schema and an implementation in `checks/types`, and
+ * add it both to this list and to the list of implementations.
  */
 import * as host from './host-checks.ts';
 import * as network from './network-checks.ts';
@@ -8,8 +8,8 @@ import * as program from './program-checks.ts';
 import { snmp } from './snmp-check.ts';
 
 /**
- * The schemas in order of precedence. If a definition has keys of several types, the type that comes first in this list
- * applies, as in Consul.
+ * The schemas in order of precedence. If a definition has keys of several types, the type that comes first in
+ * this list applies, as in Consul.
  */
 export const checkTypeSchemas = [
   program.docker,
@@ -36,8 +36,8 @@ export const checkTypeSchemas = [
 ] as const;
 
 /**
- * Placeholder for a check from `rollcall apply` that the agent refuses to run. Users cannot define a check of this
- * type.
+ * Placeholder for a check from `rollcall apply` that the agent refuses to run. Users cannot define a check of
+ * this type.
  */
 interface RefusedSpec {
   readonly type: 'refused';
@@ -47,8 +47,8 @@ interface RefusedSpec {
 /** The part of a definition that depends on the check type. */
 export type CheckSpec = (ReturnType<(typeof checkTypeSchemas)[number]['spec']> | RefusedSpec) & {
   /**
-   * Set by the agent if the check comes from `rollcall apply`. `secrets` holds the values of the files and variables
-   * that the definition refers to.
+   * Set by the agent if the check comes from `rollcall apply`. `secrets` holds the values of the files and
+   * variables that the definition refers to.
    */
   readonly applied?: { readonly secrets: readonly string[] };
 };

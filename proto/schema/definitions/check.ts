@@ -15,8 +15,8 @@ import { type DefinitionProblem, type ParsedDefinition, type Path, problem } fro
 import { consulTypeKeys, unusedKeys } from './unused-keys.ts';
 
 /**
- * Minimum interval of a check. A shorter interval is raised to this value, as in Consul, but rollcall also warns about
- * it.
+ * Minimum interval of a check. A shorter interval is raised to this value, as in Consul, but rollcall also
+ * warns about it.
  */
 const intervalMsMin = 1_000;
 const deregisterAfterMsMin = 60_000;
@@ -139,7 +139,8 @@ type TypeKeys = UnionToIntersection<(typeof checkTypeSchemas)[number]['keys']>;
 const typeKeys = Object.assign(
   {},
   ...checkTypeSchemas.map((schema) => schema.keys),
-  // Each check type describes these two keys in its own way. The JSON Schema of all checks needs a description that fits every type.
+  // Each check type describes these two keys in its own way. The JSON Schema of all checks needs a
+  // description that fits every type.
   { warning: limit.optional(), critical: limit.optional() },
 ) as TypeKeys;
 
@@ -176,8 +177,8 @@ export interface CheckDefinition {
   readonly outputBytesMax: number | null;
   readonly deregisterServiceAfterMs: number | null;
   /**
-   * The values of `start_period` and `affects_discovery`. Each is missing unless the definition sets it, except that
-   * `affectsDiscovery` defaults to false for a check with a pattern.
+   * The values of `start_period` and `affects_discovery`. Each is missing unless the definition sets it,
+   * except that `affectsDiscovery` defaults to false for a check with a pattern.
    */
   readonly startPeriodMs?: number;
   readonly affectsDiscovery?: boolean;
@@ -185,9 +186,15 @@ export interface CheckDefinition {
   readonly labels?: Readonly<Record<string, string>>;
   /** The check's dependencies, including those inherited from its service. Missing if there are none. */
   readonly dependsOn?: readonly Dependency[];
-  /** Set by the agent on the check of a failing mount, unit or container: the id of the check whose pattern found it. */
+  /**
+   * Set by the agent on the check of a failing mount, unit or container: the id of the check whose pattern
+   * found it.
+   */
   readonly itemOf?: string;
-  /** Set by the agent on a check from the unchanged `checks.yaml` of the package. A fleet check replaces such a check. */
+  /**
+   * Set by the agent on a check from the unchanged `checks.yaml` of the package. A fleet check replaces such
+   * a check.
+   */
   readonly isDefault?: boolean;
   /** Of a fleet check: the id of a default check that does not run on the hosts that run this check. */
   readonly replacesDefault?: string;
@@ -222,8 +229,8 @@ export function parseCheckDefinition(
 }
 
 /**
- * Builds a check definition from `raw`, which is found at path `at` in the decoded input. Errors and warnings are added
- * to `found`. Returns null if `raw` selects no check type.
+ * Builds a check definition from `raw`, which is found at path `at` in the decoded input. Errors and warnings
+ * are added to `found`. Returns null if `raw` selects no check type.
  */
 export function buildCheck(
   raw: CheckInput,
@@ -250,8 +257,8 @@ export function buildCheck(
     problems.push(problem(place(key), whyUnused(key, raw, schema)));
   }
   const errorsBefore = found.errors.length;
-  // TypeScript cannot call `spec` on the union of all check types. The cast is safe, because each type reads only its
-  // own keys from `raw`.
+  // TypeScript cannot call `spec` on the union of all check types. The cast is safe, because each type reads
+  // only its own keys from `raw`.
   const spec = (schema.spec as (raw: CheckInput, refuse: Refuse) => CheckSpec)(raw, refuse);
   for (const [key, message] of unusedKeys(spec, isGiven(raw.cron))) {
     if (isGiven(raw[key as keyof CheckInput])) refuse(key, message);
@@ -311,8 +318,8 @@ function idOf(name: string, service: EnclosingService | null): string {
 }
 
 /**
- * Whether the definition has neither a check type nor a schedule. Consul silently drops such a check from a service
- * definition.
+ * Whether the definition has neither a check type nor a schedule. Consul silently drops such a check from a
+ * service definition.
  */
 export function isEmptyCheck(raw: CheckInput): boolean {
   return (
@@ -338,7 +345,8 @@ function chooseType(
   const chosen: Array<{ schema: AnyCheckType; key: string }> = [];
   for (const schema of checkTypeSchemas) {
     const key = schema.chosenBy.find((key) => isGiven(raw[key as keyof CheckInput]));
-    // In a docker check, `args` is the command to run in the container, so it does not also select the script type.
+    // In a docker check, `args` is the command to run in the container, so it does not also select the script
+    // type.
     const taken = schema.type === 'script' && chosen.some((other) => other.schema.type === 'docker');
     if (key !== undefined && !taken) chosen.push({ schema, key });
   }
@@ -364,8 +372,8 @@ function chooseType(
 }
 
 /**
- * Returns the message that explains why `key` has no effect in a check of this type. If a definition has keys of
- * several types, only the first type applies, as in Consul.
+ * Returns the message that explains why `key` has no effect in a check of this type. If a definition has keys
+ * of several types, only the first type applies, as in Consul.
  */
 function whyUnused(key: string, raw: CheckInput, schema: AnyCheckType): string {
   if (Object.hasOwn(ignoredKeys, key)) return 'has no meaning here';
@@ -377,8 +385,8 @@ function whyUnused(key: string, raw: CheckInput, schema: AnyCheckType): string {
 }
 
 /**
- * Whether a field is really set. Consul's API clients send all fields, with an empty value such as '' or 0 for those
- * that are not set.
+ * Whether a field is really set. Consul's API clients send all fields, with an empty value such as '' or 0
+ * for those that are not set.
  */
 function isGiven(value: unknown): boolean {
   if (Array.isArray(value)) return value.length > 0;

@@ -1,9 +1,9 @@
 /**
  * Parses untrusted input with a schema, and reports all errors at once.
  *
- * Consul accepts keys in CamelCase, ignoring case (`TLSSkipVerify`, `tlsskipverify`), and some keys in snake_case. All
- * these spellings are converted to the snake_case keys of the schema. Error messages show a key as it is spelled in the
- * input.
+ * Consul accepts keys in CamelCase, ignoring case (`TLSSkipVerify`, `tlsskipverify`), and some keys in
+ * snake_case. All these spellings are converted to the snake_case keys of the schema. Error messages show a
+ * key as it is spelled in the input.
  */
 
 import type { z } from 'zod';
@@ -15,30 +15,35 @@ import { type DefinitionProblem, jsonTypeName, type Path, problem } from './prob
 
 export interface DecodeOptions {
   /**
-   * How to treat a plain number where a duration is expected. `nanoseconds` (the default) follows Consul's JSON.
-   * `refused` makes it an error, which suits YAML, where nobody means ten nanoseconds by `interval: 10`.
+   * How to treat a plain number where a duration is expected. `nanoseconds` (the default) follows Consul's
+   * JSON. `refused` makes it an error, which suits YAML, where nobody means ten nanoseconds by
+   * `interval: 10`.
    */
   readonly numericDurations?: 'nanoseconds' | 'refused';
   /** Set this to ignore unknown keys. By default, they are reported as errors. */
   readonly unknownKeys?: 'ignored';
-  /** Set this if only the first problem is needed, as for an HTTP response. Later problems may then be left out. */
+  /**
+   * Set this if only the first problem is needed, as for an HTTP response. Later problems may then be left
+   * out.
+   */
   readonly abortEarly?: boolean;
 }
 
 export interface Decoded<Raw> {
   /**
-   * The parsed value with its invalid keys removed, so that the caller can still validate the other keys. Undefined if
-   * the value cannot be parsed even without the invalid keys.
+   * The parsed value with its invalid keys removed, so that the caller can still validate the other keys.
+   * Undefined if the value cannot be parsed even without the invalid keys.
    */
   readonly raw: Raw | undefined;
   readonly problems: readonly DefinitionProblem[];
   /**
-   * Converts a path of schema keys to the way the input spells them, for example `tls_skip_verify` to `TLSSkipVerify`.
+   * Converts a path of schema keys to the way the input spells them, for example `tls_skip_verify` to
+   * `TLSSkipVerify`.
    */
   spelt(path: Path): Path;
   /**
-   * Whether the key at `path` is present in the input but invalid. Callers use this to avoid also reporting the key as
-   * missing.
+   * Whether the key at `path` is present in the input but invalid. Callers use this to avoid also reporting
+   * the key as missing.
    */
   isFaulty(path: Path): boolean;
 }
@@ -58,8 +63,8 @@ const aliases: Readonly<Record<string, string>> = {
 const openWhenEmpty = new Set(['status']);
 
 /**
- * Maximum number of unknown keys to report. The limit exists because finding a spelling suggestion for each key takes
- * time.
+ * Maximum number of unknown keys to report. The limit exists because finding a spelling suggestion for each
+ * key takes time.
  */
 const problemsMax = 100;
 
@@ -81,8 +86,8 @@ export function decode<Schema extends z.ZodType>(
     problems.push(fromIssue(issue, findInInput(reader, schema, value, path), valueAt(named, path)));
   }
   for (const issue of parsed.error?.issues ?? []) {
-    // Remove the invalid key, so that the rest can be parsed again. For an invalid list item, remove the key of the
-    // whole list.
+    // Remove the invalid key, so that the rest can be parsed again. For an invalid list item, remove the key
+    // of the whole list.
     const path = (issue.path as Path).slice(
       0,
       issue.path.findLastIndex((step) => typeof step === 'string') + 1,
@@ -109,8 +114,9 @@ function valueAt(value: unknown, path: Path): unknown {
 class KeyReader {
   readonly problems: DefinitionProblem[] = [];
   /**
-   * Input paths (as JSON) of the keys that must not be reported as missing, because another error already covers them.
-   * These are keys that were dropped as invalid, and keys that an error suggests as the correction of a misspelled key.
+   * Input paths (as JSON) of the keys that must not be reported as missing, because another error already
+   * covers them. These are keys that were dropped as invalid, and keys that an error suggests as the
+   * correction of a misspelled key.
    */
   readonly faulty = new Set<string>();
   readonly #options: DecodeOptions;
@@ -143,7 +149,10 @@ class KeyReader {
     return inner?.type === 'object' ? this.#readObject(inner.shape!, value) : value;
   }
 
-  /** Returns the first key of `value` that stands for the schema key `name`. Many errors share one pass over the keys. */
+  /**
+   * Returns the first key of `value` that stands for the schema key `name`. Many errors share one pass over
+   * the keys.
+   */
   spelling(
     shape: Readonly<Record<string, unknown>>,
     value: object,
@@ -199,8 +208,8 @@ class KeyReader {
 interface InputPlace {
   readonly path: Path;
   /**
-   * The last key in the path that the schema defines and that is present in the input. Any keys after it in the path
-   * are chosen by the user, such as the keys of a map.
+   * The last key in the path that the schema defines and that is present in the input. Any keys after it in
+   * the path are chosen by the user, such as the keys of a map.
    */
   readonly field: string;
 }
@@ -254,7 +263,10 @@ function fromIssue(issue: z.core.$ZodIssue, { path, field }: InputPlace, value: 
   }
 }
 
-/** Returns an example for a list whose items are not obvious, such as `: write depends_on: [{node: NAME}]`, or ''. */
+/**
+ * Returns an example for a list whose items are not obvious, such as `: write depends_on: [{node: NAME}]`, or
+ * ''.
+ */
 function listAdvice(field: string): string {
   if (field === 'args') return `: ${argsAdvice}`;
   return field === 'depends_on' ? ': write depends_on: [{node: NAME}]' : '';
@@ -322,8 +334,8 @@ export function nameOf(shape: Readonly<Record<string, unknown>>, key: string): s
 const indexes = new WeakMap<object, Map<string, string>>();
 
 /**
- * Returns a map from every accepted spelling of a key (lower case or Go's form) to the schema key. The map is computed
- * once per schema.
+ * Returns a map from every accepted spelling of a key (lower case or Go's form) to the schema key. The map is
+ * computed once per schema.
  */
 function index(shape: Readonly<Record<string, unknown>>): Map<string, string> {
   let known = indexes.get(shape);
@@ -333,8 +345,8 @@ function index(shape: Readonly<Record<string, unknown>>): Map<string, string> {
     for (const [alias, name] of Object.entries(aliases)) {
       if (Object.hasOwn(shape, name) && !known.has(alias)) known.set(alias, name);
     }
-    // Also add Go's spelling, which Consul's clients send, so that it is found without converting the key to lower
-    // case.
+    // Also add Go's spelling, which Consul's clients send, so that it is found without converting the key to
+    // lower case.
     for (const [spelling, name] of [...known]) known.set(goFieldName(spelling), name);
     indexes.set(shape, known);
   }

@@ -39,8 +39,8 @@ export const dependsOnKey = z
   );
 
 /**
- * Validates the labels of a check and returns them, or undefined if there are none. Label names must be valid in
- * Prometheus and Alertmanager.
+ * Validates the labels of a check and returns them, or undefined if there are none. Label names must be valid
+ * in Prometheus and Alertmanager.
  */
 export function labelsOf(
   raw: z.output<typeof labelsKey>,

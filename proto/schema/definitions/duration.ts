@@ -1,6 +1,6 @@
 /**
- * The schema of a duration. This file must not import Node.js modules, because the web page uses the types of schemas
- * that contain durations.
+ * The schema of a duration. This file must not import Node.js modules, because the web page uses the types of
+ * schemas that contain durations.
  */
 import { z } from 'zod';
 import { durationFromNanoseconds, durationRule, parseDuration } from '../../text/duration.ts';

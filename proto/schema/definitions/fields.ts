@@ -39,8 +39,9 @@ export const limit = z
   });
 
 /**
- * The keys `warning` and `critical` of a check type, with descriptions for the reference. `measured` names the value
- * that is compared, such as "Round-trip time", and `defaults` are the default thresholds as a user would write them.
+ * The keys `warning` and `critical` of a check type, with descriptions for the reference. `measured` names
+ * the value that is compared, such as "Round-trip time", and `defaults` are the default thresholds as a user
+ * would write them.
  */
 export function thresholdKeys(measured: string, defaults?: LimitPair<string>) {
   const key = (status: string, fallback = 'no threshold') =>
@@ -116,8 +117,8 @@ export function tlsSettings(raw: z.output<z.ZodObject<typeof checkTlsKeys>>, ref
 const nowhere: Endpoint = { host: '', port: 0 };
 
 /**
- * Port names that a check address may use: those that Go knows on every host, and those of common databases. The host's
- * `/etc/services` is not read.
+ * Port names that a check address may use: those that Go knows on every host, and those of common databases.
+ * The host's `/etc/services` is not read.
  */
 const portNames: Readonly<Record<string, number>> = {
   domain: 53,
@@ -142,8 +143,9 @@ const portNames: Readonly<Record<string, number>> = {
 };
 
 /**
- * Normalizes the `HOST[:PORT]` of a check as Go does, because Consul's clients rely on that. A missing host (`:8080`)
- * means localhost, an IPv4 address may be in brackets, and a port may be given by name (`localhost:http`).
+ * Normalizes the `HOST[:PORT]` of a check as Go does, because Consul's clients rely on that. A missing host
+ * (`:8080`) means localhost, an IPv4 address may be in brackets, and a port may be given by name
+ * (`localhost:http`).
  */
 export function checkTarget(text: string): string {
   return text
@@ -155,8 +157,8 @@ export function checkTarget(text: string): string {
 }
 
 /**
- * Parses the `host:port` value of a key, and reports errors through `refuse`. The port is required unless `defaultPort`
- * is given.
+ * Parses the `host:port` value of a key, and reports errors through `refuse`. The port is required unless
+ * `defaultPort` is given.
  */
 export function endpointField(key: string, text: string, refuse: Refuse, defaultPort = 0): Endpoint {
   try {
@@ -212,9 +214,9 @@ export interface ExpiryLimit {
 }
 
 /**
- * Parses the thresholds of a certificate's remaining time, each written as days (`14`), as a duration (`"48h"`) or as a
- * percentage of the lifetime (`"25%"`). A threshold that is not set is null, because its default depends on the
- * certificate.
+ * Parses the thresholds of a certificate's remaining time, each written as days (`14`), as a duration
+ * (`"48h"`) or as a percentage of the lifetime (`"25%"`). A threshold that is not set is null, because its
+ * default depends on the certificate.
  */
 export function expiryLimits(given: GivenLimits, refuse: Refuse): LimitPair<ExpiryLimit | null> {
   const [warning = null, critical = null] = (['warning', 'critical'] as const).map(
@@ -247,9 +249,10 @@ export interface LimitPair<Value> {
 type GivenLimits = Partial<LimitPair<Limit | undefined>>;
 
 /**
- * Ensures that the warning threshold is reached no later than the critical threshold. `worse` says whether higher or
- * lower values are worse. If the thresholds are in the wrong order and the user set the warning threshold, this reports
- * an error. If the user did not set it, the default warning threshold is replaced with the critical threshold.
+ * Ensures that the warning threshold is reached no later than the critical threshold. `worse` says whether
+ * higher or lower values are worse. If the thresholds are in the wrong order and the user set the warning
+ * threshold, this reports an error. If the user did not set it, the default warning threshold is replaced
+ * with the critical threshold.
  */
 export function orderedLimits<Value extends number | null>(
   worse: 'higher' | 'lower',
@@ -285,7 +288,8 @@ export function percentLimits(
 }
 
 /**
- * Parses the warning and critical thresholds of a duration for which longer is worse, and returns them in milliseconds.
+ * Parses the warning and critical thresholds of a duration for which longer is worse, and returns them in
+ * milliseconds.
  */
 export function durationLimits<Fallback extends number | null>(
   given: GivenLimits,
@@ -297,7 +301,9 @@ export function durationLimits<Fallback extends number | null>(
   return orderedLimits('higher', given, { warning, critical }, refuse);
 }
 
-/** Schema for a key that configures a Consul feature that rollcall lacks. Any value is accepted and ignored. */
+/**
+ * Schema for a key that configures a Consul feature that rollcall lacks. Any value is accepted and ignored.
+ */
 export const ignored = z
   .unknown()
   .optional()

@@ -1,6 +1,6 @@
 /**
- * The definitions that `rollcall apply` stores on the servers: fleet checks, which run on many hosts; targets, which
- * are hosts or URLs without an agent that other agents check; and cron jobs.
+ * The definitions that `rollcall apply` stores on the servers: fleet checks, which run on many hosts;
+ * targets, which are hosts or URLs without an agent that other agents check; and cron jobs.
  */
 
 import { z } from 'zod';
@@ -22,8 +22,9 @@ import { type ParsedDefinition, type Path, problem } from './problem.ts';
 export type FleetKind = (typeof fleetKinds)[number];
 
 /**
- * Returns the key that must be unique among all definitions stored by `rollcall apply`. Targets and cron jobs both
- * become nodes in the catalog, so they share one namespace. That namespace ignores case, as catalog queries do.
+ * Returns the key that must be unique among all definitions stored by `rollcall apply`. Targets and cron jobs
+ * both become nodes in the catalog, so they share one namespace. That namespace ignores case, as catalog
+ * queries do.
  */
 export function uniqueName(kind: FleetKind, name: string): string {
   return kind === 'fleet_checks' ? `check ${name}` : `node ${name.toLowerCase()}`;
@@ -39,8 +40,8 @@ const patternsMax = 64;
 const graceMsDefault = 3_600_000;
 
 /**
- * Check types that cannot be used for a target (a node without an agent, checked by other agents), because they would
- * measure the host of the checking agent instead.
+ * Check types that cannot be used for a target (a node without an agent, checked by other agents), because
+ * they would measure the host of the checking agent instead.
  */
 const hostTypes: ReadonlySet<string> = new Set(
   'alias clock container disk docker file_age load memory os_service process ttl'.split(' '),
@@ -107,8 +108,8 @@ export const fleetInputs = {
 };
 
 /**
- * Selects hosts by node name and node metadata, with patterns for `matchesPatterns`. A selector without patterns
- * matches all hosts.
+ * Selects hosts by node name and node metadata, with patterns for `matchesPatterns`. A selector without
+ * patterns matches all hosts.
  */
 export interface Selector {
   readonly node: readonly string[];
@@ -121,8 +122,8 @@ export interface FleetCheckDefinition {
   /** The command level that an agent must support to run the check. Missing if it is 1. */
   readonly level?: number;
   /**
-   * The JSON text of the check, present only if the check refers to files or variables. The agent resolves those
-   * references and builds the `spec` from the result.
+   * The JSON text of the check, present only if the check refers to files or variables. The agent resolves
+   * those references and builds the `spec` from the result.
    */
   readonly source?: string;
 }
@@ -141,8 +142,8 @@ export interface Target extends FleetNode {
   readonly address: string;
   readonly agents: number;
   /**
-   * A `node_meta` key, such as `zone`. The servers prefer to have the target checked by agents that have different
-   * values for this key. '' means no such preference.
+   * A `node_meta` key, such as `zone`. The servers prefer to have the target checked by agents that have
+   * different values for this key. '' means no such preference.
    */
   readonly spread: string;
   readonly select: Selector;
@@ -188,8 +189,8 @@ export function parseFleetDefinition<Kind extends FleetKind>(
   if (decoded.raw === undefined) return { ok: false, errors: found.errors };
   const refuse: Refuse = (key, message) => found.errors.push(problem(decoded.spelt([key].flat()), message));
   const definition = builders[kind](decoded.raw as Raw<Kind>, { value, decoded, found, refuse });
-  // Allow references to files and environment variables only in the fields that just the checking agent uses. In any
-  // other field, the servers would publish the resolved value, which may be a secret, in the catalog.
+  // Allow references to files and environment variables only in the fields that just the checking agent uses.
+  // In any other field, the servers would publish the resolved value, which may be a secret, in the catalog.
   if (hasReference(JSON.stringify(definition, (key, inner) => (checkOwnKeys.has(key) ? null : inner)))) {
     refuse([], 'may refer to files and variables only in the keys of a check type, such as http or header');
   }
@@ -297,8 +298,8 @@ function nodeOf({ name, meta = {} }: Raw<'cron_jobs' | 'targets'>, { refuse, dec
 }
 
 /**
- * Builds one check of a `rollcall apply` definition. Errors in values that refer to a file or variable are ignored
- * here, because only the agent can resolve and validate those values.
+ * Builds one check of a `rollcall apply` definition. Errors in values that refer to a file or variable are
+ * ignored here, because only the agent can resolve and validate those values.
  */
 function buildCheckDefinition(
   raw: CheckInput,
@@ -334,7 +335,8 @@ function selectorOf(raw: z.output<typeof selectKey>, at: Path, refuse: Refuse): 
 }
 
 /**
- * Parses the `source` of a `FleetCheckDefinition`, after the agent has resolved its references to files and variables.
+ * Parses the `source` of a `FleetCheckDefinition`, after the agent has resolved its references to files and
+ * variables.
  */
 export function parseResolvedCheck(value: unknown): ParsedDefinition<CheckDefinition> {
   const decoded = decode(fleetInputs.fleet_checks, value);

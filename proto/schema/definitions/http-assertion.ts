@@ -5,7 +5,9 @@ import { duration, orderedLimits, type Refuse, textOrList } from './fields.ts';
 
 const scalar = z.union([z.string(), z.number(), z.boolean(), z.null()]);
 
-/** A requirement for one JSON value: either the exact value, or a map of conditions such as `min` and `max`. */
+/**
+ * A requirement for one JSON value: either the exact value, or a map of conditions such as `min` and `max`.
+ */
 const expectation = z.union(
   [
     scalar,
@@ -125,14 +127,16 @@ export interface JsonExpectation extends Readonly<Omit<Conditions, 'one_of' | 'n
 }
 
 export interface HttpAssertion {
-  /** The status codes that count as passing, or null to use Consul's rule (2xx is passing, 429 is warning). */
+  /**
+   * The status codes that count as passing, or null to use Consul's rule (2xx is passing, 429 is warning).
+   */
   readonly statuses: readonly StatusRange[] | null;
   readonly headers: ReadonlyArray<{ readonly name: string; readonly pattern: string }>;
   readonly bodyContains: readonly string[];
   readonly bodyLacks: readonly string[];
   /**
-   * The allowed bodies and (in `bodyIsNoneOf`) the forbidden bodies, with white space trimmed. An empty list means no
-   * requirement.
+   * The allowed bodies and (in `bodyIsNoneOf`) the forbidden bodies, with white space trimmed. An empty list
+   * means no requirement.
    */
   readonly bodyIsOneOf: readonly string[];
   readonly bodyIsNoneOf: readonly string[];

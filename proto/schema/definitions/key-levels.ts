@@ -1,12 +1,13 @@
 /**
- * Says which command level (see `proto/version.ts`) a definition of `rollcall apply` needs. Servers of a lower level
- * could not read the definition, and agents of a lower level would run its checks without the keys that they do not know.
+ * Says which command level (see `proto/version.ts`) a definition of `rollcall apply` needs. Servers of a
+ * lower level could not read the definition, and agents of a lower level would run its checks without the
+ * keys that they do not know.
  */
 import { isRecord } from '../../encoding/type-guards.ts';
 
 /**
- * The keys and values that were added after release 1.0.0, with the level that has introduced each. `check` stands for a
- * fleet check or a check of a target. For example:
+ * The keys and values that were added after release 1.0.0, with the level that has introduced each. `check`
+ * stands for a fleet check or a check of a target. For example:
  *
  *     'check.websocket': 2            a new check type
  *     'check.dns_type=HTTPS': 2       a new value of a key

@@ -7,7 +7,9 @@ const mysqlBlocksHost =
   'MariaDB blocks all clients of a host after 100 connections in a row without a login (max_connect_errors), and ' +
   'this check would still pass: check 127.0.0.1 on the database host, or use a script that logs in';
 
-/** A threshold up to this percentage was probably meant as free space, as with `check_disk -c 10%` of Nagios. */
+/**
+ * A threshold up to this percentage was probably meant as free space, as with `check_disk -c 10%` of Nagios.
+ */
 const freePercentMax = 30;
 const shellOperator = /^(\||\|\||&&|2?>>?|2>&1)$/;
 
@@ -37,7 +39,10 @@ export function likelyMistake(spec: CheckSpec): readonly [key: string, message: 
 /** How to write `args`, for someone who has written a whole command line. */
 export const argsAdvice = 'write one item for each word, as in [check_load, -w, "5"], or [sh, -c, "COMMAND"]';
 
-/** Whether a program's name includes its arguments. A space in a folder, as in `/opt/My App/check`, does not count. */
+/**
+ * Whether a program's name includes its arguments. A space in a folder, as in `/opt/My App/check`, does not
+ * count.
+ */
 function isCommandLine(program: string): boolean {
   const [, ...others] = program.trim().split(/\s+/);
   return (

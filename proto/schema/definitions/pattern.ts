@@ -22,8 +22,9 @@ export const excludeKey = z
   );
 
 /**
- * Returns the `pattern` field for the spec of a check, or no field if `name` has no `*` and so names a single item.
- * `name` is the value of the key that selects the check type, such as `disk`. Refuses `exclude` without a pattern.
+ * Returns the `pattern` field for the spec of a check, or no field if `name` has no `*` and so names a single
+ * item. `name` is the value of the key that selects the check type, such as `disk`. Refuses `exclude` without
+ * a pattern.
  */
 export function patternOf(
   name: string,

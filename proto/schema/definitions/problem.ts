@@ -1,7 +1,7 @@
 /**
- * Describes a validation error or warning in a check or service definition. Each has two messages: rollcall's own, and
- * the one that Consul would return, which Consul's API clients print and match against. The configuration loader adds
- * the line and column.
+ * Describes a validation error or warning in a check or service definition. Each has two messages: rollcall's
+ * own, and the one that Consul would return, which Consul's API clients print and match against. The
+ * configuration loader adds the line and column.
  */
 
 /** The location of a nested value: the keys and list indexes that lead to it from the root. */
@@ -34,8 +34,8 @@ export function jsonTypeName(value: unknown): string {
 }
 
 /**
- * Creates a `DefinitionProblem`. Its message for the HTTP API is `more.consul` if given, and otherwise `Invalid
- * definition: KEY MESSAGE`.
+ * Creates a `DefinitionProblem`. Its message for the HTTP API is `more.consul` if given, and otherwise
+ * `Invalid definition: KEY MESSAGE`.
  */
 export function problem(
   path: Path,

@@ -23,8 +23,8 @@ interface PortInput {
 }
 
 /**
- * Returns the port to store in the catalog, or 0 if the service has none. If there are several `ports`, exactly one
- * must be marked as the default.
+ * Returns the port to store in the catalog, or 0 if the service has none. If there are several `ports`,
+ * exactly one must be marked as the default.
  */
 export function mainPort({ port = 0, ports = [] }: PortInput, refuse: Refuse): number {
   if (ports.length === 0) return port;

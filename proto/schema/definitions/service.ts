@@ -93,7 +93,9 @@ export const serviceInput = z
   .describe('A service of this host, with its checks.');
 type ServiceInput = z.output<typeof serviceInput>;
 
-/** Keys for Consul's service mesh and enterprise version. They are accepted with a warning and have no effect. */
+/**
+ * Keys for Consul's service mesh and enterprise version. They are accepted with a warning and have no effect.
+ */
 const ignoredKeys = [
   'connect',
   'proxy',

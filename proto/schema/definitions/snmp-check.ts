@@ -165,8 +165,8 @@ function credentialsOf(raw: Raw, refuse: Refuse): SnmpCredentials {
   }
   if (raw.snmp_community) refuse('snmp_community', 'is for v2c, and cannot be combined with snmp_user (v3)');
   for (const key of ['snmp_auth_password', 'snmp_priv_password'] as const) {
-    // Reject an empty password too. It may come from an empty variable, and must not silently turn off authentication
-    // or encryption.
+    // Reject an empty password too. It may come from an empty variable, and must not silently turn off
+    // authentication or encryption.
     if (raw[key] !== undefined && raw[key].length < passwordCharsMin) {
       refuse(key, `must have at least ${passwordCharsMin} characters`);
     }

@@ -1,7 +1,7 @@
 /**
- * Finds keys that have no effect in the check in which they are set. Such a key is an error if it exists only in
- * rollcall. A key that Consul also knows is accepted, because Consul's files and API clients often set keys without
- * effect.
+ * Finds keys that have no effect in the check in which they are set. Such a key is an error if it exists only
+ * in rollcall. A key that Consul also knows is accepted, because Consul's files and API clients often set
+ * keys without effect.
  */
 import type { CheckSpec } from './check-types.ts';
 
@@ -36,8 +36,8 @@ const scheduleKeys = ['cron', 'timezone', 'stale_after', ...intervalKeys];
 const tlsOnlyKeys = ['tls_allow_legacy', 'tls_ca_file', 'tls_cert_file', 'tls_key_file'];
 
 /**
- * Returns the rollcall-only keys that would have no effect on this check, each with its error message. For example,
- * `timezone` has no effect without `cron`.
+ * Returns the rollcall-only keys that would have no effect on this check, each with its error message. For
+ * example, `timezone` has no effect without `cron`.
  */
 export function unusedKeys(spec: CheckSpec, hasCron: boolean): ReadonlyMap<string, string> {
   const unused = new Map<string, string>();

@@ -1,6 +1,6 @@
 /**
- * The `notify` block as `rollcall apply` stores it. It has the keys of a server's file, but `${env:…}` and `${file:…}` stay
- * unresolved, because each server resolves them for itself.
+ * The `notify` block as `rollcall apply` stores it. It has the keys of a server's file, but `${env:…}` and
+ * `${file:…}` stay unresolved, because each server resolves them for itself.
  */
 
 import { isRecord } from '../../encoding/type-guards.ts';
@@ -21,7 +21,9 @@ export type NotifyDestination = ReceiverConfig | { readonly url: string };
 /** Keys of a receiver or of the heartbeat that must have the same value on all servers. */
 const sharedKeys = ['name', 'type', 'timeout', 'interval'];
 
-/** Returns the first error in the keys and values of an applied block, or null. The message quotes no secret. */
+/**
+ * Returns the first error in the keys and values of an applied block, or null. The message quotes no secret.
+ */
 export function findAppliedError(block: unknown): { path: Path; message: string } | null {
   if (!isRecord(block)) return { path: [], message: `must be a map, or the word ${useFiles}` };
   if (!isJson(block, appliedNotifyMax.depth))
@@ -62,7 +64,9 @@ export function destinationName(destination: NotifyDestination | { readonly name
   return 'name' in destination ? `the receiver ${destination.name}` : 'the heartbeat';
 }
 
-/** Returns what a server must have in `applied_checks.allow`, except the rights that depend on the IP address. */
+/**
+ * Returns what a server must have in `applied_checks.allow`, except the rights that depend on the IP address.
+ */
 export function destinationRights(destination: NotifyDestination): FleetRight[] {
   const namesFile = Object.entries(destination).some(([key, value]) => key.endsWith('_file') && value !== '');
   return [

@@ -1,13 +1,13 @@
 /** Parses the keys `hours`, `weekdays` and `timezone`, which limit when a notification route applies. */
 
 /**
- * When a notification route applies: the local day must be one of `weekdays`, and the local time must be within one of
- * `ranges`.
+ * When a notification route applies: the local day must be one of `weekdays`, and the local time must be
+ * within one of `ranges`.
  */
 export interface RouteHours {
   /**
-   * Time ranges in minutes after midnight, where `to` is exclusive. A range whose `to` is before its `from` wraps
-   * around midnight.
+   * Time ranges in minutes after midnight, where `to` is exclusive. A range whose `to` is before its `from`
+   * wraps around midnight.
    */
   readonly ranges: ReadonlyArray<{ readonly from: number; readonly to: number }>;
   /** Days of the week as numbers, where 0 is Sunday. */

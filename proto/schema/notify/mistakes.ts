@@ -1,4 +1,7 @@
-/** Validates the rules that involve several keys of `notify`, for the files of a server and for `rollcall apply`. */
+/**
+ * Validates the rules that involve several keys of `notify`, for the files of a server and for
+ * `rollcall apply`.
+ */
 import type { Path } from '../../text/key-path.ts';
 import { suggest } from '../../text/suggest.ts';
 import { findNeverMatching, findUnroutedKinds, findUnusedKeys } from './route-mistakes.ts';
@@ -32,8 +35,8 @@ export function reportNotifyMistakes(
     if (complete && receivers.length === 0 && settings[key] !== undefined)
       report('error', [key], 'has no effect without receivers');
   }
-  // Warn about receivers that no route uses. Ignore the default value of `on_quorum_loss` for this: if a receiver is
-  // used only through that default, the operator probably forgot it in the routes.
+  // Warn about receivers that no route uses. Ignore the default value of `on_quorum_loss` for this: if a
+  // receiver is used only through that default, the operator probably forgot it in the routes.
   if (routes.length > 0) checkRoutes(notifyConfigOf({ on_quorum_loss: [], ...settings }), datacenter, report);
 }
 

@@ -24,7 +24,10 @@ export const notificationPlaceholders = [
 
 export type NotificationPlaceholder = (typeof notificationPlaceholders)[number];
 
-/** Prefix of the placeholders for labels. For example, `${labels.team}` is replaced with the check's label `team`. */
+/**
+ * Prefix of the placeholders for labels. For example, `${labels.team}` is replaced with the check's label
+ * `team`.
+ */
 export const labelPrefix = 'labels.';
 
 /** Returns an error message if the template has an invalid placeholder, and otherwise null. */

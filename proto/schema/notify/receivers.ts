@@ -8,7 +8,10 @@ import { parseDuration } from '../../text/duration.ts';
 import { tlsKeys } from '../definitions/fields.ts';
 import { bodyFormatOf, findBodyError } from './webhook-body.ts';
 
-/** Returns a string schema with a fixed error message. The message never quotes the value, which may be a secret. */
+/**
+ * Returns a string schema with a fixed error message. The message never quotes the value, which may be a
+ * secret.
+ */
 function text(isValid: (value: string) => boolean, message: string) {
   return z.string(message).refine(isValid, message);
 }
@@ -35,8 +38,8 @@ const headers = z.record(
 );
 
 /**
- * Whether a webhook signing secret has the form that Standard Webhooks libraries expect: 24 to 64 bytes in base64, with
- * an optional `whsec_` prefix.
+ * Whether a webhook signing secret has the form that Standard Webhooks libraries expect: 24 to 64 bytes in
+ * base64, with an optional `whsec_` prefix.
  */
 function isSigningSecret(value: string): boolean {
   const encoded = value.replace(/^whsec_/, '');

@@ -1,6 +1,6 @@
 /**
- * Finds notification routes that can never match, and route keys that have no effect. Both are errors, because the
- * route's author expects notifications that would never come.
+ * Finds notification routes that can never match, and route keys that have no effect. Both are errors,
+ * because the route's author expects notifications that would never come.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { matchesGlob, matchesPatterns, splitPatterns } from '../../text/glob.ts';
@@ -51,8 +51,8 @@ export function* findNeverMatching(
 }
 
 /**
- * Returns the kinds of failure that no route can match. For example, routes that all select by label never match a
- * failed host, because only checks have labels.
+ * Returns the kinds of failure that no route can match. For example, routes that all select by label never
+ * match a failed host, because only checks have labels.
  */
 export function findUnroutedKinds(routes: readonly RouteConfig[]): Array<'node' | 'check'> {
   const canMatch = (kind: string, { match }: RouteConfig) =>
@@ -68,8 +68,8 @@ export function namesInRoutes(routes: readonly RouteConfig[]) {
     (['node', 'service', 'check'] as const).flatMap((kind) =>
       (match[kind] ?? [])
         .map((pattern) => pattern.replace(/^!/, ''))
-        // A wildcard may be meant for later names. Some checks exist only during their problem: the built-in ones, which
-        // begin with `_`, and those of single items, such as `disks:/var`.
+        // A wildcard may be meant for later names. Some checks exist only during their problem: the built-in
+        // ones, which begin with `_`, and those of single items, such as `disks:/var`.
         .filter((name) => !/^_|[*?:]/.test(name))
         .map((name) => [kind, name] as const),
     ),
@@ -81,8 +81,8 @@ function patternsError(field: string, patterns: readonly string[]): string | nul
   for (const pattern of [...included, ...excluded]) {
     if (pattern === '' || pattern.startsWith('!')) return '"!" needs a name after it, such as "!api"';
     if (pattern !== pattern.trim()) return `"${pattern}" begins or ends with a space`;
-    // Detect regular expressions written by mistake. The test is stricter for nodes and services, because names of
-    // checks, tags and labels are free text.
+    // Detect regular expressions written by mistake. The test is stricter for nodes and services, because
+    // names of checks, tags and labels are free text.
     const foreignSyntax =
       field === 'node' || field === 'service' ? /^[~=/]|[\^$|,\\[\]{}]|\.\+|(^|-)\.\*/ : /^(\^|=?~|\.[*+])/;
     if (foreignSyntax.test(pattern))
@@ -104,8 +104,8 @@ function patternsError(field: string, patterns: readonly string[]): string | nul
 }
 
 /**
- * Returns why a route's `match` can never select a failure of this kind (`node`, `check` or `service`), or null if it
- * can.
+ * Returns why a route's `match` can never select a failure of this kind (`node`, `check` or `service`), or
+ * null if it can.
  */
 function kindError(kind: string, match: RouteMatch): string | null {
   const { id, name } = builtInChecks.serfHealth;
@@ -129,8 +129,8 @@ function kindError(kind: string, match: RouteMatch): string | null {
 }
 
 /**
- * Whether the notification route `wide` matches every failure that the route `narrow` matches. It detects only simple
- * cases.
+ * Whether the notification route `wide` matches every failure that the route `narrow` matches. It detects
+ * only simple cases.
  */
 function includesAll(wide: RouteConfig, narrow: RouteConfig): boolean {
   if (wide.hours !== null && !isDeepStrictEqual(wide.hours, narrow.hours)) return false;

@@ -1,6 +1,6 @@
 /**
- * The `notify` block in the configuration of servers: routes, templates and outage detection. The schemas of the
- * receivers are in `receivers.ts`.
+ * The `notify` block in the configuration of servers: routes, templates and outage detection. The schemas of
+ * the receivers are in `receivers.ts`.
  */
 import { z } from 'zod';
 import { durationRule, parseDuration } from '../../text/duration.ts';
@@ -13,7 +13,10 @@ export type { ReceiverConfig } from './receivers.ts';
 
 export type Severity = 'critical' | 'warning';
 
-/** The conditions by which a notification route selects problems. The lists are patterns for `matchesPatterns`. */
+/**
+ * The conditions by which a notification route selects problems. The lists are patterns for
+ * `matchesPatterns`.
+ */
 export interface RouteMatch {
   /** Kinds of problem to match: `check`, `node` or `service`. */
   readonly kind?: readonly string[];
@@ -37,8 +40,8 @@ export interface RouteConfig {
   /** How long a problem must last before it is notified. Null means the default for the kind of problem. */
   readonly delayMs: number | null;
   /**
-   * The fields and labels by which problems are grouped: problems with the same values are notified together, as one
-   * incident. Null means a separate incident for each node and check.
+   * The fields and labels by which problems are grouped: problems with the same values are notified together,
+   * as one incident. Null means a separate incident for each node and check.
    */
   readonly group: readonly string[] | null;
   readonly groupWaitMs: number;
@@ -49,7 +52,8 @@ export interface RouteConfig {
   /** Whether to send only one notification while a check is flapping. If false, every change is notified. */
   readonly flapping: boolean;
   /**
-   * Additional receivers to notify if nobody has acknowledged the problem after `afterMs`, or null for no escalation.
+   * Additional receivers to notify if nobody has acknowledged the problem after `afterMs`, or null for no
+   * escalation.
    */
   readonly escalation: { readonly afterMs: number; readonly receivers: readonly string[] } | null;
 }
@@ -59,8 +63,9 @@ export interface NotifyConfig {
   readonly pageUrl: string;
   readonly receivers: readonly ReceiverConfig[];
   /**
-   * The routes. If none are configured, default routes send all critical problems, and the warnings of `_agent_sync`,
-   * `_agent_name_conflict`, `_agent_disagreement` and `_agent_service_refused`, to all receivers.
+   * The routes. If none are configured, default routes send all critical problems, and the warnings of
+   * `_agent_sync`, `_agent_name_conflict`, `_agent_disagreement` and `_agent_service_refused`, to all
+   * receivers.
    */
   readonly routes: readonly RouteConfig[];
   readonly templates: { readonly title?: string; readonly text?: string };
@@ -72,7 +77,9 @@ export interface NotifyConfig {
 
 /** How many failures must happen at about the same time to be notified together as one outage. */
 export interface OutageConfig {
-  /** Share (0 to 1) of the nodes in a datacenter, or of the checks with one tag, that must fail for an outage. */
+  /**
+   * Share (0 to 1) of the nodes in a datacenter, or of the checks with one tag, that must fail for an outage.
+   */
   readonly share: number;
   /** Minimum number of failures for an outage, regardless of the share. */
   readonly min: number;
@@ -278,14 +285,15 @@ export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
 export function defaultRoutesTo(all: string[]): RouteConfig[] {
   return [
     { receiver: all, match: { severity: 'critical' as const } },
-    // `_agent_sync` is only a warning, but while an agent cannot sync, the servers do not learn of its critical checks.
-    // Group these warnings, because often many hosts are affected at once.
+    // `_agent_sync` is only a warning, but while an agent cannot sync, the servers do not learn of its
+    // critical checks. Group these warnings, because often many hosts are affected at once.
     { receiver: all, match: { check: builtInChecks.sync.id }, group: 'check' },
-    // With access control, a name conflict is only a warning. It is notified anyway, because it means that a host is
-    // not monitored.
+    // With access control, a name conflict is only a warning. It is notified anyway, because it means that a
+    // host is not monitored.
     { receiver: all, match: { check: builtInChecks.nameConflict.id, labels: { source: '!gossip' } } },
-    // `_agent_disagreement` means that half of the agents that check a target (a node without an agent) see a failure,
-    // which may be real. Group these warnings, because one agent with a bad network causes them for many targets.
+    // `_agent_disagreement` means that half of the agents that check a target (a node without an agent) see a
+    // failure, which may be real. Group these warnings, because one agent with a bad network causes them for
+    // many targets.
     { receiver: all, match: { check: builtInChecks.disagreement.id }, group: 'check' },
     // The checks of a refused service are not monitored. One wrong join token affects many hosts.
     { receiver: all, match: { check: builtInChecks.serviceRefused.id }, group: 'check' },
@@ -293,8 +301,9 @@ export function defaultRoutesTo(all: string[]): RouteConfig[] {
 }
 
 /**
- * Returns the default route for name conflicts that only gossip reports. Any member can claim the names of all healthy hosts, so these
- * warnings are grouped. The event log cannot group alerts, and therefore lacks this route.
+ * Returns the default route for name conflicts that only gossip reports. Any member can claim the names of
+ * all healthy hosts, so these warnings are grouped. The event log cannot group alerts, and therefore lacks
+ * this route.
  */
 function claimedNamesRouteTo(all: string[]): RouteConfig {
   const match = { check: builtInChecks.nameConflict.id, labels: { source: 'gossip' } };

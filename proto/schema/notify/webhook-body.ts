@@ -9,7 +9,9 @@ export type BodyFormat = 'json' | 'form' | 'markup' | 'text';
 
 const names = ['title', 'text', 'key', ...notificationPlaceholders, labelPrefix];
 
-/** Returns the format of the body according to the Content-Type header, or `json` if there is no such header. */
+/**
+ * Returns the format of the body according to the Content-Type header, or `json` if there is no such header.
+ */
 export function bodyFormatOf(headers: Readonly<Record<string, string>> = {}): BodyFormat {
   const type = Object.entries(headers).find(([name]) => name.toLowerCase() === 'content-type')?.[1];
   if (type === undefined || /json/i.test(type)) return 'json';

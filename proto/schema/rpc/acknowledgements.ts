@@ -5,9 +5,9 @@ import { call } from './wire.ts';
 
 export const acknowledgementRpc = {
   /**
-   * Records that a person has acknowledged an incident or a failure. `signature` comes from the acknowledgement link in
-   * a notification, and authorizes the request. It is null if the caller's access was already checked. Returns who
-   * has acknowledged, which for a link may be an earlier person.
+   * Records that a person has acknowledged an incident or a failure. `signature` comes from the
+   * acknowledgement link in a notification, and authorizes the request. It is null if the caller's access was
+   * already checked. Returns who has acknowledged, which for a link may be an earlier person.
    */
   'notify.acknowledge': call(
     z.object({

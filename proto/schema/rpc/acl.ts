@@ -36,14 +36,15 @@ const bySecret = z.object({ secret: z.string().max(1_024) });
 
 export const aclRpc = {
   /**
-   * Returns the rights of the token with this secret, where '' means the anonymous token. Rejects with TOKEN_UNKNOWN.
+   * Returns the rights of the token with this secret, where '' means the anonymous token. Rejects with
+   * TOKEN_UNKNOWN.
    */
   'acl.resolve': call(bySecret).returns<ResolvedToken>(),
   /** Returns the token with this secret, along with its policies and roles. Rejects with TOKEN_UNKNOWN. */
   'acl.self': call(bySecret).returns<LinkedToken>(),
   /**
-   * Lists the tokens, policies and roles, as stored on the leader. If `accessorId` is given, only that token is listed;
-   * with '', no tokens are listed.
+   * Lists the tokens, policies and roles, as stored on the leader. If `accessorId` is given, only that token
+   * is listed; with '', no tokens are listed.
    */
   'acl.list': call(z.object({ accessorId: z.string().optional() })).returns<{
     index: number;
@@ -56,7 +57,10 @@ export const aclRpc = {
     methods: readonly AclAuthMethod[];
     rules: readonly AclBindingRule[];
   }>(),
-  /** Creates a token for a JWT. Rejects with TOKEN_UNKNOWN for an unknown auth method, with PERMISSION_DENIED, or with BUSY. */
+  /**
+   * Creates a token for a JWT. Rejects with TOKEN_UNKNOWN for an unknown auth method, with PERMISSION_DENIED,
+   * or with BUSY.
+   */
   'acl.login': call(
     z.object({
       authMethod: z.string().max(1_024),
@@ -67,6 +71,9 @@ export const aclRpc = {
   /** Deletes the token of a login. Rejects with TOKEN_UNKNOWN, or with PERMISSION_DENIED for other tokens. */
   'acl.logout': call(bySecret).returns<Nothing>(),
   'acl.write': call(z.object({ command: aclCommand })).returns<Nothing>(),
-  /** Creates the first management token. Rejects with PERMISSION_DENIED if the ACL system was already bootstrapped. */
+  /**
+   * Creates the first management token. Rejects with PERMISSION_DENIED if the ACL system was already
+   * bootstrapped.
+   */
   'acl.bootstrap': call(z.object({ token: tokenInput })).returns<Nothing>(),
 };

@@ -15,14 +15,14 @@ export interface ValueSeries {
   /** The newest measurement. */
   readonly last: number;
   /**
-   * The measurements at several time resolutions, from the finest to the coarsest. `stepMs` is the time that one point
-   * covers.
+   * The measurements at several time resolutions, from the finest to the coarsest. `stepMs` is the time that
+   * one point covers.
    */
   readonly periods: ReadonlyArray<{
     readonly stepMs: number;
     /**
-     * One point per interval of `stepMs`: the start of the interval in Unix milliseconds, then the lowest, the mean and
-     * the highest value.
+     * One point per interval of `stepMs`: the start of the interval in Unix milliseconds, then the lowest,
+     * the mean and the highest value.
      */
     readonly points: ReadonlyArray<readonly [atWallMs: number, low: number, mean: number, high: number]>;
   }>;
@@ -39,35 +39,35 @@ const id = z.string().max(1_024);
 
 export const agentRpc = {
   /**
-   * Returns the secret of the agent's own ACL token, or '' if it has none. A server calls this on a connected agent, to
-   * verify the agent's rights before it forwards requests for a node to that agent.
+   * Returns the secret of the agent's own ACL token, or '' if it has none. A server calls this on a connected
+   * agent, to verify the agent's rights before it forwards requests for a node to that agent.
    */
   'agent.token': call(noParams).returns<{ secret: string }>(),
   /**
-   * Lets a server test whether a connected agent is still running when its gossip port does not answer. After this
-   * call, the agent connects to all servers.
+   * Lets a server test whether a connected agent is still running when its gossip port does not answer. After
+   * this call, the agent connects to all servers.
    */
   'agent.ping': call(z.object({ node })).returns<Nothing>(),
   /**
-   * Returns the latest output of checks, which only their agent knows. The server that is connected to that agent
-   * forwards the call. Unknown checks are omitted, and so is output beyond the size limit.
+   * Returns the latest output of checks, which only their agent knows. The server that is connected to that
+   * agent forwards the call. Unknown checks are omitted, and so is output beyond the size limit.
    */
   'agent.output': call(z.object({ node, checks: z.array(id).max(outputChecksMax) })).returns<{
     outputs: Readonly<Record<string, { readonly output: string; readonly atWallMs: number }>>;
   }>(),
   /**
-   * Returns the values that a check has measured within the last day. The call is forwarded to the check's agent, like
-   * `agent.output`.
+   * Returns the values that a check has measured within the last day. The call is forwarded to the check's
+   * agent, like `agent.output`.
    */
   'agent.values': call(z.object({ node, check: id })).returns<{ values: readonly ValueSeries[] }>(),
   /**
-   * The times in which the agent did not run. The leader asks for them when a node returns, and names the node id because the catalog
-   * may no longer have the node. Only for servers; otherwise as `agent.output`.
+   * The times in which the agent did not run. The leader asks for them when a node returns, and names the
+   * node id because the catalog may no longer have the node. Only for servers; otherwise as `agent.output`.
    */
   'agent.runHistory': call(z.object({ node, nodeId: id })).returns<RunReport>(),
   /**
-   * Runs a check now. The call is forwarded to the check's agent, like `agent.output`. Rejects with AGENT_ERROR for a
-   * check that cannot be run, such as a TTL check.
+   * Runs a check now. The call is forwarded to the check's agent, like `agent.output`. Rejects with
+   * AGENT_ERROR for a check that cannot be run, such as a TTL check.
    */
   'agent.run': call(z.object({ node, check: id })).returns<{
     from: string;
@@ -76,8 +76,8 @@ export const agentRpc = {
     durationMs: number;
   }>(),
   /**
-   * Turns maintenance mode on or off for a node or one of its services. The call is forwarded to the node's agent, like
-   * `agent.output`.
+   * Turns maintenance mode on or off for a node or one of its services. The call is forwarded to the node's
+   * agent, like `agent.output`.
    */
   'agent.maintenance': call(
     z.object({

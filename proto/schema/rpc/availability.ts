@@ -1,4 +1,6 @@
-/** The recorded availability of services and nodes. Times are Unix milliseconds, and lengths are milliseconds. */
+/**
+ * The recorded availability of services and nodes. Times are Unix milliseconds, and lengths are milliseconds.
+ */
 import { z } from 'zod';
 import { availabilityDays } from '../constants.ts';
 import { type ReportKind, reportKinds } from '../node-kind.ts';
@@ -8,8 +10,8 @@ export const subjectKind = z.enum(['service', 'node']);
 export type SubjectKind = z.infer<typeof subjectKind>;
 
 /**
- * The start time of each day to report, in ascending order. A day ends where the next begins. The agent computes these
- * times, so that servers need not know time zones.
+ * The start time of each day to report, in ascending order. A day ends where the next begins. The agent
+ * computes these times, so that servers need not know time zones.
  */
 const dayStartsWallMs = z
   .array(z.number())
@@ -26,8 +28,8 @@ export type AvailabilityQuery = Readonly<z.infer<typeof availabilityQuery>>;
 
 const reportQuery = z.object({
   /**
-   * `kind`, `names` and `text` select the rows, where '' or an empty list selects all. `text` must be a substring of
-   * the name.
+   * `kind`, `names` and `text` select the rows, where '' or an empty list selects all. `text` must be a
+   * substring of the name.
    */
   kind: z.enum(['', ...reportKinds]),
   names: z.array(z.string().max(1_000)).max(1_000).readonly(),
@@ -44,8 +46,8 @@ const reportQuery = z.object({
 export type ReportQuery = Readonly<z.infer<typeof reportQuery>>;
 
 /**
- * Availability totals for one period. The up, down, maintenance and unknown times add up to the time for which the
- * service or node was registered.
+ * Availability totals for one period. The up, down, maintenance and unknown times add up to the time for
+ * which the service or node was registered.
  */
 export interface AvailabilityFigures {
   readonly upMs: number;
@@ -57,8 +59,8 @@ export interface AvailabilityFigures {
   /** Number of incidents (stretches of down time) that fall at least partly within the period. */
   readonly incidents: number;
   /**
-   * Number of incidents that ended with a recovery within the period. `recoveryMs` is the total down time of these
-   * incidents, and `longestMs` is the down time of the longest.
+   * Number of incidents that ended with a recovery within the period. `recoveryMs` is the total down time of
+   * these incidents, and `longestMs` is the down time of the longest.
    */
   readonly recovered: number;
   readonly recoveryMs: number;
@@ -66,8 +68,8 @@ export interface AvailabilityFigures {
   /** True if an incident was still open at the end of the period. */
   readonly isOngoing: boolean;
   /**
-   * True if the figures are not exact. This happens if the period starts or ends at a time for which only totals are
-   * kept instead of each status change, or if a change arrived too late to be recorded.
+   * True if the figures are not exact. This happens if the period starts or ends at a time for which only
+   * totals are kept instead of each status change, or if a change arrived too late to be recorded.
    */
   readonly isEstimated: boolean;
 }
@@ -103,7 +105,10 @@ export interface ReportRow extends Pick<AvailabilityAnswer, 'figures' | 'days'> 
 }
 
 export interface ReportAnswer {
-  /** The rows of the report: services, hosts, targets and then cron jobs, each sorted with the lowest uptime first. */
+  /**
+   * The rows of the report: services, hosts, targets and then cron jobs, each sorted with the lowest uptime
+   * first.
+   */
   readonly rows: readonly ReportRow[];
   /** Number of matching rows before `offset` and `limit` are applied. */
   readonly matching: number;
@@ -111,8 +116,8 @@ export interface ReportAnswer {
   readonly untilWallMs: number;
   readonly recordedSinceWallMs: number;
   /**
-   * Services and nodes that were removed up to this time may be missing from the report, because the servers keep the
-   * data of only a limited number of removed ones. Null if none are missing.
+   * Services and nodes that were removed up to this time may be missing from the report, because the servers
+   * keep the data of only a limited number of removed ones. Null if none are missing.
    */
   readonly forgottenUntilWallMs: number | null;
 }

@@ -1,5 +1,6 @@
 /**
- * RPC methods for catalog queries, and for catalog writes other than an agent's sync of its own services and checks.
+ * RPC methods for catalog queries, and for catalog writes other than an agent's sync of its own services and
+ * checks.
  */
 import { z } from 'zod';
 import type { CheckRow, NodeRow, ServiceRow } from '../catalog.ts';
@@ -9,8 +10,8 @@ import { call } from './wire.ts';
 
 const catalogSelection = z.object({
   /**
-   * A filter expression on the fields of the HTTP response. `parseFilter` enforces a lower length limit than this
-   * schema.
+   * A filter expression on the fields of the HTTP response. `parseFilter` enforces a lower length limit than
+   * this schema.
    */
   filter: z.string().max(65_536).optional(),
   /** Selects the instances that have all of these tags, ignoring case. */
@@ -39,12 +40,12 @@ const catalogQuery = z.union([
   anyQuery.extend({ of: z.literal('checksInState'), states: z.array(z.string()).max(10).readonly() }),
 ]);
 /**
- * A query of the catalog. Services are selected by name, not by ID. Names of nodes and services are matched ignoring
- * case if no row has the exact name.
+ * A query of the catalog. Services are selected by name, not by ID. Names of nodes and services are matched
+ * ignoring case if no row has the exact name.
  *
- * `service` returns the instances of a service with their nodes and checks, and `instances` omits the checks. `address`
- * returns the nodes and services with this IP address, for PTR records. `all` returns the complete tables, including
- * nodes that have left. `select` keeps only the matching rows (`applySelection`).
+ * `service` returns the instances of a service with their nodes and checks, and `instances` omits the checks.
+ * `address` returns the nodes and services with this IP address, for PTR records. `all` returns the complete
+ * tables, including nodes that have left. `select` keeps only the matching rows (`applySelection`).
  */
 export type CatalogQuery = Readonly<z.infer<typeof catalogQuery>>;
 
@@ -74,7 +75,9 @@ const read = readWire<CatalogQuery, CatalogRows>(catalogQuery);
 const writeParams = z.object({ body: catalogCommand, idempotencyKey: idempotencyKey.nullable() });
 
 export interface RemoteCounts {
-  /** The number of remote hosts in each state, for each site. The site '' stands for the hosts without a site. */
+  /**
+   * The number of remote hosts in each state, for each site. The site '' stands for the hosts without a site.
+   */
   readonly hosts: ReadonlyArray<readonly [site: string, counts: Record<NodeRow['state'], number>]>;
   readonly sites: ReadonlyArray<readonly [name: string, state: NodeRow['state']]>;
 }
@@ -83,8 +86,8 @@ export const catalogRpc = {
   'catalog.query': read.query,
   'catalog.indexes': read.indexes,
   /**
-   * Returns the data for `/metrics`: the node names by state, and the number of checks with each status. The called
-   * server answers from its own copy of the catalog.
+   * Returns the data for `/metrics`: the node names by state, and the number of checks with each status. The
+   * called server answers from its own copy of the catalog.
    */
   'catalog.metrics': call(z.object({})).returns<{
     nodes: Record<NodeRow['state'], readonly string[]>;

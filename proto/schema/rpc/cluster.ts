@@ -21,15 +21,18 @@ export interface ServerStatus {
   readonly firstOffset: number;
   readonly lastOffset: number;
   /**
-   * Inclusive ranges of offsets for which the event log has no events, oldest first. The events were trimmed, or
-   * skipped by a restored snapshot. Missing if the server has no event log.
+   * Inclusive ranges of offsets for which the event log has no events, oldest first. The events were trimmed,
+   * or skipped by a restored snapshot. Missing if the server has no event log.
    */
   readonly gaps?: ReadonlyArray<{ readonly from: number; readonly to: number }>;
   /** The cluster's command level (see `proto/version.ts`). Missing while this server is in no cluster. */
   readonly level?: number;
   /** Milliseconds until an upgrade is finalized automatically. Missing unless all servers are upgraded. */
   readonly finalizesInMs?: number;
-  /** Set if this server has found no credentials of the caller. The term, indexes and offsets are then those of an empty log. */
+  /**
+   * Set if this server has found no credentials of the caller. The term, indexes and offsets are then those
+   * of an empty log.
+   */
   readonly isRestricted?: true;
 }
 
@@ -48,20 +51,20 @@ export interface BootstrapStatus {
    */
   readonly sees: readonly string[];
   /**
-   * Whether this server may be added to the cluster. It is false for a minute after the server has left the Raft
-   * configuration, because it is about to stop.
+   * Whether this server may be added to the cluster. It is false for a minute after the server has left the
+   * Raft configuration, because it is about to stop.
    */
   readonly joins: boolean;
   /**
-   * The highest command level that this server supports (`commandLevel`). The level rises with each release that adds
-   * Raft commands.
+   * The highest command level that this server supports (`commandLevel`). The level rises with each release
+   * that adds Raft commands.
    */
   readonly level: number;
   /** The version of rollcall that this server runs. */
   readonly version: string;
   /**
-   * True if this server's Raft log is corrupt. It then neither votes nor acknowledges entries until the leader has
-   * restored it.
+   * True if this server's Raft log is corrupt. It then neither votes nor acknowledges entries until the
+   * leader has restored it.
    */
   readonly damaged: boolean;
   /** How far this server's history goes. Missing while the server has not opened a Raft log. */
@@ -73,7 +76,10 @@ export interface ClockReport {
   /** The wall clock of the server's host, in Unix milliseconds. */
   readonly hostWallMs: number;
   readonly clusterMs: number;
-  /** The term of the leader whose cluster time this is. Null if the server has yet to learn that time, as after a start. */
+  /**
+   * The term of the leader whose cluster time this is. Null if the server has yet to learn that time, as
+   * after a start.
+   */
   readonly syncedTerm: number | null;
 }
 
@@ -87,13 +93,15 @@ const clusterIdentity = z.object({
     .max(100)
     .readonly(),
   /**
-   * The IDs that the cluster had earlier. Each recovery from a lost quorum gives the cluster a new ID, but client
-   * agents may still connect with an earlier one.
+   * The IDs that the cluster had earlier. Each recovery from a lost quorum gives the cluster a new ID, but
+   * client agents may still connect with an earlier one.
    */
   formerly: z.array(z.uuid()).max(100).readonly().optional(),
   /** When `rollcall restore` made this cluster from a backup, in Unix milliseconds. */
   restoredWallMs: z.number().optional(),
-  /** The command level at which the cluster began: the highest that all initial voters supported. Default: 1. */
+  /**
+   * The command level at which the cluster began: the highest that all initial voters supported. Default: 1.
+   */
   level: z.int().positive().optional(),
 });
 export type ClusterIdentity = Readonly<z.infer<typeof clusterIdentity>>;
@@ -102,21 +110,23 @@ const snapshotPosition = z.object({ index: z.int(), term: z.int() });
 const snapshotMeta = z.custom<SnapshotMeta>((meta) => snapshotPosition.safeParse(meta).success);
 
 /**
- * A batch of Raft messages. They are not validated, because only servers may send them and validation would slow down
- * every write.
+ * A batch of Raft messages. They are not validated, because only servers may send them and validation would
+ * slow down every write.
  */
 const raftMessages = z.object({ messages: z.custom<readonly PackedMessage[]>(Array.isArray) });
 
 export const clusterRpc = {
   status: call(noParams).returns<ServerStatus>(),
-  /** Like `status`, but never restricted: it waits for a new token, and refuses a caller without credentials. */
+  /**
+   * Like `status`, but never restricted: it waits for a new token, and refuses a caller without credentials.
+   */
   'status.full': call(noParams).returns<ServerStatus>(),
   'bootstrap.status': call(noParams).returns<BootstrapStatus>(),
   /** Bootstraps a server with an empty data directory. Returns its cluster id. */
   'bootstrap.take': call(clusterIdentity).returns<{ clusterId: string }>(),
   /**
-   * Tells a server that wants to join that it is too old, because the cluster has finalized the upgrade to `version`.
-   * The server then stops.
+   * Tells a server that wants to join that it is too old, because the cluster has finalized the upgrade to
+   * `version`. The server then stops.
    */
   'bootstrap.refuse': call(z.object({ version: z.string().max(64) })).returns<Nothing>(),
   /**
@@ -130,13 +140,14 @@ export const clusterRpc = {
     size: number;
   }>(),
   /**
-   * Removes the server with this node ID from the Raft configuration, for `rollcall leave`. Rejects with QUORUM if the
-   * cluster would lose its quorum.
+   * Removes the server with this node ID from the Raft configuration, for `rollcall leave`. Rejects with
+   * QUORUM if the cluster would lose its quorum.
    */
   'server.leave': call(z.object({ nodeId: z.string().min(1) })).returns<Nothing>(),
   /**
-   * Tells an enrolled agent what it must not take from gossip: the servers of the Raft configuration, and the number of nodes in the
-   * catalog. Rejects with NO_LEADER, because a server without a leader may be outdated.
+   * Tells an enrolled agent what it must not take from gossip: the servers of the Raft configuration, and the
+   * number of nodes in the catalog. Rejects with NO_LEADER, because a server without a leader may be
+   * outdated.
    */
   'cluster.directory': call(noParams).returns<{
     servers: ReadonlyArray<{ nodeId: string; name: string; address: Endpoint }>;
@@ -144,8 +155,9 @@ export const clusterRpc = {
   }>(),
   'server.clock': call(noParams).returns<ClockReport>(),
   /**
-   * The wall clock on which the servers agree, in Unix milliseconds. `steps`: how often that clock has been set. `bootedWallMs`: when
-   * the servers last started after all had booted, or 0. `isUnconfirmed`: that was just now, and NTP may still set the clock.
+   * The wall clock on which the servers agree, in Unix milliseconds. `steps`: how often that clock has been
+   * set. `bootedWallMs`: when the servers last started after all had booted, or 0. `isUnconfirmed`: that was
+   * just now, and NTP may still set the clock.
    */
   'leader.time': call(noParams).returns<{
     wallMs: number;

@@ -1,6 +1,6 @@
 /**
- * RPC methods for cursors. A cursor is the offset up to which a subscriber has acknowledged the event log, stored by
- * the servers under a name.
+ * RPC methods for cursors. A cursor is the offset up to which a subscriber has acknowledged the event log,
+ * stored by the servers under a name.
  */
 import { z } from 'zod';
 import { cursorName } from '../command.ts';
@@ -23,8 +23,8 @@ export interface CursorStatus {
 
 export const cursorRpc = {
   /**
-   * Acknowledges all events up to `offset`. The offset is written to the Raft log at most once a second. Rejects with
-   * OFFSET_FUTURE if it is after the last event.
+   * Acknowledges all events up to `offset`. The offset is written to the Raft log at most once a second.
+   * Rejects with OFFSET_FUTURE if it is after the last event.
    */
   'cursor.acknowledge': call(
     z.object({

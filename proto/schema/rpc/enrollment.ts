@@ -1,4 +1,7 @@
-/** Join tokens, the enrollment of hosts, and the renewal of their certificates. Servers store only hashes of secrets. */
+/**
+ * Join tokens, the enrollment of hosts, and the renewal of their certificates. Servers store only hashes of
+ * secrets.
+ */
 
 import { z } from 'zod';
 import type { Refusal, RejoinRefusal, RejoinRequest } from '../../enrollment/exchange.ts';
@@ -55,7 +58,10 @@ export interface RevokedHosts {
   /** Names of the revoked hosts, at most `listedHostsMax` of them. */
   readonly revoked: readonly string[];
   readonly revokedCount: number;
-  /** Hosts that enrolled with the token but were not revoked, because they are servers in the Raft configuration. */
+  /**
+   * Hosts that enrolled with the token but were not revoked, because they are servers in the Raft
+   * configuration.
+   */
   readonly servers: readonly string[];
 }
 
@@ -78,8 +84,8 @@ export const enrolledNode = enrollingHost.extend({
   /** ID of the join token that the host enrolled with, or '' for the first server and after a restore. */
   joinTokenId: z.string(),
   /**
-   * Whether a new host may enroll under this node's name. This is the case after a client agent with `missing_after:
-   * never` has left. Until its name is taken, the node may still come back.
+   * Whether a new host may enroll under this node's name. This is the case after a client agent with
+   * `missing_after: never` has left. Until its name is taken, the node may still come back.
    */
   isReplaceable: z.boolean(),
   /** The services that the host may register. Default: any. A remote host always has a list. */
@@ -100,8 +106,8 @@ export const enrollmentRequest = z.object({
   /** The gossip address that the host will advertise. */
   address: z.string().max(64).optional(),
   /**
-   * Node ID of the agent that is already running on the host, possibly still under an older address. Missing if no
-   * agent is running.
+   * Node ID of the agent that is already running on the host, possibly still under an older address. Missing
+   * if no agent is running.
    */
   runningNodeId: z.string().max(64).optional(),
 });
@@ -138,36 +144,38 @@ interface CreatedJoinToken {
 export const enrollmentRpc = {
   ...rpcOfRoutes(enrollmentRoutes),
   /**
-   * Creates a join token. Returns the CA fingerprint and the server addresses, which the caller combines with the
-   * secret into the token's text. Rejects with BAD_REQUEST if the cluster does not use enrollment.
+   * Creates a join token. Returns the CA fingerprint and the server addresses, which the caller combines with
+   * the secret into the token's text. Rejects with BAD_REQUEST if the cluster does not use enrollment.
    */
   'joinToken.create': call(
     newJoinToken.omit({ site: true }).extend({ role: role.exclude(['remote']) }),
   ).returns<CreatedJoinToken>(),
   /**
-   * Like `joinToken.create`, for the role `remote`. It returns the URLs of the servers' remote ports. Rejects with BAD_REQUEST if no
-   * server has such a URL, if the site has the name of another node, or if the upgrade from 1.0 is not finalized.
+   * Like `joinToken.create`, for the role `remote`. It returns the URLs of the servers' remote ports. Rejects
+   * with BAD_REQUEST if no server has such a URL, if the site has the name of another node, or if the upgrade
+   * from 1.0 is not finalized.
    */
   'joinToken.createRemote': call(newJoinToken.omit({ role: true })).returns<CreatedJoinToken>(),
   /** Returns the `remote.advertise_url` of the server that is asked, or null if it has none. */
   'server.remoteUrl': call(z.object({})).returns<{ url: string | null }>(),
   /**
-   * Records the enrollment of a host. It is called by the server that the host has contacted. Repeating the call
-   * changes nothing.
+   * Records the enrollment of a host. It is called by the server that the host has contacted. Repeating the
+   * call changes nothing.
    */
   'enrollment.enroll': call(
     z.object({ host: enrollingHost, joinSecretHash: secretHash, clusterId: z.string().max(64) }),
   ).returns<{ refusal: Refusal | null } & Pick<EnrolledNode, 'services' | 'site'>>(),
   /**
-   * Confirms that a node is still enrolled with this public key. A server calls this when a rejoining host asks it for
-   * the gossip keys.
+   * Confirms that a node is still enrolled with this public key. A server calls this when a rejoining host
+   * asks it for the gossip keys.
    */
   'enrollment.confirm': call(z.object({ node: nodeName, publicKey })).returns<{
     refusal: RejoinRefusal | null;
   }>(),
   /**
-   * Enrolls a client agent again that has a valid certificate of the CA, but of which the servers have lost the record. The calling server
-   * has verified the certificate, and has read `services` from it. Repeating the call changes nothing.
+   * Enrolls a client agent again that has a valid certificate of the CA, but of which the servers have lost
+   * the record. The calling server has verified the certificate, and has read `services` from it. Repeating
+   * the call changes nothing.
    */
   'enrollment.readmit': call(
     z.object({ host: enrollingHost, services: servicePatterns.optional() }),
@@ -182,8 +190,8 @@ export const enrollmentRpc = {
     }),
   ).returns<{ refusal: RejoinRefusal | null }>(),
   /**
-   * Issues a new certificate, in PEM format, for the enrolled key of a client agent or remote agent. Rejects with NOT_FOUND if the node
-   * is not enrolled.
+   * Issues a new certificate, in PEM format, for the enrolled key of a client agent or remote agent. Rejects
+   * with NOT_FOUND if the node is not enrolled.
    */
   'enrollment.renew': call(z.object({ node: nodeName })).returns<{ certificate: string }>(),
 };

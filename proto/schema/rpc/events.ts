@@ -1,4 +1,7 @@
-/** RPC methods for subscribing to the event log, searching it, and reading the status history of a node or check. */
+/**
+ * RPC methods for subscribing to the event log, searching it, and reading the status history of a node or
+ * check.
+ */
 import { z } from 'zod';
 import { cursorName } from '../command.ts';
 import type { HealthEvent, StreamRecord } from '../event.ts';
@@ -22,29 +25,33 @@ export type EventFilter = Readonly<z.infer<typeof eventFilter>>;
 
 const readParams = z.object({
   /**
-   * The offset after which the stream starts, or null to start with the next new event. Records are sent in order. A
-   * server whose log has not reached this offset yet waits for it.
+   * The offset after which the stream starts, or null to start with the next new event. Records are sent in
+   * order. A server whose log has not reached this offset yet waits for it.
    */
   after: z.int().nonnegative().nullable(),
   logId: z.string().max(128),
   filter: eventFilter,
   /**
-   * Name of a cursor. If `after` is null, the stream starts after the cursor's acknowledged offset, or at the end of
-   * the log for a new cursor. Only one subscriber at a time can read with a cursor. A second subscriber waits until the
-   * first has disconnected or has read nothing for 10 s.
+   * Name of a cursor. If `after` is null, the stream starts after the cursor's acknowledged offset, or at the
+   * end of the log for a new cursor. Only one subscriber at a time can read with a cursor. A second
+   * subscriber waits until the first has disconnected or has read nothing for 10 s.
    */
   cursor: cursorName.optional(),
   /**
-   * Whether to send a `Position` message, which tells the subscriber the offset that the stream has reached, every time
-   * the filter has skipped the newest event. By default, that message is sent only now and then.
+   * Whether to send a `Position` message, which tells the subscriber the offset that the stream has reached,
+   * every time the filter has skipped the newest event. By default, that message is sent only now and then.
    */
   positions: z.boolean().optional(),
   /**
-   * True if the subscriber acknowledges its events. If such a subscriber leaves received events unacknowledged for 10
-   * s, another subscriber that waits for the same named cursor may take the cursor over.
+   * True if the subscriber acknowledges its events. If such a subscriber leaves received events
+   * unacknowledged for 10 s, another subscriber that waits for the same named cursor may take the cursor
+   * over.
    */
   confirms: z.boolean().optional(),
-  /** Sets how long an event may wait for the cursor before the leader warns; null for never. By default, the cursor keeps its setting. */
+  /**
+   * Sets how long an event may wait for the cursor before the leader warns; null for never. By default, the
+   * cursor keeps its setting.
+   */
   warnAfterMs: z.number().positive().nullable().optional(),
 });
 
@@ -53,7 +60,8 @@ const eventSearch = z.object({
   /** Search words, each of which must occur in the event's names, kind or output. */
   text: z.string().max(1_000),
   /**
-   * The search covers only offsets between `after` and `before`. If `before` is null, it extends to the end of the log.
+   * The search covers only offsets between `after` and `before`. If `before` is null, it extends to the end
+   * of the log.
    */
   after: z.int().nonnegative(),
   before: z.int().positive().nullable(),
@@ -69,13 +77,13 @@ export interface FoundEvents {
   /** The value to pass as `before` in order to continue with older events, or 0 if there are none. */
   readonly before: number;
   /**
-   * How far back the search reached, as an RFC 3339 time. It is '' if the search covered the whole log and no events
-   * have been trimmed.
+   * How far back the search reached, as an RFC 3339 time. It is '' if the search covered the whole log and no
+   * events have been trimmed.
    */
   readonly since: string;
   /**
-   * All ranges of offsets whose events are missing from the log, because they were trimmed or skipped by a restored
-   * snapshot.
+   * All ranges of offsets whose events are missing from the log, because they were trimmed or skipped by a
+   * restored snapshot.
    */
   readonly gaps: ReadonlyArray<{ readonly from: number; readonly to: number; readonly reason: string }>;
   /** Offset of the last event in the log. */
@@ -92,7 +100,10 @@ const historyQuery = z.object({
 /** Query for the history of a check, or of the node if `check` is ''. */
 export type HistoryQuery = Readonly<z.infer<typeof historyQuery>>;
 
-/** A period in which a check had one status, or a node had one state. The latest period has no end (`toWallMs` is null). */
+/**
+ * A period in which a check had one status, or a node had one state. The latest period has no end (`toWallMs`
+ * is null).
+ */
 export interface HistorySpan {
   readonly status: string;
   readonly fromWallMs: number;
@@ -104,8 +115,8 @@ export interface HistorySpan {
 }
 
 /**
- * A period in which the cluster had no leader, in Unix milliseconds. If all servers were restarted, `fromWallMs` may be
- * earlier than the real start of the period.
+ * A period in which the cluster had no leader, in Unix milliseconds. If all servers were restarted,
+ * `fromWallMs` may be earlier than the real start of the period.
  */
 export interface LeaderLossTime {
   readonly fromWallMs: number;
@@ -118,8 +129,9 @@ export interface HistoryAnswer {
   /** Number of changes since `sinceWallMs`, including those whose periods were omitted. */
   readonly changes: number;
   /**
-   * How long the check or node was healthy (`upMs`), and how long its status was known (`knownMs`), up to `untilWallMs`.
-   * For a node, `upMs` is its recorded up time, and `knownMs` is its up time plus its down time.
+   * How long the check or node was healthy (`upMs`), and how long its status was known (`knownMs`), up to
+   * `untilWallMs`. For a node, `upMs` is its recorded up time, and `knownMs` is its up time plus its down
+   * time.
    */
   readonly upMs: number;
   readonly knownMs: number;
@@ -127,13 +139,14 @@ export interface HistoryAnswer {
   /** Start of the current status, even if before `sinceWallMs`; null if unknown. */
   readonly statusSinceWallMs: number | null;
   /**
-   * True if the history is incomplete: the event log starts after `sinceWallMs`, or there were too many changes and the
-   * oldest were omitted.
+   * True if the history is incomplete: the event log starts after `sinceWallMs`, or there were too many
+   * changes and the oldest were omitted.
    */
   readonly truncated: boolean;
   /**
-   * The periods in which the cluster had no leader, oldest first. Only the history of a node lists them. A node failure
-   * during such a period is recorded only if an agent that detected the failure was still running afterwards.
+   * The periods in which the cluster had no leader, oldest first. Only the history of a node lists them. A
+   * node failure during such a period is recorded only if an agent that detected the failure was still
+   * running afterwards.
    */
   readonly leaderless: readonly LeaderLossTime[];
   readonly offset: number;
@@ -143,17 +156,18 @@ export interface HistoryAnswer {
 export const eventRpc = {
   'events.read': stream(readParams).yields<StreamRecord>(),
   /**
-   * Returns the offset of the leader's last event, for a subscriber that wants to continue after the offset `after`. If
-   * that offset shows that the servers have lost events, the leader first writes a gap that includes it, but only for
-   * a subscriber with `operator:write`. Any other subscriber must go back to the offset `rewindTo`, which is otherwise null.
+   * Returns the offset of the leader's last event, for a subscriber that wants to continue after the offset
+   * `after`. If that offset shows that the servers have lost events, the leader first writes a gap that
+   * includes it, but only for a subscriber with `operator:write`. Any other subscriber must go back to the
+   * offset `rewindTo`, which is otherwise null.
    */
   'events.last': call(z.object({ after: z.int().nonnegative(), isOperator: z.boolean() })).returns<{
     last: number;
     rewindTo: number | null;
   }>(),
   /**
-   * Tells the leader that a server has applied entries up to `index` that the cluster does not have. The leader writes a
-   * gap, unless it has already written one for that index.
+   * Tells the leader that a server has applied entries up to `index` that the cluster does not have. The
+   * leader writes a gap, unless it has already written one for that index.
    */
   'events.lost': call(z.object({ index: z.int().nonnegative() })).returns<Nothing>(),
   'events.search': call(eventSearch).returns<FoundEvents>(),

@@ -1,6 +1,6 @@
 /**
- * RPC methods for the definitions that `rollcall apply` stores, for the check results of targets (nodes without an
- * agent, which other agents check), and for the reports of cron jobs.
+ * RPC methods for the definitions that `rollcall apply` stores, for the check results of targets (nodes
+ * without an agent, which other agents check), and for the reports of cron jobs.
  */
 
 import { z } from 'zod';
@@ -11,8 +11,8 @@ import { rpcOfRoutes } from './forwarded.ts';
 import { call, type Nothing, noParams, stream } from './wire.ts';
 
 /**
- * Maximum number of definitions of each kind that the servers store. For `targets`, the limit applies to the total
- * number of checks of all targets.
+ * Maximum number of definitions of each kind that the servers store. For `targets`, the limit applies to the
+ * total number of checks of all targets.
  */
 export const fleetDefinitionsMax: Readonly<Record<FleetKind, number>> = {
   fleet_checks: 500,
@@ -28,22 +28,30 @@ const agent = { node: name, nodeId: z.string().max(64) };
 export const fleetSource = z.object({ kind: z.enum(fleetKinds), source: z.string() });
 export type FleetSource = z.infer<typeof fleetSource>;
 
-/** The result that one agent reports for one check of a target (a node without an agent, checked by several agents). */
+/**
+ * The result that one agent reports for one check of a target (a node without an agent, checked by several
+ * agents).
+ */
 const targetResult = z.object({
   target: name,
   check: z.string().max(1_024),
-  /** The version of the target's definition with which the agent ran the check; see `AssignedTarget.revision`. */
+  /**
+   * The version of the target's definition with which the agent ran the check; see `AssignedTarget.revision`.
+   */
   revision: count,
   /**
-   * The status after the agent has applied the check's thresholds, or `refused` if the agent may not or cannot run the
-   * check, for example because its host has no `ping` program.
+   * The status after the agent has applied the check's thresholds, or `refused` if the agent may not or
+   * cannot run the check, for example because its host has no `ping` program.
    */
   status: z.enum([...checkStatuses, 'refused']),
-  /** With `refused`: the status that counts if no other agent can run the check either. Set for a plugin's UNKNOWN. */
+  /**
+   * With `refused`: the status that counts if no other agent can run the check either. Set for a plugin's
+   * UNKNOWN.
+   */
   fallbackStatus: z.enum(checkStatuses).optional(),
   /**
-   * False while the status is based only on the check's first result. It becomes true once enough equal results in a
-   * row have reached the check's threshold, or the status has changed again.
+   * False while the status is based only on the check's first result. It becomes true once enough equal
+   * results in a row have reached the check's threshold, or the status has changed again.
    */
   isConfirmed: z.boolean(),
   /** Output of the most recent failed run, or of the run that made the check passing. */
@@ -59,8 +67,8 @@ export interface AssignedTarget {
 }
 
 /**
- * The checks from `rollcall apply` that one agent has to run: fleet checks for its own host, and the checks of the
- * targets (nodes without an agent) that are assigned to it.
+ * The checks from `rollcall apply` that one agent has to run: fleet checks for its own host, and the checks
+ * of the targets (nodes without an agent) that are assigned to it.
  */
 export interface AgentWork {
   readonly checks: readonly FleetCheckDefinition[];
@@ -83,14 +91,14 @@ export interface FleetChange {
   readonly kind: (typeof appliedKinds)[number];
   readonly name: string;
   /**
-   * The JSON of the definition before and after the change. `before` is null for an added definition, and `after` for a
-   * removed one.
+   * The JSON of the definition before and after the change. `before` is null for an added definition, and
+   * `after` for a removed one.
    */
   readonly before: string | null;
   readonly after: string | null;
   /**
-   * The hosts that run a fleet check before or after the change, and those of them that run it only afterwards (`gaining`)
-   * or only before (`losing`). Null for other kinds of definitions.
+   * The hosts that run a fleet check before or after the change, and those of them that run it only
+   * afterwards (`gaining`) or only before (`losing`). Null for other kinds of definitions.
    */
   readonly hosts: (HostList & { readonly gaining: HostList; readonly losing: HostList }) | null;
 }
@@ -102,8 +110,9 @@ export interface HostList {
 }
 
 /**
- * What one agent last reported for a check of a target (a node without an agent). The status is `pending` if the agent
- * has not reported a result, and `failed` or `left` if the leader has no result because the agent is gone.
+ * What one agent last reported for a check of a target (a node without an agent). The status is `pending` if
+ * the agent has not reported a result, and `failed` or `left` if the leader has no result because the agent
+ * is gone.
  */
 export interface AgentView extends Pick<TargetResult, 'output'> {
   readonly node: string;
@@ -113,16 +122,19 @@ export interface AgentView extends Pick<TargetResult, 'output'> {
 export const fleetRpc = {
   ...rpcOfRoutes(fleetRoutes),
   /**
-   * Stores all definitions atomically. Rejects with BAD_REQUEST if a definition is invalid, and with INDEX_CHANGED if
-   * another call changed the definitions in the meantime. The returned `offset` is the offset of the resulting event,
-   * or 0 if nothing was written.
+   * Stores all definitions atomically. Rejects with BAD_REQUEST if a definition is invalid, and with
+   * INDEX_CHANGED if another call changed the definitions in the meantime. The returned `offset` is the
+   * offset of the resulting event, or 0 if nothing was written.
    */
   'fleet.put': call(
     z.object({
       definitions: z.array(fleetSource),
       /** The JSON of `notify`, if the files have that key. */
       notify: z.string().optional(),
-      /** Set if the files have no list of definitions, not even an empty list. `prune` then affects only `notify`. */
+      /**
+       * Set if the files have no list of definitions, not even an empty list. `prune` then affects only
+       * `notify`.
+       */
       isOnlyNotify: z.boolean().optional(),
       prune: z.boolean(),
       dryRun: z.boolean(),
@@ -135,9 +147,15 @@ export const fleetRpc = {
     rerouted: Rerouted;
     offset: number;
   }>(),
-  /** Returns all stored definitions, sorted by name. `notify` is JSON without secrets, or '' if none is applied. */
+  /**
+   * Returns all stored definitions, sorted by name. `notify` is JSON without secrets, or '' if none is
+   * applied.
+   */
   'fleet.list': call(noParams).returns<{ definitions: readonly FleetSource[]; notify: string }>(),
-  /** Removes definitions by name, and answers like `fleet.put`. A name that is not stored only causes a warning. */
+  /**
+   * Removes definitions by name, and answers like `fleet.put`. A name that is not stored only causes a
+   * warning.
+   */
   'fleet.remove': call(
     z.object({
       kind: z.enum(fleetKinds),
@@ -147,23 +165,24 @@ export const fleetRpc = {
     }),
   ).returns<{ changes: readonly FleetChange[]; warnings: readonly string[]; offset: number }>(),
   /**
-   * Tells an agent when to call `fleet.work` again. The stream sends an index immediately, and another whenever the
-   * checks and targets assigned to this agent may have changed.
+   * Tells an agent when to call `fleet.work` again. The stream sends an index immediately, and another
+   * whenever the checks and targets assigned to this agent may have changed.
    */
   'fleet.indexes': stream(z.object(agent)).yields<{ index: number }>(),
   /**
-   * Returns the checks from `rollcall apply` that an agent has to run. The agent sends the `digest` of the checks that
-   * it already has, and `work` is null if they have not changed. The agent also sends its own node metadata in `meta`,
-   * because the metadata may not be in the catalog yet.
+   * Returns the checks from `rollcall apply` that an agent has to run. The agent sends the `digest` of the
+   * checks that it already has, and `work` is null if they have not changed. The agent also sends its own
+   * node metadata in `meta`, because the metadata may not be in the catalog yet.
    */
   'fleet.work': call(
     z.object({ ...agent, meta: z.record(z.string(), z.string()), digest: z.string().max(64) }),
   ).returns<{ index: number; digest: string; work: AgentWork | null }>(),
   /**
-   * Reports an agent's results for the targets (nodes without an agent) that it checks. A report also tells the leader
-   * that the agent is still checking them. Unless `isComplete` is set, the report contains only the changes since the
-   * previous report, which has the same `runId` and the previous `sequence`. If the leader missed the previous report,
-   * it asks for a complete one with `wantsAll`. The returned `index` is the same as in `fleet.indexes`.
+   * Reports an agent's results for the targets (nodes without an agent) that it checks. A report also tells
+   * the leader that the agent is still checking them. Unless `isComplete` is set, the report contains only
+   * the changes since the previous report, which has the same `runId` and the previous `sequence`. If the
+   * leader missed the previous report, it asks for a complete one with `wantsAll`. The returned `index` is
+   * the same as in `fleet.indexes`.
    */
   'targets.report': call(
     z.object({
@@ -179,15 +198,17 @@ export const fleetRpc = {
   /** Returns pairs of each cron job's name and the secret in its report URL. */
   'cron.secrets': call(noParams).returns<{ secrets: ReadonlyArray<readonly [string, string]> }>(),
   /**
-   * Records a report of the cron job with this secret. A numeric `signal` is the job's exit code. Rejects with
-   * NOT_FOUND for an unknown secret, and with PERMISSION_DENIED if the job takes only `POST` and `isPost` is false.
+   * Records a report of the cron job with this secret. A numeric `signal` is the job's exit code. Rejects
+   * with NOT_FOUND for an unknown secret, and with PERMISSION_DENIED if the job takes only `POST` and
+   * `isPost` is false.
    */
   'cron.ping': call(
     z.object({
       secret: z.string().max(64),
       /**
-       * The name of the job. If `secret` is '', the name selects the job, and the caller needs `cron_job:write` or
-       * `operator:write`. Otherwise the report is refused with BAD_REQUEST if the secret belongs to another job.
+       * The name of the job. If `secret` is '', the name selects the job, and the caller needs
+       * `cron_job:write` or `operator:write`. Otherwise the report is refused with BAD_REQUEST if the secret
+       * belongs to another job.
        */
       job: z.string().max(128).optional(),
       signal: z.union([z.enum(['start', 'success', 'fail', 'log']), z.number().int().min(0).max(255)]),
@@ -199,8 +220,8 @@ export const fleetRpc = {
       runId: z.string().max(64),
       isPost: z.boolean(),
       /**
-       * A random id of the agent's process, and the number of the report in that process. Together they identify the
-       * report, so that it can be sent again without being applied twice.
+       * A random id of the agent's process, and the number of the report in that process. Together they
+       * identify the report, so that it can be sent again without being applied twice.
        */
       sender: z.string().max(16),
       sequence: count,
@@ -214,7 +235,10 @@ export const fleetRpc = {
        * first. Also true if the job has reached the agent late; `ageMs` then includes that delay.
        */
       isDelayed: z.boolean(),
-      /** The node name of the agent, if it is a remote agent. A late job is not notified while that host is failed. */
+      /**
+       * The node name of the agent, if it is a remote agent. A late job is not notified while that host is
+       * failed.
+       */
       remoteHost: z.string().max(256).optional(),
     }),
   ).returns<Nothing>(),

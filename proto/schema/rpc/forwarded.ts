@@ -12,7 +12,10 @@ const forwarded = z.object({ param: boundedName, query: z.string().max(64 * 1024
 type Forwarded = z.infer<typeof forwarded>;
 type Schemas = typeof schemas;
 
-/** What the handler on a server receives: the path parameter as `param`, and each query parameter under its key. */
+/**
+ * What the handler on a server receives: the path parameter as `param`, and each query parameter under its
+ * key.
+ */
 export type ParsedRequest<Route> = { readonly param: string } & (Route extends { query: keyof Schemas }
   ? ValuesOf<Schemas[Route['query']]>
   : unknown);

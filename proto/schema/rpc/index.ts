@@ -1,6 +1,6 @@
 /**
- * Collects all RPC methods. Each file covers one subject and exports its methods in an object such as `aclRpc`.
- * `proto/rpc/rpc.ts` derives the types of all methods from these exports.
+ * Collects all RPC methods. Each file covers one subject and exports its methods in an object such as
+ * `aclRpc`. `proto/rpc/rpc.ts` derives the types of all methods from these exports.
  */
 export * from './acknowledgements.ts';
 export * from './acl.ts';

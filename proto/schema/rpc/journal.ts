@@ -1,6 +1,6 @@
 /**
- * RPC methods with which an agent syncs its services and checks to the catalog. The agent delivers its journal (its
- * list of unacknowledged changes), and anti-entropy compares its rows with the catalog.
+ * RPC methods with which an agent syncs its services and checks to the catalog. The agent delivers its
+ * journal (its list of unacknowledged changes), and anti-entropy compares its rows with the catalog.
  */
 
 import { isIP } from 'node:net';
@@ -16,15 +16,18 @@ import {
 import { batchRecordsMax } from '../limits.ts';
 import { call } from './wire.ts';
 
-/** The servers connect to this address. A host name would make them wait for a name server that the agent has chosen. */
+/**
+ * The servers connect to this address. A host name would make them wait for a name server that the agent has
+ * chosen.
+ */
 const address = agentIdentity.shape.address.refine((text) => isIP(text) !== 0, 'must be an IP address');
 const journal = { identity: agentIdentity.extend({ address }), journalId: z.string().min(1).max(128) };
 const revision = z.number().int().nonnegative();
 /** An index of the cluster, and the signature that proves that a leader has issued the index. */
 export type SignedIndex = [index: number, signature: string];
 /**
- * The newest `index` that the leader has sent to this agent in an answer. It shows the leader whether the servers have
- * lost entries since.
+ * The newest `index` that the leader has sent to this agent in an answer. It shows the leader whether the
+ * servers have lost entries since.
  */
 const seenIndex = z.tuple([z.int().nonnegative(), z.string().max(64)]).nullish();
 const deliverParams = z.object({
@@ -32,12 +35,13 @@ const deliverParams = z.object({
   seenIndex,
   records: z.array(journalRecord).max(batchRecordsMax),
   /**
-   * The agent's estimate of the leader's wall clock at the moment when the agent measured the ages of the records.
+   * The agent's estimate of the leader's wall clock at the moment when the agent measured the ages of the
+   * records.
    *
-   * If the leader's clock differs from this estimate, either the estimate is wrong, or the request was delayed and the
-   * ages are too small. The leader cannot tell which, so it applies nothing and returns the difference as `lateMs`. The
-   * agent then corrects its estimate and sends the records with new ages. If this field is missing, the leader accepts
-   * the ages as they are.
+   * If the leader's clock differs from this estimate, either the estimate is wrong, or the request was
+   * delayed and the ages are too small. The leader cannot tell which, so it applies nothing and returns the
+   * difference as `lateMs`. The agent then corrects its estimate and sends the records with new ages. If this
+   * field is missing, the leader accepts the ages as they are.
    */
   sentAtWallMs: z.number().optional(),
 });
@@ -64,33 +68,36 @@ export interface ServiceRefusal {
 
 export const journalRpc = {
   /**
-   * Delivers an agent's recorded changes (journal records) to the leader. Returns the revision, that is, the sequence
-   * number, of the last record that the catalog has applied. If the catalog already had all the records, that is the last
-   * record of the run that wrote them. If the leader returns `lateMs` (see `sentAtWallMs`), it has applied nothing and
-   * `revision` is 0. Otherwise `index` is the leader's newest index.
+   * Delivers an agent's recorded changes (journal records) to the leader. Returns the revision, that is, the
+   * sequence number, of the last record that the catalog has applied. If the catalog already had all the
+   * records, that is the last record of the run that wrote them. If the leader returns `lateMs` (see
+   * `sentAtWallMs`), it has applied nothing and `revision` is 0. Otherwise `index` is the leader's newest
+   * index.
    */
   'journal.deliver': call(deliverParams).returns<
     { revision: number; index?: SignedIndex | null; lateMs?: number } & ServiceRefusal
   >(),
   /**
-   * Asks whether the catalog matches the agent's own services and checks. The agent sends only a digest of its rows
-   * (`rows-digest.ts`) and the revision of its journal.
+   * Asks whether the catalog matches the agent's own services and checks. The agent sends only a digest of
+   * its rows (`rows-digest.ts`) and the revision of its journal.
    */
   'journal.digest': call(digestParams).returns<{
     same: boolean;
     /** The leader's newest index; see `seenIndex`. */
     index?: SignedIndex | null;
     /**
-     * The catalog's status and shortened output for each check of the node. Only set if there is a difference although the catalog
-     * has applied the journal up to this revision, which means that the catalog may be newer than the agent's disk.
+     * The catalog's status and shortened output for each check of the node. Only set if there is a difference
+     * although the catalog has applied the journal up to this revision, which means that the catalog may be
+     * newer than the agent's disk.
      */
     statuses?: readonly CatalogStatus[];
     /** The output of the node's warning `_agent_reachability`, for the agent's log. Only set with `same`. */
     reachabilityWarning?: string;
   }>(),
   /**
-   * Sends all of the agent's services and checks, after `journal.digest` has found a difference. The leader corrects
-   * the catalog. A node with more than `comparedRowsMax` rows sends them in several requests; see `comparisonPart`.
+   * Sends all of the agent's services and checks, after `journal.digest` has found a difference. The leader
+   * corrects the catalog. A node with more than `comparedRowsMax` rows sends them in several requests; see
+   * `comparisonPart`.
    */
   'journal.compare': call(compareParams).returns<
     {

@@ -1,6 +1,6 @@
 /**
- * RPC methods for changing and listing the gossip keys of a cluster whose hosts enrolled with join tokens. In such a
- * cluster, keys are sent only over TLS and never by gossip.
+ * RPC methods for changing and listing the gossip keys of a cluster whose hosts enrolled with join tokens. In
+ * such a cluster, keys are sent only over TLS and never by gossip.
  */
 
 import { z } from 'zod';
@@ -14,7 +14,10 @@ const keyRequest = z.object({ operation: z.enum(keyringOperations), key });
 
 const installedKey = z.base64().refine((text) => isKey(Buffer.from(text, 'base64')));
 
-/** The keys of an agent after an operation, the primary key first. `error` is '' if the operation has succeeded. */
+/**
+ * The keys of an agent after an operation, the primary key first. `error` is '' if the operation has
+ * succeeded.
+ */
 export const keyringAnswer = z.object({
   // A repeated key would count as the key of several hosts.
   keys: z
@@ -26,14 +29,14 @@ export const keyringAnswer = z.object({
 
 export const keyringRpc = {
   /**
-   * Makes the leader run a keyring operation on the agents of all nodes that were not removed. Rejects with QUORUM if
-   * no majority of the servers has answered, and with BAD_REQUEST for an invalid key or in a cluster without
-   * enrollment.
+   * Makes the leader run a keyring operation on the agents of all nodes that were not removed. Rejects with
+   * QUORUM if no majority of the servers has answered, and with BAD_REQUEST for an invalid key or in a
+   * cluster without enrollment.
    */
   'keyring.run': call(keyRequest).returns<KeyReport>(),
   /**
-   * Runs the operation of `keyring.run` on one agent. The call is forwarded to that agent, like `agent.output`.
-   * `version` is explained at `Keyring.version`.
+   * Runs the operation of `keyring.run` on one agent. The call is forwarded to that agent, like
+   * `agent.output`. `version` is explained at `Keyring.version`.
    */
   'agent.keyring': call(
     keyRequest.extend({ node: z.string().min(1).max(512), version: z.int().nonnegative() }),

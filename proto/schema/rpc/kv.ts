@@ -7,16 +7,16 @@ import { call } from './wire.ts';
 const index = z.int().nonnegative();
 const key = z.string().max(kvBytesMax);
 /**
- * A value in base64, as in the HTTP API. It is kept as a string, which needs less memory than a buffer and cannot keep
- * a larger buffer alive.
+ * A value in base64, as in the HTTP API. It is kept as a string, which needs less memory than a buffer and
+ * cannot keep a larger buffer alive.
  */
 const value = z
   .string()
   .max(Math.ceil(kvBytesMax / 3) * 4)
   .regex(/^[A-Za-z0-9+/]*={0,2}$/);
 /**
- * The flags of a key: an unsigned 64-bit number as a decimal string. A JavaScript number would not do, because locks
- * use all 64 bits.
+ * The flags of a key: an unsigned 64-bit number as a decimal string. A JavaScript number would not do,
+ * because locks use all 64 bits.
  */
 const flags = z
   .string()
@@ -37,8 +37,8 @@ export const keyRow = z.object({
 export type KeyRow = Readonly<z.infer<typeof keyRow>>;
 
 /**
- * One operation of a transaction. `verb` is one of Consul's verbs, such as `set` or `check-index`. Fields that the verb
- * does not use are ignored.
+ * One operation of a transaction. `verb` is one of Consul's verbs, such as `set` or `check-index`. Fields
+ * that the verb does not use are ignored.
  */
 export const keyOperation = z.object({
   verb: z.string().max(64),
@@ -54,8 +54,8 @@ export interface OperationError {
   /** Position of the operation, from 0. */
   readonly at: number;
   /**
-   * The kind of error. `conflict` means that the operation's condition does not hold, which the HTTP API reports as
-   * `false` outside a transaction.
+   * The kind of error. `conflict` means that the operation's condition does not hold, which the HTTP API
+   * reports as `false` outside a transaction.
    */
   readonly kind: 'conflict' | 'invalid' | 'denied';
   /** The error message, worded as in Consul. */
@@ -63,8 +63,8 @@ export interface OperationError {
 }
 
 /**
- * The result of a transaction. If there is any error, nothing was changed and `results` is empty. Only the rows
- * returned by read operations contain a value.
+ * The result of a transaction. If there is any error, nothing was changed and `results` is empty. Only the
+ * rows returned by read operations contain a value.
  */
 export interface TransactionResult {
   readonly results: readonly KeyRow[];
@@ -76,8 +76,8 @@ const keyQuery = z.object({
   /** The key to read, or the key prefix for `tree` and `names`. */
   key,
   /**
-   * In a `names` query, each key is cut off after the first occurrence of this separator that follows the prefix. With
-   * '', keys are not cut.
+   * In a `names` query, each key is cut off after the first occurrence of this separator that follows the
+   * prefix. With '', keys are not cut.
    */
   separator: z.string().max(1_024),
 });
@@ -89,8 +89,8 @@ export interface KeyRows {
   /** The key names, which a `names` query returns instead of `entries`. */
   readonly names?: readonly string[];
   /**
-   * A digest that changes exactly when one of the matching keys that the token may read changes. Present for `tree` and
-   * `names` queries.
+   * A digest that changes exactly when one of the matching keys that the token may read changes. Present for
+   * `tree` and `names` queries.
    */
   readonly digest?: string;
 }

@@ -1,6 +1,6 @@
 /**
- * RPC methods that return one page of a list (of checks, nodes, services and so on), together with counts for the whole
- * list. Only rows that the ACL token may read are listed and counted.
+ * RPC methods that return one page of a list (of checks, nodes, services and so on), together with counts for
+ * the whole list. Only rows that the ACL token may read are listed and counted.
  */
 import { listRoutes } from '../../rpc/forwarded-routes.ts';
 import type { ProblemCounts, ProblemGroup } from '../lists.ts';
@@ -14,14 +14,17 @@ export interface ProblemPage {
   /** Number of entries on all pages. */
   readonly matching: number;
   /**
-   * The entries of this page. If an entry combines the same failure on many nodes (`group`), `problem` is the newest of
-   * those problems. In this list, `problem.causes` contains problem IDs instead of problem keys.
+   * The entries of this page. If an entry combines the same failure on many nodes (`group`), `problem` is the
+   * newest of those problems. In this list, `problem.causes` contains problem IDs instead of problem keys.
    */
   readonly entries: ReadonlyArray<{
     readonly problem: ListedProblem;
     readonly nodeKind: NodeKind;
     readonly group: ProblemGroup | null;
-    /** The first problems that are combined with this one: the checks of a service, or the services of a failed host. */
+    /**
+     * The first problems that are combined with this one: the checks of a service, or the services of a
+     * failed host.
+     */
     readonly related: readonly ListedProblem[];
     readonly relatedCount: number;
   }>;

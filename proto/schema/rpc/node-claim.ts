@@ -10,8 +10,8 @@ const nodeIdClaim = z.object({
   node: text,
   address: text,
   /**
-   * Random ID of the agent's process. Two claims with the same node ID but different instances come from different
-   * processes.
+   * Random ID of the agent's process. Two claims with the same node ID but different instances come from
+   * different processes.
    */
   instance: text,
   /** How long the process has been running, in milliseconds. */
@@ -32,16 +32,16 @@ export interface NodeIdHolder {
 
 export const nodeClaimRpc = {
   /**
-   * Lets a starting agent check whether another running agent has its node ID. The server forwards the claim to all
-   * verified agents with that ID, and to the other servers. Returns the process that keeps the ID, in which case the
-   * new agent must take another ID. Returns null if the new agent may keep it.
+   * Lets a starting agent check whether another running agent has its node ID. The server forwards the claim
+   * to all verified agents with that ID, and to the other servers. Returns the process that keeps the ID, in
+   * which case the new agent must take another ID. Returns null if the new agent may keep it.
    */
   'node.claim': call(
     z.object({
       claim: nodeIdClaim,
       /**
-       * Whether the claim came with an ACL token for the node. The receiver trusts this flag only if a server has
-       * forwarded the claim.
+       * Whether the claim came with an ACL token for the node. The receiver trusts this flag only if a server
+       * has forwarded the claim.
        */
       isVerified: z.boolean(),
     }),

@@ -10,7 +10,9 @@ import { call } from './wire.ts';
 /** The state of the leader's deliveries to one receiver. */
 export interface ReceiverStatus {
   readonly name: string;
-  /** Number of delivered notifications since the receiver was first configured. `failed` covers the same time. */
+  /**
+   * Number of delivered notifications since the receiver was first configured. `failed` covers the same time.
+   */
   readonly delivered: number;
   readonly failed: number;
   /** Number of notifications that are waiting to be delivered. */
@@ -18,8 +20,8 @@ export interface ReceiverStatus {
   /** Time of the oldest waiting notification in Unix milliseconds, or null if none is waiting. */
   readonly oldestWallMs: number | null;
   /**
-   * Number of incidents (problems or groups of problems) that the receiver was notified of and that are not resolved
-   * yet.
+   * Number of incidents (problems or groups of problems) that the receiver was notified of and that are not
+   * resolved yet.
    */
   readonly openIncidents: number;
   /** Whether the receiver counts as reachable. It becomes false after several failed attempts in a row. */
@@ -35,8 +37,8 @@ export interface NotificationResult {
   readonly receiver: string;
   readonly incident: string;
   /**
-   * Sequence number of this notification among all notifications about the same incident (a problem or a group of
-   * problems): 1, 2, 3 …
+   * Sequence number of this notification among all notifications about the same incident (a problem or a
+   * group of problems): 1, 2, 3 …
    */
   readonly number: number;
   /** Kind of notification, such as `firing`, `repeat` or `resolved`. */
@@ -49,8 +51,8 @@ export interface NotificationResult {
 
 export type DeliveryResult =
   /**
-   * The notification was delivered. `detail` is the receiver's answer in readable form, such as `HTTP 200`. If a part
-   * of the delivery failed, `warning` describes it for `rollcall notify status`.
+   * The notification was delivered. `detail` is the receiver's answer in readable form, such as `HTTP 200`.
+   * If a part of the delivery failed, `warning` describes it for `rollcall notify status`.
    */
   | { readonly kind: 'delivered'; readonly detail: string; readonly warning?: string }
   /** The attempt failed, but another attempt may succeed. */
@@ -60,14 +62,14 @@ export type DeliveryResult =
       /** How long the receiver asked to wait before the next attempt (`Retry-After`). */
       readonly afterMs?: number;
       /**
-       * Set if the receiver rejected the credentials. Repeating the attempt could make the receiver block the sender's
-       * IP address.
+       * Set if the receiver rejected the credentials. Repeating the attempt could make the receiver block the
+       * sender's IP address.
        */
       readonly unauthorized?: true;
       readonly rateLimited?: true;
       /**
-       * The email recipients that the mail server has accepted so far, while it has deferred the others. If present,
-       * the list is not empty.
+       * The email recipients that the mail server has accepted so far, while it has deferred the others. If
+       * present, the list is not empty.
        */
       readonly accepted?: readonly string[];
     }
@@ -99,8 +101,9 @@ export const notifyRpc = {
     }),
   ).returns<{ results: readonly SampleResult[] }>(),
   /**
-   * Asks a follower to make one delivery attempt for the leader. The follower does not start the attempt if its
-   * monotonic clock is past `startByMs`. The notification is not validated, because only the leader may send it.
+   * Asks a follower to make one delivery attempt for the leader. The follower does not start the attempt if
+   * its monotonic clock is past `startByMs`. The notification is not validated, because only the leader may
+   * send it.
    */
   'notify.relay': call(
     z.object({ notification: z.looseObject({ receiver: z.string() }), startByMs: z.number() }),

@@ -12,8 +12,8 @@ export interface ServerEntry {
   readonly leader: boolean;
   readonly voter: boolean;
   /**
-   * What is wrong with the server. Missing while the server is healthy. `unreachable` means that there is no leader and
-   * that the answering server has not heard of this server since its own start.
+   * What is wrong with the server. Missing while the server is healthy. `unreachable` means that there is no
+   * leader and that the answering server has not heard of this server since its own start.
    */
   readonly problem?: 'left' | 'failed' | 'unhealthy' | 'unreachable';
   /** The texts of the open warnings about this server. Missing if there are none. */
@@ -50,8 +50,8 @@ export const operatorRpc = {
     AutopilotConfig & { readonly createIndex: number; readonly modifyIndex: number }
   >(),
   /**
-   * Sets the autopilot configuration. If `ifIndex` is not null, rejects with INDEX_CHANGED unless it equals the
-   * configuration's current index.
+   * Sets the autopilot configuration. If `ifIndex` is not null, rejects with INDEX_CHANGED unless it equals
+   * the configuration's current index.
    */
   'autopilot.configure': call(
     z.object({ config: autopilotConfig, ifIndex: z.int().nonnegative().nullable() }),
@@ -61,16 +61,20 @@ export const operatorRpc = {
    * BUSY while another change is in progress.
    */
   'server.remove': call(whichServer).returns<Nothing>(),
-  /** Promotes a learner that has caught up to a voter immediately. Rejects with the same errors as `server.remove`. */
+  /**
+   * Promotes a learner that has caught up to a voter immediately. Rejects with the same errors as
+   * `server.remove`.
+   */
   'server.promote': call(whichServer).returns<Nothing>(),
   /**
-   * Transfers leadership to the voter `to`, and waits until that voter is the leader. If `to` is '', the voter with the
-   * most up-to-date log is chosen.
+   * Transfers leadership to the voter `to`, and waits until that voter is the leader. If `to` is '', the
+   * voter with the most up-to-date log is chosen.
    */
   'leader.transfer': call(z.object({ to: z.string() })).returns<Nothing>(),
   /**
-   * Finalizes an upgrade, after which no server can go back to the previous version. `isRaised` is false if there was
-   * nothing to finalize. Rejects with BAD_REQUEST, which names the servers, if one is old or does not respond.
+   * Finalizes an upgrade, after which no server can go back to the previous version. `isRaised` is false if
+   * there was nothing to finalize. Rejects with BAD_REQUEST, which names the servers, if one is old or does
+   * not respond.
    */
   'upgrade.finalize': call(noParams).returns<{ isRaised: boolean }>(),
 };

@@ -1,6 +1,6 @@
 /**
- * Types and RPC methods for the list of problems, that is, of failed checks, nodes and services. The web page, the
- * command line, metrics and notifications all use this list.
+ * Types and RPC methods for the list of problems, that is, of failed checks, nodes and services. The web
+ * page, the command line, metrics and notifications all use this list.
  */
 import { z } from 'zod';
 import type { HealthEvent } from '../event.ts';
@@ -8,8 +8,8 @@ import { eventFilter } from './events.ts';
 import { call, type Nothing } from './wire.ts';
 
 /**
- * Describes the node, service or check that a problem is about. The problem keeps this description even after that
- * node, service or check is deregistered. Names that do not apply are ''.
+ * Describes the node, service or check that a problem is about. The problem keeps this description even after
+ * that node, service or check is deregistered. Names that do not apply are ''.
  */
 export interface ProblemSubject {
   /** Name of the node, or '' for a problem of the kind `service`. */
@@ -26,86 +26,96 @@ export interface ProblemSubject {
   /** The combined metadata of the node and the service. */
   readonly meta: Readonly<Record<string, string>>;
   /**
-   * The nodes that run instances of the service, for a problem of the kind `service`. Empty if the service has more
-   * than 100 instances.
+   * The nodes that run instances of the service, for a problem of the kind `service`. Empty if the service
+   * has more than 100 instances.
    */
   readonly nodes?: readonly string[] | undefined;
 }
 
-/** A failure of a check, node, service or server, tracked from its start to its end. Times are in Unix milliseconds. */
+/**
+ * A failure of a check, node, service or server, tracked from its start to its end. Times are in Unix
+ * milliseconds.
+ */
 export interface Problem extends ProblemSubject {
   /**
-   * What has failed. `service` means that too few instances are in service discovery. `server` is a warning that the
-   * servers raise about themselves.
+   * What has failed. `service` means that too few instances are in service discovery. `server` is a warning
+   * that the servers raise about themselves.
    */
   readonly kind: 'check' | 'node' | 'service' | 'server';
   /**
-   * Identifies the node, service or check that the problem is about. The key stays the same if a check is registered
-   * again under another ID. Only one problem per key can be open.
+   * Identifies the node, service or check that the problem is about. The key stays the same if a check is
+   * registered again under another ID. Only one problem per key can be open.
    */
   readonly key: string;
   /**
-   * Unique ID of the problem, safe to use in HTTP and email headers. A problem that comes back soon after it ended
-   * keeps its ID.
+   * Unique ID of the problem, safe to use in HTTP and email headers. A problem that comes back soon after it
+   * ended keeps its ID.
    */
   readonly id: string;
   readonly severity: 'warning' | 'critical';
-  /** The most recent failing status: `warning`, `critical` or `stale`, or `failed` or `missing` for a node. */
+  /**
+   * The most recent failing status: `warning`, `critical` or `stale`, or `failed` or `missing` for a node.
+   */
   readonly status: string;
   /** Output of the most recent change to a failing status. */
   readonly output: string;
   /** Offset of the event that started the problem. */
   readonly offset: number;
   /**
-   * Offset of the event with which the node, service or check last started failing or became critical. Acknowledgements
-   * from before that event do not apply any more.
+   * Offset of the event with which the node, service or check last started failing or became critical.
+   * Acknowledgements from before that event do not apply any more.
    */
   readonly severityOffset: number;
   readonly sinceWallMs: number;
   /** When the problem first became critical, or null if it never did. */
   readonly criticalSinceWallMs: number | null;
   /**
-   * Total time for which the node, service or check has been failing, summed over all failures that belong to this
-   * problem. `criticalMs` is the part in which it was critical. Neither grows while the problem is paused (see
-   * `paused`) or has ended.
+   * Total time for which the node, service or check has been failing, summed over all failures that belong to
+   * this problem. `criticalMs` is the part in which it was critical. Neither grows while the problem is
+   * paused (see `paused`) or has ended.
    */
   readonly failingMs: number;
   readonly criticalMs: number;
   /**
-   * The part of `failingMs` that comes from earlier failures of this problem, before the current failure began. It is
-   * tracked only for services and their checks, and is reset to 0 when the current failure recovers.
+   * The part of `failingMs` that comes from earlier failures of this problem, before the current failure
+   * began. It is tracked only for services and their checks, and is reset to 0 when the current failure
+   * recovers.
    */
   readonly earlierMs: number;
   /**
-   * Total time since `sinceWallMs` in which the node, service or check was healthy, because it recovered and failed
-   * again soon. Not set if it has failed only once.
+   * Total time since `sinceWallMs` in which the node, service or check was healthy, because it recovered and
+   * failed again soon. Not set if it has failed only once.
    */
   readonly healthyMs?: number | undefined;
-  /** When the newest failure began, in Unix milliseconds. Not set if the node, service or check has failed only once. */
+  /**
+   * When the newest failure began, in Unix milliseconds. Not set if the node, service or check has failed
+   * only once.
+   */
   readonly reopenedWallMs?: number | undefined;
   /** The reason why an open problem currently has no check result, or '' if it has a result. */
   readonly paused: '' | 'deregistered' | 'left' | 'pending';
   /**
-   * True while the problem is not notified because it began in the start period, the time after a registration or
-   * reboot in which failures are expected. It becomes false only when a failure is seen after that period, so it can
-   * remain true beyond `startPeriodUntilWallMs`.
+   * True while the problem is not notified because it began in the start period, the time after a
+   * registration or reboot in which failures are expected. It becomes false only when a failure is seen after
+   * that period, so it can remain true beyond `startPeriodUntilWallMs`.
    */
   readonly isStarting: boolean;
   /**
-   * End of the start period (the time after a registration or reboot in which failures are not notified). Null if the
-   * problem did not begin in a start period.
+   * End of the start period (the time after a registration or reboot in which failures are not notified).
+   * Null if the problem did not begin in a start period.
    */
   readonly startPeriodUntilWallMs: number | null;
   /** True if the event of the most recent failure was marked as suppressed by a silence or by maintenance. */
   readonly isMarked: boolean;
   /**
-   * The keys of the problems that keep a service's instances out of service discovery. Only problems of the kind
-   * `service` have causes, except in the lists for people; see `server/state/reads/link-causes.ts`.
+   * The keys of the problems that keep a service's instances out of service discovery. Only problems of the
+   * kind `service` have causes, except in the lists for people; see `server/state/reads/link-causes.ts`.
    */
   readonly causes: readonly string[];
   /**
-   * When and how the problem ended, or null while it is open. `status` is `passing` or `alive` after a recovery, `left`
-   * if the node was retired (is not expected back), or '' if the node, service or check was removed.
+   * When and how the problem ended, or null while it is open. `status` is `passing` or `alive` after a
+   * recovery, `left` if the node was retired (is not expected back), or '' if the node, service or check was
+   * removed.
    */
   readonly ended: { readonly atWallMs: number; readonly status: string; readonly output: string } | null;
 }
@@ -116,22 +126,34 @@ export interface ProblemNotifications {
   readonly notified: readonly string[];
   /** Why a notification is not sent, or not yet; null if none is held back. */
   readonly withheld: {
-    /** A code for the reason, such as `no_route`, `delay`, `start_period`, `silence`, `maintenance` or `parent`. */
+    /**
+     * A code for the reason, such as `no_route`, `delay`, `start_period`, `silence`, `maintenance` or
+     * `parent`.
+     */
     readonly reason: string;
     /** The reason as text for people. */
     readonly text: string;
   } | null;
   /** Who has acknowledged the problem, or '' if nobody has. */
   readonly acknowledgedBy: string;
-  /** Whether the problem needs no action now, because its node, service or check is starting, stopping, silenced or in maintenance. */
+  /**
+   * Whether the problem needs no action now, because its node, service or check is starting, stopping,
+   * silenced or in maintenance.
+   */
   readonly isExpected: boolean;
 }
 
 /** What the `problem.*` events have said about a problem. */
 export interface ProblemEvents {
-  /** Offset of its `problem.opened` event, or 0 if the problem does not count yet, for example in a start period. */
+  /**
+   * Offset of its `problem.opened` event, or 0 if the problem does not count yet, for example in a start
+   * period.
+   */
   readonly openedOffset: number;
-  /** The `Suppressed` of its newest event, such as `maintenance: new disk`; '' if nothing suppresses the problem. */
+  /**
+   * The `Suppressed` of its newest event, such as `maintenance: new disk`; '' if nothing suppresses the
+   * problem.
+   */
   readonly suppressed: string;
 }
 
@@ -147,13 +169,13 @@ export interface ProblemList {
   /** The open problems, with critical problems before warnings, and within each severity the newest first. */
   readonly problems: readonly ListedProblem[];
   /**
-   * Number of nodes that are alive, and number of nodes that should be. `expected` also counts nodes that have failed
-   * or were shut down, unless they were retired, that is, declared gone for good.
+   * Number of nodes that are alive, and number of nodes that should be. `expected` also counts nodes that
+   * have failed or were shut down, unless they were retired, that is, declared gone for good.
    */
   readonly nodes: { readonly alive: number; readonly expected: number };
   /**
-   * Instance counts of each service. `healthy` counts the instances in service discovery. `expected` also counts
-   * instances on hosts that were shut down and are expected to come back.
+   * Instance counts of each service. `healthy` counts the instances in service discovery. `expected` also
+   * counts instances on hosts that were shut down and are expected to come back.
    */
   readonly services: ReadonlyArray<{
     readonly name: string;
@@ -166,29 +188,29 @@ export interface ProblemList {
 
 export const problemsRpc = {
   /**
-   * Lists the open problems that the token may read. Rejects with PERMISSION_DENIED if the token may not read anything,
-   * because an empty list would suggest that all is well. With `ofServices`, only problems of the kind `service` are
-   * listed.
+   * Lists the open problems that the token may read. Rejects with PERMISSION_DENIED if the token may not read
+   * anything, because an empty list would suggest that all is well. With `ofServices`, only problems of the
+   * kind `service` are listed.
    */
   'problems.list': call(z.object({ ofServices: z.boolean().optional() })).returns<
     ProblemList & LogPosition
   >(),
   /**
-   * Returns the `problem.opened` event of each open problem that matches the filter, oldest first, with the current `To`, `Output`
-   * and `Suppressed`. The events after `offset` continue from there.
+   * Returns the `problem.opened` event of each open problem that matches the filter, oldest first, with the
+   * current `To`, `Output` and `Suppressed`. The events after `offset` continue from there.
    */
   'problems.opened': call(z.object({ filter: eventFilter })).returns<
     { events: readonly HealthEvent[] } & LogPosition
   >(),
   /**
-   * Retires a failed or stopped node, that is, stops expecting it back and ends its problems. `force-leave` uses this.
-   * For a node that is neither failed nor stopped, `isRetired` is false.
+   * Retires a failed or stopped node, that is, stops expecting it back and ends its problems. `force-leave`
+   * uses this. For a node that is neither failed nor stopped, `isRetired` is false.
    */
   'node.retire': call(z.object({ node: z.string().max(512), evenIfAlive: z.boolean().optional() })).returns<{
     isRetired: boolean;
     /**
-     * True if the node had enrolled with a join token, and this call revoked its certificate and ACL tokens. For a node
-     * that is alive, they are revoked only with `evenIfAlive`.
+     * True if the node had enrolled with a join token, and this call revoked its certificate and ACL tokens.
+     * For a node that is alive, they are revoked only with `evenIfAlive`.
      */
     isRevoked?: boolean;
   }>(),

@@ -4,14 +4,18 @@ import { call } from './wire.ts';
 
 export const remoteRpc = {
   /**
-   * Shows both sides that the connection works. `urls` is the `hashOfUrls` of the URLs that the agent has from the servers. The answer has
-   * the current URLs only if they differ, because pings are most of the traffic of an idle agent.
+   * Shows both sides that the connection works. `urls` is the `hashOfUrls` of the URLs that the agent has
+   * from the servers. The answer has the current URLs only if they differ, because pings are most of the
+   * traffic of an idle agent.
    */
   'remote.ping': call(z.object({ urls: z.int() })).returns<{
     hasLeader: boolean;
     /** Without a leader: the time since the server last had one, or since its start. */
     leaderlessMs?: number;
-    /** In a large cluster: the time over which idle agents should spread their attempts if this connection closes. */
+    /**
+     * In a large cluster: the time over which idle agents should spread their attempts if this connection
+     * closes.
+     */
     spreadMs?: number;
     urls?: readonly string[];
   }>(),

@@ -1,6 +1,6 @@
 /**
- * Methods with which servers monitor each other, to find out whether the cluster can still record changes and deliver
- * notifications.
+ * Methods with which servers monitor each other, to find out whether the cluster can still record changes and
+ * deliver notifications.
  */
 import { z } from 'zod';
 import type { DiskSpace } from '../../runtime/host.ts';
@@ -8,8 +8,8 @@ import type { NotifyFindings } from './notify.ts';
 import { call, noParams } from './wire.ts';
 
 /**
- * A digest of each part of a server's `notify` configuration, keyed by names such as `routes` or `receiver ops`. Empty
- * if the server sends no notifications.
+ * A digest of each part of a server's `notify` configuration, keyed by names such as `routes` or
+ * `receiver ops`. Empty if the server sends no notifications.
  */
 export type NotifyDigests = Readonly<Record<string, string>>;
 
@@ -43,22 +43,22 @@ export interface ProbeAnswer {
 
 export interface ProgressAnswer {
   /**
-   * Milliseconds since a leader last told this server that the cluster can commit writes, or null if no leader ever
-   * has.
+   * Milliseconds since a leader last told this server that the cluster can commit writes, or null if no
+   * leader ever has.
    */
   readonly ageMs: number | null;
   /**
-   * Receivers to which this server has sent a `quorum_lost` notification, but not yet the notification that the quorum
-   * is back.
+   * Receivers to which this server has sent a `quorum_lost` notification, but not yet the notification that
+   * the quorum is back.
    */
   readonly notified: readonly string[];
 }
 
 export const selfMonitoringRpc = {
   /**
-   * Lets the leader test the connection to a server and that server's disk. The leader also says whether the cluster
-   * can commit writes: `period` is '' while it cannot, and otherwise an ID that stays the same until writes are
-   * interrupted.
+   * Lets the leader test the connection to a server and that server's disk. The leader also says whether the
+   * cluster can commit writes: `period` is '' while it cannot, and otherwise an ID that stays the same until
+   * writes are interrupted.
    */
   'server.probe': call(
     z.object({

@@ -1,6 +1,6 @@
 /**
- * RPC methods for sessions, which hold locks on keys. A session ends when its node or one of its checks fails, or when
- * its TTL expires.
+ * RPC methods for sessions, which hold locks on keys. A session ends when its node or one of its checks
+ * fails, or when its TTL expires.
  */
 import { z } from 'zod';
 import { readWire } from './read.ts';
@@ -18,13 +18,14 @@ export const sessionDraft = z.object({
   /** The TTL as the API client wrote it, such as `15s`, or '' if there is none. */
   ttl: z.string().max(64),
   /**
-   * The TTL in milliseconds, or 0 for none. As in Consul, the session ends when twice the TTL has passed since its last
-   * renewal.
+   * The TTL in milliseconds, or 0 for none. As in Consul, the session ends when twice the TTL has passed
+   * since its last renewal.
    */
   ttlMs: z.number().nonnegative(),
   /**
-   * IDs of the checks on the session's node that the session depends on. `nodeChecks` and `serviceChecks` have the same
-   * effect. They are stored separately only because API clients expect to read back what they wrote.
+   * IDs of the checks on the session's node that the session depends on. `nodeChecks` and `serviceChecks`
+   * have the same effect. They are stored separately only because API clients expect to read back what they
+   * wrote.
    */
   nodeChecks: checkIds,
   serviceChecks: checkIds,
@@ -39,7 +40,10 @@ export const sessionRow = sessionDraft.extend({
 });
 export type SessionRow = Readonly<z.infer<typeof sessionRow>>;
 
-/** A query for one session, the sessions of a node, or all sessions. `name` is the session ID or the node name. */
+/**
+ * A query for one session, the sessions of a node, or all sessions. `name` is the session ID or the node
+ * name.
+ */
 const sessionQuery = z.object({ of: z.enum(['id', 'node', 'all']), name: z.string().max(512) });
 export type SessionQuery = Readonly<z.infer<typeof sessionQuery>>;
 

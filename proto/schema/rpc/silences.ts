@@ -8,10 +8,16 @@ import { call, type Nothing } from './wire.ts';
 const pattern = z.string().max(512);
 const unixMs = z.number().int().nonnegative().max(unixMsMax);
 
-/** Maximum number of silences that the servers store. The same number applies again to the silences that hosts have added. */
+/**
+ * Maximum number of silences that the servers store. The same number applies again to the silences that hosts
+ * have added.
+ */
 export const silencesMax = 1_000;
 export const silenceMsMax = 366 * 24 * 3_600_000;
-/** The limits of a host that silences itself: the length of a silence, the silences at one time, and the labels of a silence. */
+/**
+ * The limits of a host that silences itself: the length of a silence, the silences at one time, and the
+ * labels of a silence.
+ */
 export const hostSilenceLimits = { durationMs: 24 * 3_600_000, count: 10, labels: 4 } as const;
 
 /** What a silence applies to, as patterns with `*` and `?`. Every pattern that is not '' must match. */
@@ -27,7 +33,10 @@ export const silenceMatch = z.object({
 });
 export type SilenceMatch = z.infer<typeof silenceMatch>;
 
-/** A time in which no server ran, and which the servers measured with wall clocks because their hosts had booted. */
+/**
+ * A time in which no server ran, and which the servers measured with wall clocks because their hosts had
+ * booted.
+ */
 export const bootStop = z.object({ fromWallMs: z.number(), untilWallMs: z.number() }).readonly();
 export type BootStop = z.infer<typeof bootStop>;
 
@@ -40,15 +49,21 @@ export const silence = z.object({
   /** Set if a host has silenced itself. The silence then applies only to the node with exactly this name. */
   host: pattern.optional(),
   startWallMs: unixMs,
-  /** Set if the silence began when it was created, or before a step. `startWallMs` then moves with each step of the servers' clock. */
+  /**
+   * Set if the silence began when it was created, or before a step. `startWallMs` then moves with each step
+   * of the servers' clock.
+   */
   isElapsed: z.literal(true).optional(),
-  /** The last stop of all servers that ended with a boot. The stop does not end the silence while its length is unconfirmed. */
+  /**
+   * The last stop of all servers that ended with a boot. The stop does not end the silence while its length
+   * is unconfirmed.
+   */
   bootStop: bootStop.optional(),
   /** Duration of the silence, or of each occurrence of a recurring silence. */
   durationMs: z.number().int().positive().max(silenceMsMax),
   /**
-   * The schedule of a recurring silence, which repeats from `startWallMs` until `endWallMs` (null: forever). Null for a
-   * one-time silence.
+   * The schedule of a recurring silence, which repeats from `startWallMs` until `endWallMs` (null: forever).
+   * Null for a one-time silence.
    */
   recurring: z
     .object({ cron: z.string().max(256), timezone: z.string().max(64), endWallMs: unixMs.nullable() })
@@ -57,8 +72,8 @@ export const silence = z.object({
 export type Silence = z.infer<typeof silence>;
 
 /**
- * A silence to be created. If `startWallMs` is null, the silence begins when the leader writes the command, by the leader's
- * clock.
+ * A silence to be created. If `startWallMs` is null, the silence begins when the leader writes the command,
+ * by the leader's clock.
  */
 export const silenceDraft = silence
   .omit({ isElapsed: true, bootStop: true, host: true })

@@ -1,12 +1,19 @@
-/** Declares RPC methods. Parameters have a schema, because servers validate them; results have only a type. */
+/**
+ * Declares RPC methods. Parameters have a schema, because servers validate them; results have only a type.
+ */
 import { z } from 'zod';
 
 export interface WireMethod<Kind = 'calls' | 'messages' | 'streams', Params = unknown, Result = unknown> {
   readonly kind: Kind;
   readonly params: z.ZodType<Params>;
-  /** Exists only to carry the TypeScript type of the answer, or of a stream's items. It is never set at run time. */
+  /**
+   * Exists only to carry the TypeScript type of the answer, or of a stream's items. It is never set at run
+   * time.
+   */
   readonly result?: Result;
-  /** Converts the parameters for the handler. Only the methods of forwarded HTTP routes have this function. */
+  /**
+   * Converts the parameters for the handler. Only the methods of forwarded HTTP routes have this function.
+   */
   parse?(params: Params): unknown;
 }
 

@@ -8,8 +8,8 @@ import { denied } from './denied.ts';
 type Claims = Readonly<Record<string, unknown>>;
 
 /**
- * The claims of a JWT, renamed by the auth method's `ClaimMappings` and `ListClaimMappings`. The selectors of binding
- * rules are evaluated on this object. Claims that the JWT does not contain are left out.
+ * The claims of a JWT, renamed by the auth method's `ClaimMappings` and `ListClaimMappings`. The selectors of
+ * binding rules are evaluated on this object. Claims that the JWT does not contain are left out.
  */
 interface MappedClaims {
   readonly value: Readonly<Record<string, string>>;
@@ -17,8 +17,8 @@ interface MappedClaims {
 }
 
 /**
- * Maximum number of policies, of roles, of service identities and of node identities that one login may receive. A
- * token cannot hold more.
+ * Maximum number of policies, of roles, of service identities and of node identities that one login may
+ * receive. A token cannot hold more.
  */
 const bindingsMax = 100;
 
@@ -28,8 +28,8 @@ const linkName = /^[\w-]{1,256}$/;
 const validNames = { service: identityName, node: identityName, role: linkName, policy: linkName };
 
 /**
- * Throws BAD_REQUEST if the selector or `BindName` of a rule cannot work. A rule with an unknown auth method passes
- * here, and the state machine refuses it.
+ * Throws BAD_REQUEST if the selector or `BindName` of a rule cannot work. A rule with an unknown auth method
+ * passes here, and the state machine refuses it.
  */
 export function checkBindingRule(acl: AclState, rule: BindingRuleInput): void {
   const config = acl.authMethods.get(rule.authMethod)?.config;
@@ -52,9 +52,9 @@ export function checkBindingRule(acl: AclState, rule: BindingRuleInput): void {
 }
 
 /**
- * Applies the binding rules to the claims of a JWT, and returns the policies, roles and identities for its token. Roles
- * and policies that do not exist are left out. Throws PERMISSION_DENIED if nothing remains, or if a claim produces an
- * invalid name.
+ * Applies the binding rules to the claims of a JWT, and returns the policies, roles and identities for its
+ * token. Roles and policies that do not exist are left out. Throws PERMISSION_DENIED if nothing remains, or
+ * if a claim produces an invalid name.
  */
 export function bind(
   acl: AclState,
@@ -77,8 +77,8 @@ export function bind(
       throw denied(`${JSON.stringify(name)} is not a valid ${rule.bindType} name`);
     names[rule.bindType].add(name);
   }
-  // Sort the names, so that every server builds the same token. The order of the binding rules can differ between
-  // servers, depending on when they loaded a snapshot.
+  // Sort the names, so that every server builds the same token. The order of the binding rules can differ
+  // between servers, depending on when they loaded a snapshot.
   const sorted = (type: keyof typeof names) => [...names[type]].sort();
   const existing = (type: 'role' | 'policy', rows: AclState['roles' | 'policies']) =>
     sorted(type)
@@ -103,8 +103,8 @@ function compileSelector({ selector }: BindingRuleInput, { ListClaimMappings = {
 }
 
 /**
- * Whether the claims match the selector of a binding rule. A selector that throws an error counts as not matching. This
- * happens, for example, if it uses a list claim that was removed from the auth method.
+ * Whether the claims match the selector of a binding rule. A selector that throws an error counts as not
+ * matching. This happens, for example, if it uses a list claim that was removed from the auth method.
  */
 function matches(rule: BindingRuleInput, config: JwtConfig, mapped: MappedClaims): boolean {
   try {
@@ -116,8 +116,8 @@ function matches(rule: BindingRuleInput, config: JwtConfig, mapped: MappedClaims
 }
 
 /**
- * Fills the claims into a rule's `BindName`, in lower case as in Consul. Returns null if a claim is missing, because
- * `shop${value.suffix}` must not become `shop`.
+ * Fills the claims into a rule's `BindName`, in lower case as in Consul. Returns null if a claim is missing,
+ * because `shop${value.suffix}` must not become `shop`.
  */
 function boundName({ bindName }: BindingRuleInput, values: MappedClaims['value']): string | null {
   if ([...bindName.matchAll(variable)].some(([, name]) => !Object.hasOwn(values, name!))) return null;
@@ -139,15 +139,18 @@ function mapClaims(claims: Claims, { ClaimMappings = {}, ListClaimMappings = {} 
 }
 
 /**
- * Converts a scalar claim to a string. For an object or list, it throws PERMISSION_DENIED to refuse the login. Just
- * leaving the claim out would be unsafe, because a selector with `!=` or `not in` would then match.
+ * Converts a scalar claim to a string. For an object or list, it throws PERMISSION_DENIED to refuse the
+ * login. Just leaving the claim out would be unsafe, because a selector with `!=` or `not in` would then
+ * match.
  */
 function textOf(value: unknown, claim: string): string {
   if (typeof value !== 'object') return String(value);
   throw denied(`the claim ${JSON.stringify(claim)} is not a string, a number or a boolean`);
 }
 
-/** Returns the value of a claim. `claim` is its name, or a JSON pointer (RFC 6901) if it begins with a slash. */
+/**
+ * Returns the value of a claim. `claim` is its name, or a JSON pointer (RFC 6901) if it begins with a slash.
+ */
 function claimAt(claims: Claims, claim: string): unknown {
   const steps = claim.split('/').map((step) => step.replaceAll('~1', '/').replaceAll('~0', '~'));
   return (claim.startsWith('/') ? steps.slice(1) : [claim]).reduce<unknown>(

@@ -1,6 +1,6 @@
 /**
- * Verifies the JWTs of logins. Anybody can send a login request, so both the work per JWT and the number of waiting
- * JWTs are limited.
+ * Verifies the JWTs of logins. Anybody can send a login request, so both the work per JWT and the number of
+ * waiting JWTs are limited.
  */
 import type { JWK, JWTPayload } from 'jose';
 import { ExpectedError, messageOf } from '../../../proto/errors.ts';
@@ -16,8 +16,8 @@ const queuedMax = 1_024;
 /** Maximum number of keys that are tried for one JWT. */
 const attemptsMax = 10;
 /**
- * How far the issuer's clock may differ from this server's. `lifetimeSeconds` is how long a JWT without an `exp` claim
- * is valid. Both values are Consul's defaults.
+ * How far the issuer's clock may differ from this server's. `lifetimeSeconds` is how long a JWT without an
+ * `exp` claim is valid. Both values are Consul's defaults.
  */
 const clockSkewSeconds = 60;
 const lifetimeSeconds = 150;
@@ -25,8 +25,8 @@ const lifetimeSeconds = 150;
 export class JwtVerifier {
   readonly #ports: SigningKeysPorts;
   /**
-   * The cached signing keys of each auth method. The map is keyed by the method's row object. Changing an auth method
-   * replaces that object, so the keys are then loaded again.
+   * The cached signing keys of each auth method. The map is keyed by the method's row object. Changing an
+   * auth method replaces that object, so the keys are then loaded again.
    */
   readonly #keys = new WeakMap<AclAuthMethod, SigningKeys>();
   #queue: Promise<unknown> = Promise.resolve();
@@ -44,8 +44,8 @@ export class JwtVerifier {
   }
 
   /**
-   * Verifies a JWT and resolves with its claims. Rejects with PERMISSION_DENIED and the reason if it is invalid, or
-   * with BUSY.
+   * Verifies a JWT and resolves with its claims. Rejects with PERMISSION_DENIED and the reason if it is
+   * invalid, or with BUSY.
    */
   async verify(method: AclAuthMethod, jwt: string): Promise<JWTPayload> {
     const { decodeProtectedHeader } = await loadJose();
@@ -54,8 +54,8 @@ export class JwtVerifier {
     this.#keys.set(method, known);
     const keys = await known.find(kid);
     if (this.#queued >= queuedMax) throw new ExpectedError('BUSY', 'too many logins are waiting');
-    // Verify one JWT at a time. Signatures are verified in the same thread pool that writes the Raft log, so a flood of
-    // logins would otherwise delay those writes.
+    // Verify one JWT at a time. Signatures are verified in the same thread pool that writes the Raft log, so
+    // a flood of logins would otherwise delay those writes.
     const verified = this.#queue.then(() => verifyJwt(jwt, keys, method.config, this.#ports.clock.wallMs()));
     this.#queued++;
     this.#queue = verified.catch(() => {}).then(() => this.#queued--);
@@ -84,8 +84,8 @@ async function verifyJwt(
   };
   for (const key of keys.slice(0, attemptsMax)) {
     const verified = await jwtVerify(jwt, key, options).catch((error: unknown) => {
-      // These errors reject the JWT whichever key is used. Any other error means that this key is the wrong one or has
-      // the wrong type for the algorithm, so the next key is tried.
+      // These errors reject the JWT whichever key is used. Any other error means that this key is the wrong
+      // one or has the wrong type for the algorithm, so the next key is tried.
       const final = [
         errors.JWTExpired,
         errors.JWTClaimValidationFailed,
@@ -98,7 +98,8 @@ async function verifyJwt(
     });
     if (verified === null) continue;
     const { aud = [], exp, iat = 0, nbf = 0 } = verified.payload;
-    // If the auth method expects no audience, a JWT that names an audience was issued for a different recipient.
+    // If the auth method expects no audience, a JWT that names an audience was issued for a different
+    // recipient.
     if (BoundAudiences.length === 0 && aud?.length !== 0)
       throw new Error('it has an "aud" claim, but the auth method has no BoundAudiences');
     const ageSeconds = nowWallMs / 1_000 - Math.max(iat, nbf);

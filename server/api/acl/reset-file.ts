@@ -1,7 +1,7 @@
 /**
- * The file that allows a second ACL bootstrap. Normally access control can be bootstrapped only once. If the management
- * token is lost, an operator proceeds as in Consul: they write the index from the error message into the file
- * `acl-bootstrap-reset` in the leader's data directory.
+ * The file that allows a second ACL bootstrap. Normally access control can be bootstrapped only once. If the
+ * management token is lost, an operator proceeds as in Consul: they write the index from the error message
+ * into the file `acl-bootstrap-reset` in the leader's data directory.
  */
 import { dirname } from 'node:path';
 import type { Disk } from '../../../proto/runtime/host.ts';

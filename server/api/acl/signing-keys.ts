@@ -19,18 +19,18 @@ export interface SigningKeysPorts {
 }
 
 /**
- * Timeout for fetching the keys from a JWKS URL. Together with `fetchPauseMs`, it stays below the 7 s for which a
- * follower that forwarded the login waits for the leader.
+ * Timeout for fetching the keys from a JWKS URL. Together with `fetchPauseMs`, it stays below the 7 s for
+ * which a follower that forwarded the login waits for the leader.
  */
 const fetchTimeoutMs = 4_000;
 /**
- * Minimum time between two requests to a JWKS URL. It is needed because anybody can trigger a request by sending a JWT
- * with an unknown key ID.
+ * Minimum time between two requests to a JWKS URL. It is needed because anybody can trigger a request by
+ * sending a JWT with an unknown key ID.
  */
 const fetchPauseMs = 1_000;
 /**
- * How long loaded keys are used before they are fetched again. A key that was removed from the key set keeps working
- * for up to this long.
+ * How long loaded keys are used before they are fetched again. A key that was removed from the key set keeps
+ * working for up to this long.
  */
 const keysAgeMsMax = 5 * 60_000;
 /** Maximum number of logins that wait for the keys of one auth method. Further logins are refused. */
@@ -41,8 +41,8 @@ const keySet = z.object({
 });
 
 /**
- * Loads the public keys of an auth method from its configuration or its JWKS URL. Rejects with BAD_REQUEST and a
- * message that names the faulty field.
+ * Loads the public keys of an auth method from its configuration or its JWKS URL. Rejects with BAD_REQUEST
+ * and a message that names the faulty field.
  */
 export async function loadKeys(config: JwtConfig, request: HttpRequester): Promise<JWK[]> {
   const { JWKSURL: url = '', JWKSCACert: caPem, JWTValidationPubKeys: pems = [] } = config;
@@ -59,8 +59,8 @@ export async function loadKeys(config: JwtConfig, request: HttpRequester): Promi
 }
 
 function parsePem(pem: string): JWK {
-  // Reject private keys. `createPublicKey` would accept one, and every token with `acl:read` could then read it from
-  // the auth method.
+  // Reject private keys. `createPublicKey` would accept one, and every token with `acl:read` could then read
+  // it from the auth method.
   if (pem.includes('PRIVATE KEY')) throw new Error('one of them is a private key');
   if (!pem.includes('-----BEGIN')) throw new Error('one of them is not in PEM format');
   return createPublicKey(pem).export({ format: 'jwk' }) as JWK;
@@ -86,8 +86,8 @@ async function fetchKeys(url: string, caPem: string | undefined, request: HttpRe
 }
 
 /**
- * Caches the public keys of one version of an auth method. While its JWKS URL fails, the last loaded keys stay in use,
- * as in Consul.
+ * Caches the public keys of one version of an auth method. While its JWKS URL fails, the last loaded keys
+ * stay in use, as in Consul.
  */
 export class SigningKeys {
   readonly #method: AclAuthMethod;
@@ -105,15 +105,16 @@ export class SigningKeys {
   }
 
   /**
-   * Returns the public keys that may have signed a JWT with this key ID. Rejects with BUSY if too many logins are
-   * waiting, or if the keys could never be loaded.
+   * Returns the public keys that may have signed a JWT with this key ID. Rejects with BUSY if too many logins
+   * are waiting, or if the keys could never be loaded.
    */
   async find(keyId: string | undefined): Promise<readonly JWK[]> {
     // A key without an ID, such as one given in PEM format, matches every key ID.
     const matching = () => this.#keys?.filter(({ kid }) => !kid || !keyId || kid === keyId);
     const isOld = this.#ports.clock.nowMs() - this.#loadedMs > keysAgeMsMax;
     if (!matching()?.length) await this.#waitForLoad();
-    // If the last fetch failed, use the old keys right away and reload in the background, because the URL may hang.
+    // If the last fetch failed, use the old keys right away and reload in the background, because the URL may
+    // hang.
     else if (isOld && this.#hasFailed) void this.#startLoad();
     else if (isOld) await this.#waitForLoad();
     const keys = matching();

@@ -11,13 +11,13 @@ import type { AclToken, PolicyRule } from '../../../proto/schema/acl.ts';
 import type { AclState } from '../../state/fsm/acl/state.ts';
 
 /**
- * Maximum number of compiled rule sets in the cache. The least recently used are evicted, and compiled again when they
- * are needed.
+ * Maximum number of compiled rule sets in the cache. The least recently used are evicted, and compiled again
+ * when they are needed.
  */
 const compiledMax = 1_000;
 /**
- * Rule sets up to this size are compiled for each request. Every enrolled host has such a set of its own, so in a large fleet they would
- * only evict each other and the large sets.
+ * Rule sets up to this size are compiled for each request. Every enrolled host has such a set of its own, so
+ * in a large fleet they would only evict each other and the large sets.
  */
 const uncachedRulesMax = 3;
 
@@ -37,8 +37,8 @@ export class TokenAccess {
   }
 
   /**
-   * Returns the rules of the token with this secret, where '' means the anonymous token. Throws TOKEN_UNKNOWN if there
-   * is no such token or it has expired.
+   * Returns the rules of the token with this secret, where '' means the anonymous token. Throws TOKEN_UNKNOWN
+   * if there is no such token or it has expired.
    */
   resolve(secret: string): ResolvedToken {
     if (secret === noRightsSecret)
@@ -76,8 +76,8 @@ export class TokenAccess {
   }
 
   /**
-   * Returns a function that gives the token's current rights on each call, for long-running streams. That function
-   * throws TOKEN_UNKNOWN once the token is deleted or has expired.
+   * Returns a function that gives the token's current rights on each call, for long-running streams. That
+   * function throws TOKEN_UNKNOWN once the token is deleted or has expired.
    */
   follow(secret: string): () => Access {
     const { clock, state } = this.#ports;
@@ -94,8 +94,8 @@ export class TokenAccess {
   }
 
   /**
-   * Returns the `Access` of the token with this secret. Throws TOKEN_UNKNOWN if there is no such token or it has
-   * expired.
+   * Returns the `Access` of the token with this secret. Throws TOKEN_UNKNOWN if there is no such token or it
+   * has expired.
    */
   accessOf(secret: string): Access {
     return this.#accessOf(this.resolve(secret));
@@ -119,8 +119,8 @@ export class TokenAccess {
 }
 
 /**
- * Returns the rules that Consul grants to service identities and node identities. The admin token of an enrolled host
- * also gets `agent:write` on that host.
+ * Returns the rules that Consul grants to service identities and node identities. The admin token of an
+ * enrolled host also gets `agent:write` on that host.
  */
 function identityRules(
   holder: Pick<AclToken, 'serviceIdentities' | 'nodeIdentities' | 'enrolled'>,

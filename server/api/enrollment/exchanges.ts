@@ -1,6 +1,6 @@
 /**
- * Answers hosts that enroll or rejoin; see `proto/enrollment/exchange.ts`. For a caller without a valid join token, the
- * server writes nothing to the Raft log and signs no certificate.
+ * Answers hosts that enroll or rejoin; see `proto/enrollment/exchange.ts`. For a caller without a valid join
+ * token, the server writes nothing to the Raft log and signs no certificate.
  */
 
 import { hashSecret } from '../../../proto/acl/secret.ts';
@@ -36,8 +36,9 @@ export interface EnrollmentExchangesPorts extends RejoinPorts {
 }
 
 /**
- * Number of refused enrollments per minute, from one address and in total, that are logged individually. Beyond these
- * limits, the server only counts further refusals, and refuses invalid requests without asking the leader.
+ * Number of refused enrollments per minute, from one address and in total, that are logged individually.
+ * Beyond these limits, the server only counts further refusals, and refuses invalid requests without asking
+ * the leader.
  */
 export const refusalsPerAddressMax = 5;
 export const refusalsMax = 50;
@@ -59,8 +60,8 @@ export class EnrollmentExchanges {
   }
 
   /**
-   * Handles one enrollment connection, and never rejects. The connection keeps counting against the RPC port's limit
-   * for unauthenticated connections, which bounds how many enrollments are open.
+   * Handles one enrollment connection, and never rejects. The connection keeps counting against the RPC
+   * port's limit for unauthenticated connections, which bounds how many enrollments are open.
    */
   async accept(stream: ByteStream): Promise<void> {
     if (this.#isStopped) return stream.destroy();
@@ -84,7 +85,8 @@ export class EnrollmentExchanges {
       sendMessage(stream, await (rejoin ? this.#rejoin(rejoin, stream) : this.#answer(request, stream)));
       stream.end();
     } catch (error) {
-      // Expected errors are normal here, because every host closes its first connections right after the greeting.
+      // Expected errors are normal here, because every host closes its first connections right after the
+      // greeting.
       if (!isExpected(error)) this.#ports.onBug(error, 'enrollment');
       stream.destroy();
     } finally {
@@ -100,10 +102,10 @@ export class EnrollmentExchanges {
   }
 
   /**
-   * Decides whether a host may enroll, and returns the refusal or null. Normally the leader decides, because this
-   * server may not have the newest join token yet. After too many refusals, this server protects the leader: it first
-   * checks each request against its own state, and forwards only the requests that pass. It does not block the address,
-   * because valid hosts may share it.
+   * Decides whether a host may enroll, and returns the refusal or null. Normally the leader decides, because
+   * this server may not have the newest join token yet. After too many refusals, this server protects the
+   * leader: it first checks each request against its own state, and forwards only the requests that pass. It
+   * does not block the address, because valid hosts may share it.
    */
   async #decide(
     params: ParamsOf<'enrollment.enroll'>,
@@ -144,8 +146,8 @@ export class EnrollmentExchanges {
         : 'a remote host enrolls at the URL in its join token, and not on this port';
       return { outcome: 'refused', message, isEnrolled: false };
     }
-    // Detect a cloned host, which has the same key and name as the original. Its request would otherwise count as a
-    // repeated enrollment, and replace the original's tokens.
+    // Detect a cloned host, which has the same key and name as the original. Its request would otherwise
+    // count as a repeated enrollment, and replace the original's tokens.
     const member = runningMember(this.#ports, host.node);
     const hasEnrolled = this.#ports.state()?.enrolledNodes.get(host.node)?.publicKey === host.publicKey;
     if (

@@ -1,13 +1,14 @@
 /**
- * Gives an enrolled host the current gossip keys and server addresses. The host proves its identity only with its
- * certificate, because a host that was off during a key rotation has no gossip key that still works.
+ * Gives an enrolled host the current gossip keys and server addresses. The host proves its identity only with
+ * its certificate, because a host that was off during a key rotation has no gossip key that still works.
  *
- * A removed host must not receive a new key. This server may not have heard of the removal yet, so it asks the leader
- * first. Without a leader, this server answers a client agent only if its own keys have not changed since it last had a
- * leader: newer keys may come from a rotation after a removal that this server has missed.
+ * A removed host must not receive a new key. This server may not have heard of the removal yet, so it asks
+ * the leader first. Without a leader, this server answers a client agent only if its own keys have not
+ * changed since it last had a leader: newer keys may come from a rotation after a removal that this server
+ * has missed.
  *
- * A requesting server does receive newer keys, even before Raft runs on this server. It has the private key of the CA
- * anyway, and may be needed for a quorum.
+ * A requesting server does receive newer keys, even before Raft runs on this server. It has the private key
+ * of the CA anyway, and may be needed for a quorum.
  */
 
 import type {
@@ -51,8 +52,9 @@ export interface RejoinPorts {
 }
 
 /**
- * Answers a rejoin request. It signs nothing, and writes to the Raft log only for a client whose enrollment was lost in a restore. A
- * caller without a valid certificate learns nothing and causes no call to the leader.
+ * Answers a rejoin request. It signs nothing, and writes to the Raft log only for a client whose enrollment
+ * was lost in a restore. A caller without a valid certificate learns nothing and causes no call to the
+ * leader.
  */
 export async function answerRejoin(
   ports: RejoinPorts,
@@ -62,15 +64,16 @@ export async function answerRejoin(
   if (!certificate?.isVerified || certificate.enrolledAs === null || certificate.remote)
     return { outcome: 'invalidCertificate' };
   const node = certificate.enrolledAs;
-  // Read the keys before asking the leader. Keys read after its answer could come from a rotation that followed this
-  // host's removal.
+  // Read the keys before asking the leader. Keys read after its answer could come from a rotation that
+  // followed this host's removal.
   const { keys, version } = ports.keyring();
   const hasLeader = ports.hasLeader();
   try {
     const host = { node, publicKey: certificate.publicKey };
     const state = ports.state();
     const own = state && rejoinRefusalOf(state, host);
-    // A removal is final, so refuse without asking the leader. That way a removed host cannot keep the leader busy.
+    // A removal is final, so refuse without asking the leader. That way a removed host cannot keep the leader
+    // busy.
     if (own === 'removed') return { outcome: own };
     if (!isSameCluster(ports, request, certificate)) return { outcome: 'otherCluster' };
     if (certificate.isServer && request.address !== undefined) ports.onServerAsked(request.address);
@@ -105,8 +108,9 @@ export async function answerRejoin(
 }
 
 /**
- * Answers a rejoin request on the remote port. A remote agent needs neither keys nor addresses. It asks only so that servers which were
- * restored from an older backup enroll it again, with the site and the services that its certificate states.
+ * Answers a rejoin request on the remote port. A remote agent needs neither keys nor addresses. It asks only
+ * so that servers which were restored from an older backup enroll it again, with the site and the services
+ * that its certificate states.
  */
 export async function answerRemoteRejoin(
   ports: RejoinPorts,
@@ -134,7 +138,10 @@ export async function answerRemoteRejoin(
   }
 }
 
-/** Returns the agent that runs with this name. Its id and address come from the catalog, because they lead to advice to delete data. */
+/**
+ * Returns the agent that runs with this name. Its id and address come from the catalog, because they lead to
+ * advice to delete data.
+ */
 export function runningMember({ gossip, state }: RejoinPorts, node: string): RunningMember | null {
   const row = state()?.catalog.node(node);
   if (!isEnrolledAgent(row) || row.state !== 'alive') return null;
@@ -143,8 +150,8 @@ export function runningMember({ gossip, state }: RejoinPorts, node: string): Run
 }
 
 /**
- * Returns the addresses of all servers of the cluster except `node`, in a stable order. Servers that are down are
- * included, because they may return.
+ * Returns the addresses of all servers of the cluster except `node`, in a stable order. Servers that are down
+ * are included, because they may return.
  */
 export function otherServers({ gossip, name, state }: RejoinPorts, node: string): ServerAddresses[] {
   // Any member can announce the id of a server, so only this server's own entry is taken from gossip.
@@ -162,8 +169,9 @@ export function otherServers({ gossip, name, state }: RejoinPorts, node: string)
 }
 
 /**
- * Whether the requesting host belongs to this cluster. A cluster gets a new ID when it is recovered after losing its
- * quorum. As in the RPC handshake, a client agent may still have an earlier ID, but a server may not.
+ * Whether the requesting host belongs to this cluster. A cluster gets a new ID when it is recovered after
+ * losing its quorum. As in the RPC handshake, a client agent may still have an earlier ID, but a server may
+ * not.
  */
 function isSameCluster(
   ports: RejoinPorts,

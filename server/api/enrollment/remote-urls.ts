@@ -1,6 +1,7 @@
 /**
- * Collects the `remote.advertise_url` of all servers, for join tokens and for the answers to remote agents. The servers ask each other,
- * because any gossip member could announce a false URL. The last URL of a server that is down stays in the list, since it may return.
+ * Collects the `remote.advertise_url` of all servers, for join tokens and for the answers to remote agents.
+ * The servers ask each other, because any gossip member could announce a false URL. The last URL of a server
+ * that is down stays in the list, since it may return.
  */
 import { isExpected } from '../../../proto/errors.ts';
 import type { ServerId } from '../../../proto/raft/raft.ts';
@@ -16,7 +17,10 @@ export interface RemoteUrlsPorts {
   onBug(error: unknown): void;
 }
 
-/** Age after which `current` asks the other servers again. A URL changes only when a server is restarted or added. */
+/**
+ * Age after which `current` asks the other servers again. A URL changes only when a server is restarted or
+ * added.
+ */
 const refreshMs = 60_000;
 const timeoutMs = 2_000;
 

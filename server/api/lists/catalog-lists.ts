@@ -42,8 +42,8 @@ export function listChecks(hosts: Iterable<Host>, query: ListQuery): Work<ListPa
     for (const host of hosts) for (const check of host.checks) if (isListed(check)) yield { host, check };
   }
   const list: List<{ host: Host; check: CheckRow }, ListedCheck> = {
-    // Show the node's state for the checks of a node that is not alive, because the catalog only has their last,
-    // outdated status. Nothing behind a failed link may count as healthy, not even with `recorded`.
+    // Show the node's state for the checks of a node that is not alive, because the catalog only has their
+    // last, outdated status. Nothing behind a failed link may count as healthy, not even with `recorded`.
     statusOf: ({ host: { node, remote }, check }) => {
       const isRecorded = recorded && !(remote !== undefined && isOrdinary(check));
       return isRecorded || node.state === 'alive' ? rollcallStatus(check) : node.state;
@@ -130,7 +130,10 @@ export interface Instance {
   readonly row: ServiceRow;
 }
 
-/** Yields the instances of the service `name` on these hosts, or the instances of all services if `name` is ''. */
+/**
+ * Yields the instances of the service `name` on these hosts, or the instances of all services if `name` is
+ * ''.
+ */
 export function* instancesIn(hosts: Iterable<Host>, name: string): Generator<Instance> {
   for (const host of hosts)
     for (const row of host.services) if (name === '' || row.name === name) yield { host, row };

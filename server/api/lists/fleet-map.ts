@@ -1,4 +1,7 @@
-/** Builds the map of the fleet for the web page: the name and status of every host, grouped by a key of `node_meta`. */
+/**
+ * Builds the map of the fleet for the web page: the name and status of every host, grouped by a key of
+ * `node_meta`.
+ */
 
 import { forEachSliced, mapSliced, sortSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
@@ -27,8 +30,8 @@ interface Group {
 }
 
 /**
- * Returns the map of the hosts among `nodes`, and counts the sites, targets and cron jobs. `problems` are the open problems.
- * The hosts are grouped by `wantedKey`, or by the most useful key if no host has that one.
+ * Returns the map of the hosts among `nodes`, and counts the sites, targets and cron jobs. `problems` are the
+ * open problems. The hosts are grouped by `wantedKey`, or by the most useful key if no host has that one.
  */
 export function* fleetMap(
   nodes: Iterable<Host>,
@@ -43,7 +46,8 @@ export function* fleetMap(
     const { name, meta } = host.node;
     const kind = nodeKindOf(host.node);
     const status = tileStatus(host, problemsByNode.get(name) ?? []);
-    // A host that has left for good is not counted as a host anywhere, even if the catalog still has checks for it.
+    // A host that has left for good is not counted as a host anywhere, even if the catalog still has checks
+    // for it.
     if (status === 'left') return;
     kinds[kind] += 1;
     if (kind === 'host') all.push({ name, status, meta: meta ?? {} });
@@ -66,8 +70,8 @@ export function* fleetMap(
 }
 
 /**
- * Returns the status of a host's tile. It follows the host's problems, so that the map agrees with the list beside it.
- * For example, a host whose only critical check is silenced is `expected` and not `critical`.
+ * Returns the status of a host's tile. It follows the host's problems, so that the map agrees with the list
+ * beside it. For example, a host whose only critical check is silenced is `expected` and not `critical`.
  */
 function tileStatus(host: Host, problems: readonly ListedProblem[]): string {
   const status = nodeStatus(host);
@@ -77,9 +81,9 @@ function tileStatus(host: Host, problems: readonly ListedProblem[]): string {
 }
 
 /**
- * Returns the keys of the hosts' metadata, starting with the one to group by. That is `wantedKey` if a host has it.
- * Otherwise it is the key that splits the fleet most evenly: for 100 hosts, a key with 10 values is better than one
- * with 2 or 100 values, and a key that few hosts have is worse.
+ * Returns the keys of the hosts' metadata, starting with the one to group by. That is `wantedKey` if a host
+ * has it. Otherwise it is the key that splits the fleet most evenly: for 100 hosts, a key with 10 values is
+ * better than one with 2 or 100 values, and a key that few hosts have is worse.
  */
 function* keysOf(tiles: readonly Tile[], wantedKey: string): Work<string[]> {
   const valuesByKey = new Map<string, string[]>();
@@ -98,8 +102,8 @@ function* keysOf(tiles: readonly Tile[], wantedKey: string): Work<string[]> {
 }
 
 /**
- * Groups tiles that are sorted by status. Groups with critical problems are first and groups in which every host is
- * passing are last, so that the first screen shows what is wrong even in a large fleet.
+ * Groups tiles that are sorted by status. Groups with critical problems are first and groups in which every
+ * host is passing are last, so that the first screen shows what is wrong even in a large fleet.
  */
 function* groupsOf(tiles: readonly Tile[], key: string): Work<FleetMapGroup[]> {
   const groups = new Map<string, Group>();

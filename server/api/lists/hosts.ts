@@ -1,6 +1,6 @@
 /**
- * Collects each node with the services and checks that a token may read, and derives the statuses of nodes and
- * instances from them.
+ * Collects each node with the services and checks that a token may read, and derives the statuses of nodes
+ * and instances from them.
  */
 import type { Access } from '../../../proto/acl/access.ts';
 import { canReadService } from '../../../proto/acl/event-access.ts';
@@ -38,7 +38,9 @@ interface Absence {
   readonly status: 'shutdown' | 'missing' | 'failed';
   /** When the host was shut down or failed, in Unix milliseconds; null if that is unknown. */
   readonly sinceWallMs: number | null;
-  /** When the host will be reported as missing, in Unix milliseconds; null unless the status is `shutdown`. */
+  /**
+   * When the host will be reported as missing, in Unix milliseconds; null unless the status is `shutdown`.
+   */
   readonly dueWallMs: number | null;
   /** Whether no server could confirm the shutdown. */
   readonly isUnconfirmed: boolean;
@@ -58,8 +60,8 @@ type HostSelection = Pick<ListQuery, 'node' | 'service' | 'kind'> & {
 };
 
 /**
- * Returns the readable hosts, sites, targets and cron jobs, sorted by name, including the hosts that are expected back. They
- * reflect the catalog at the time of this call, however slowly the caller iterates.
+ * Returns the readable hosts, sites, targets and cron jobs, sorted by name, including the hosts that are
+ * expected back. They reflect the catalog at the time of this call, however slowly the caller iterates.
  */
 export function hostsOf(
   state: Readonly<State>,
@@ -67,7 +69,8 @@ export function hostsOf(
   access: Access,
 ): Iterable<Host> {
   const { catalog } = state;
-  // Return nothing if the token may not read the service, because even the list of nodes would reveal where it runs.
+  // Return nothing if the token may not read the service, because even the list of nodes would reveal where
+  // it runs.
   if (service !== '' && !access.allows('service:read', service)) return [];
   const names = node !== '' ? [node] : service !== '' ? namesWithService(state, service) : allNames(state);
   const hosts: Host[] = [];
@@ -92,15 +95,18 @@ export function hostsOf(
       } as const;
       hosts.push({ node: known, services, checks, absence, remote, maintenanceLimits });
     } else if (row !== undefined && (row.state !== 'left' || services.length + checks.length > 0)) {
-      // A node that has left for good is skipped. The catalog keeps its row only to remember which of its agent's
-      // changes were applied.
+      // A node that has left for good is skipped. The catalog keeps its row only to remember which of its
+      // agent's changes were applied.
       hosts.push({ node: row, services, checks, absence: null, remote, maintenanceLimits });
     }
   }
   return access.readsAll ? hosts : readable(hosts, access);
 }
 
-/** Describes a remote host. Undefined for any other node. Once the row of an absent host is reaped, only its enrollment is left. */
+/**
+ * Describes a remote host. Undefined for any other node. Once the row of an absent host is reaped, only its
+ * enrollment is left.
+ */
 function remoteOf(state: Readonly<State>, name: string, row: NodeRow | undefined): RemoteHost | undefined {
   const enrolled = row === undefined ? state.enrolledNodes.get(name) : undefined;
   const Site = enrolled?.role === 'remote' ? (enrolled.site ?? '') : row?.remote?.site;
@@ -116,7 +122,10 @@ function remoteOf(state: Readonly<State>, name: string, row: NodeRow | undefined
   };
 }
 
-/** Returns the sorted names of the nodes in the catalog, and of the hosts that are expected back after their row was reaped. */
+/**
+ * Returns the sorted names of the nodes in the catalog, and of the hosts that are expected back after their
+ * row was reaped.
+ */
 function allNames({ catalog, absentNodes }: Readonly<State>): readonly string[] {
   const reaped = [...absentNodes.keys()].filter((name) => catalog.node(name) === undefined);
   return reaped.length === 0 ? catalog.names() : [...catalog.names(), ...reaped].sort();
@@ -167,8 +176,8 @@ export function isOrdinary({ id }: CheckRow): boolean {
 }
 
 /**
- * Returns the reason for the maintenance of a service or of its node, or null if neither is in maintenance. Pass '' as
- * `serviceId` to ask about the node alone.
+ * Returns the reason for the maintenance of a service or of its node, or null if neither is in maintenance.
+ * Pass '' as `serviceId` to ask about the node alone.
  */
 function maintenanceOf({ checks, absence }: Host, serviceId: string): string | null {
   const check =
@@ -177,7 +186,10 @@ function maintenanceOf({ checks, absence }: Host, serviceId: string): string | n
   return check?.notes ?? absence?.maintenance ?? null;
 }
 
-/** Returns the fields of a list's row about maintenance. If a service and its node are both in maintenance, the later end counts. */
+/**
+ * Returns the fields of a list's row about maintenance. If a service and its node are both in maintenance,
+ * the later end counts.
+ */
 export function maintenanceJson(host: Host, serviceId: string) {
   const Maintenance = maintenanceOf(host, serviceId);
   if (Maintenance === null) return { Maintenance };
@@ -205,10 +217,13 @@ export function nodeStatus(host: Host): string {
   return maintenanceOf(host, '') === null ? worstOf(host.checks, () => true) : 'maintenance';
 }
 
-/** Returns the status of a service instance, derived from its own checks and its node's checks, as in Consul. */
+/**
+ * Returns the status of a service instance, derived from its own checks and its node's checks, as in Consul.
+ */
 export function instanceStatus(host: Host, id: string): string {
   if (host.node.state !== 'alive') return host.node.state;
-  // This service is shown as "Servers". A server keeps working when a check of its host fails, such as that of a disk.
+  // This service is shown as "Servers". A server keeps working when a check of its host fails, such as that
+  // of a disk.
   if (id === consulServiceName) return worstOf(host.checks, (check) => check.serviceId === id);
   if (maintenanceOf(host, id) !== null) return 'maintenance';
   return worstOf(host.checks, (check) => ['', id].includes(check.serviceId) && affectsDiscovery(check));

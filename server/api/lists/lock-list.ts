@@ -19,8 +19,8 @@ interface Item {
 }
 
 /**
- * Returns one page of the locks, with those that need attention (`delayed`, `restarting`) first. Throws BAD_REQUEST for
- * an invalid search.
+ * Returns one page of the locks, with those that need attention (`delayed`, `restarting`) first. Throws
+ * BAD_REQUEST for an invalid search.
  */
 export function* listLocks(state: KvState, access: Access, query: LockQuery): Work<LockPage> {
   const matches = compileSearch(query.text);

@@ -1,6 +1,6 @@
 /**
- * Searches, groups and counts a list in one pass, and returns one page of it. The rows with the worst status come
- * first.
+ * Searches, groups and counts a list in one pass, and returns one page of it. The rows with the worst status
+ * come first.
  */
 import { compileSearch } from '../../../proto/filter/word-search.ts';
 import type { ListQuery } from '../../../proto/rpc/rpc.ts';
@@ -9,7 +9,8 @@ import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { ListPage } from '../../../proto/schema/lists.ts';
 
 /**
- * Describes how to read the items of a list. All functions except `statusOf` are called only if the query needs them.
+ * Describes how to read the items of a list. All functions except `statusOf` are called only if the query
+ * needs them.
  */
 export interface List<Item, Row> {
   statusOf(item: Item): string;
@@ -40,8 +41,8 @@ const statusOrder = [
 ];
 
 /**
- * Compares two statuses so that the worst sorts first. Unknown statuses, which only external checks can have, sort
- * before all others.
+ * Compares two statuses so that the worst sorts first. Unknown statuses, which only external checks can have,
+ * sort before all others.
  */
 export function byWorst(a: string, b: string): number {
   return statusOrder.indexOf(a) - statusOrder.indexOf(b);
@@ -53,8 +54,8 @@ export function worstStatus(statuses: readonly string[]): string {
 }
 
 /**
- * Returns the requested page of the items, worst status first. Items with the same status keep their order. Throws
- * BAD_REQUEST for an invalid search.
+ * Returns the requested page of the items, worst status first. Items with the same status keep their order.
+ * Throws BAD_REQUEST for an invalid search.
  */
 export function* pageOf<Item, Row>(
   items: Iterable<Item>,
@@ -122,8 +123,8 @@ function compileQuery<Item>(
 }
 
 /**
- * Returns the groups of an item when grouping by tag or by a label. An item with several values belongs to several
- * groups.
+ * Returns the groups of an item when grouping by tag or by a label. An item with several values belongs to
+ * several groups.
  */
 function groupsOf<Item>(list: List<Item, unknown>, item: Item, by: string): string[] {
   const names =

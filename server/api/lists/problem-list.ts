@@ -1,6 +1,6 @@
 /**
- * Builds one page of the list of problems. The same failure on many nodes can be shown as one entry, so that an outage
- * does not hide the other problems.
+ * Builds one page of the list of problems. The same failure on many nodes can be shown as one entry, so that
+ * an outage does not hide the other problems.
  */
 import { compileSearch } from '../../../proto/filter/word-search.ts';
 import type { ProblemPage, ProblemQuery } from '../../../proto/rpc/rpc.ts';
@@ -36,7 +36,9 @@ interface Entry {
   readonly related: readonly ListedProblem[];
   /** Key of the group; '' if the entry is no group. */
   readonly key: string;
-  /** The problems in the group, newest first: the same failure on many nodes, or the many checks of a service. */
+  /**
+   * The problems in the group, newest first: the same failure on many nodes, or the many checks of a service.
+   */
   readonly members: readonly ListedProblem[];
 }
 
@@ -48,7 +50,10 @@ const servicesMax = 8;
 const firstNodesMax = 5;
 const notificationsMax = 3;
 
-/** Returns one page of the problems, with the counts of all problems. Throws BAD_REQUEST for an invalid search. */
+/**
+ * Returns one page of the problems, with the counts of all problems. Throws BAD_REQUEST for an invalid
+ * search.
+ */
 export function* problemPage(list: ProblemList, nodeOf: NodeLookup, query: ProblemQuery): Work<ProblemPage> {
   const { problems, nodes, services } = list;
   const idsByKey = new Map<string, string>();
@@ -138,8 +143,8 @@ function* group(problems: readonly Counted[], nodeOf: NodeLookup): Work<Entry[]>
     const outages = equal.get(key) ?? [];
     equal.set(key, outages);
     const newer = outages.at(-1)?.at(-1)?.problem;
-    // Start a new group if this node failed long before the others. A host that failed yesterday is not part of
-    // tonight's outage, and must not make that outage look a day old.
+    // Start a new group if this node failed long before the others. A host that failed yesterday is not part
+    // of tonight's outage, and must not make that outage look a day old.
     if (newer === undefined || (kind === 'node' && newer.sinceWallMs - problem.sinceWallMs > pauseMsMax))
       outages.push([]);
     outages.at(-1)!.push(entry);
@@ -156,8 +161,8 @@ function* group(problems: readonly Counted[], nodeOf: NodeLookup): Work<Entry[]>
       entries.push({ problem: members[0]!, related, key: `${key}${outages.length - at}`, members });
     }
   });
-  // Sort larger groups first within each severity, so that a large outage stays on the first page however many small
-  // failures follow it.
+  // Sort larger groups first within each severity, so that a large outage stays on the first page however
+  // many small failures follow it.
   return yield* sortSliced(
     entries,
     (a, b) => a.problem.severity.localeCompare(b.problem.severity) || b.members.length - a.members.length,

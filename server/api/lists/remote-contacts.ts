@@ -1,11 +1,15 @@
 /**
- * Finds out which server has last heard from each remote host of a list. The catalog does not have that, because
- * contact changes every few seconds. Any server can ask the others, so the list also works without a leader.
+ * Finds out which server has last heard from each remote host of a list. The catalog does not have that,
+ * because contact changes every few seconds. Any server can ask the others, so the list also works without a
+ * leader.
  */
 import type { ListedNode } from '../../../proto/schema/lists.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 
-/** The answer of one server: for each host that it was asked about, the milliseconds since the last contact, if it knows of one. */
+/**
+ * The answer of one server: for each host that it was asked about, the milliseconds since the last contact,
+ * if it knows of one.
+ */
 export interface Contacts {
   readonly server: string;
   readonly agoMs: ReadonlyArray<number | undefined>;
@@ -14,7 +18,10 @@ export interface Contacts {
 /** Asks all servers about these hosts, and returns the answers that arrive in time. Never rejects. */
 export type AskServers = (hosts: ReadonlyArray<{ node: string; nodeId: string }>) => Promise<Contacts[]>;
 
-/** Returns the rows with the newest contact of each remote host that is alive. `nowWallMs` is in Unix milliseconds. */
+/**
+ * Returns the rows with the newest contact of each remote host that is alive. `nowWallMs` is in Unix
+ * milliseconds.
+ */
 export async function withContacts(
   rows: readonly ListedNode[],
   ask: AskServers,

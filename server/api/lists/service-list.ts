@@ -30,8 +30,8 @@ class Service {
   }
 
   /**
-   * Overall status of the service. With failing instances it is only `degraded` as long as one instance is healthy, so
-   * that one failure among fifty does not look like a service that is down.
+   * Overall status of the service. With failing instances it is only `degraded` as long as one instance is
+   * healthy, so that one failure among fifty does not look like a service that is down.
    */
   get status(): string {
     const worst = worstStatus([...this.statuses]);
@@ -44,8 +44,8 @@ class Service {
 }
 
 /**
- * Returns one page of the services. Within a status, those with the smallest share of healthy instances come first.
- * `failing` contains the names of the services that have too few healthy instances.
+ * Returns one page of the services. Within a status, those with the smallest share of healthy instances come
+ * first. `failing` contains the names of the services that have too few healthy instances.
  */
 export function* listServices(
   hosts: Iterable<Host>,
@@ -66,8 +66,8 @@ export function* listServices(
     for (const tag of instance.row.tags) service.tags.add(tag);
     if (needsLabels) for (const label of labelsOfInstance(instance)) service.labels.add(label);
   });
-  // Prefer the instance counts that the list of problems provides, because they include instances on hosts that were
-  // shut down.
+  // Prefer the instance counts that the list of problems provides, because they include instances on hosts
+  // that were shut down.
   yield* forEachSliced(counts, ({ name, healthy, expected }) => {
     if (query.service === '' || name === query.service) Object.assign(serviceOf(name), { healthy, expected });
   });

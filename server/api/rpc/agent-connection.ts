@@ -1,6 +1,6 @@
 /**
- * Validates the answers of an agent. A stolen host can answer anything, and servers pass answers on to other agents and to API clients.
- * So the rest of the server gets an agent's connection only through this file.
+ * Validates the answers of an agent. A stolen host can answer anything, and servers pass answers on to other
+ * agents and to API clients. So the rest of the server gets an agent's connection only through this file.
  */
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { CallTimeout } from '../../../proto/rpc/pending-calls.ts';
@@ -14,8 +14,9 @@ import type { AgentConnection } from '../../host.ts';
 const errorLengthMax = 300;
 
 /**
- * Returns the connection of the agent that calls itself `node`. A call resolves only with a valid answer. It rejects with TIMEOUT if the
- * answer is late, with NOT_FOUND if the connection closes, and otherwise with AGENT_ERROR. `usable` is not set for the agent in this process.
+ * Returns the connection of the agent that calls itself `node`. A call resolves only with a valid answer. It
+ * rejects with TIMEOUT if the answer is late, with NOT_FOUND if the connection closes, and otherwise with
+ * AGENT_ERROR. `usable` is not set for the agent in this process.
  */
 export function withValidAnswers(
   node: string,
@@ -27,7 +28,8 @@ export function withValidAnswers(
     const line = replaceControlChars(cutToLength(text, errorLengthMax), () => ' ');
     return new ExpectedError('AGENT_ERROR', `the agent of ${node} answered: ${line}`);
   };
-  // The code, the status and the data of an agent's error are dropped, because callers would take them for the server's own.
+  // The code, the status and the data of an agent's error are dropped, because callers would take them for
+  // the server's own.
   const translate = (error: unknown): never => {
     if (error instanceof CallTimeout || (isLocal && !isExpected(error))) throw error;
     if (rpc.usable === false)

@@ -1,27 +1,39 @@
 /**
- * Lets the calls of many agents run together. Calls that start in the same turn of the event loop share one message to the leader, one
- * append to each follower, one write to each log and one message to each subscriber. These cost far more than the calls themselves.
+ * Lets the calls of many agents run together. Calls that start in the same turn of the event loop share one
+ * message to the leader, one append to each follower, one write to each log and one message to each
+ * subscriber. These cost far more than the calls themselves.
  *
- * When the agents send more than the servers can write, the excess waits here, on the server that has received it. In a socket or at the
- * leader it would delay the heartbeats of Raft, and the leader would return it to the agents because its times have become inexact.
+ * When the agents send more than the servers can write, the excess waits here, on the server that has
+ * received it. In a socket or at the leader it would delay the heartbeats of Raft, and the leader would
+ * return it to the agents because its times have become inexact.
  *
- * Calls wait only while many different agents are calling. So neither a quiet cluster nor a single busy agent is delayed.
+ * Calls wait only while many different agents are calling. So neither a quiet cluster nor a single busy agent
+ * is delayed.
  */
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 
-/** Calls are grouped while more than `agentsMax` agents call within `periodMs`, which is about 130 agents a second. */
+/**
+ * Calls are grouped while more than `agentsMax` agents call within `periodMs`, which is about 130 agents a
+ * second.
+ */
 export const quietLoad = { agentsMax: 32, periodMs: 250 };
-/** The time between two groups. A forwarded call can wait for a group on the follower and again on the leader. */
+/**
+ * The time between two groups. A forwarded call can wait for a group on the follower and again on the leader.
+ */
 export const groupMs = 50;
 /**
- * At most `agentsMax` of this server's agents have a call in progress. A call counts for `countedMs` at most, because it may be waiting
- * for its own agent or for that agent's rate limit, which is no load.
+ * At most `agentsMax` of this server's agents have a call in progress. A call counts for `countedMs` at most,
+ * because it may be waiting for its own agent or for that agent's rate limit, which is no load.
  */
 export const running = { agentsMax: 256, countedMs: 2_000 };
-/** A call that has waited for this long is refused, so that the agent hears of it before its call times out. */
+/**
+ * A call that has waited for this long is refused, so that the agent hears of it before its call times out.
+ */
 export const waitMsMax = 5_000;
-/** Roughly how long a slow cluster needs for each call of one server, while the other servers have as many. */
+/**
+ * Roughly how long a slow cluster needs for each call of one server, while the other servers have as many.
+ */
 const msPerCall = 5;
 
 interface Waiting {
@@ -37,7 +49,10 @@ export class CallGroups {
   readonly #agents = new Set<string>();
   #periodEndMs = Number.NEGATIVE_INFINITY;
   #busyUntilMs = Number.NEGATIVE_INFINITY;
-  /** The calls of this server's agents, and those that a follower has forwarded. Both are in the order of their arrival. */
+  /**
+   * The calls of this server's agents, and those that a follower has forwarded. Both are in the order of
+   * their arrival.
+   */
   readonly #waiting = { own: new Set<Waiting>(), forwarded: new Set<Waiting>() };
   /** By node name: when the call in progress has started, oldest first. */
   readonly #startedMs = new Map<string, number>();
@@ -48,8 +63,9 @@ export class CallGroups {
   }
 
   /**
-   * Runs the call of the agent `node`, at once or with a later group. A forwarded call always runs with the next group, because it has
-   * already waited for its turn on the follower. Rejects with BUSY after `waitMsMax`, and then the call has not run.
+   * Runs the call of the agent `node`, at once or with a later group. A forwarded call always runs with the
+   * next group, because it has already waited for its turn on the follower. Rejects with BUSY after
+   * `waitMsMax`, and then the call has not run.
    */
   run<Result>(node: string, call: () => Promise<Result>, isForwarded = false): Promise<Result> {
     if (!this.#isBusyWith(node) && !this.#isScheduled) return call();
@@ -107,7 +123,10 @@ export class CallGroups {
   }
 }
 
-/** An agent comes back when the calls that are waiting now are done. Otherwise refusing the same calls would keep the server busy. */
+/**
+ * An agent comes back when the calls that are waiting now are done. Otherwise refusing the same calls would
+ * keep the server busy.
+ */
 function busyError(waitingCalls: number): ExpectedError {
   const text = 'the servers have no leader, or get more changes than they can write';
   return new ExpectedError('BUSY', text, { data: { retryAfterMs: waitingCalls * msPerCall } });

@@ -1,6 +1,6 @@
 /**
- * Determines who is calling an RPC method. Methods only see this verified result, never what the other side claimed
- * about itself.
+ * Determines who is calling an RPC method. Methods only see this verified result, never what the other side
+ * claimed about itself.
  */
 
 import { type Access, anonymousSecret, fullAccess, noRightsSecret } from '../../../proto/acl/access.ts';
@@ -28,12 +28,13 @@ export interface Caller {
   /** See `RpcPeer.connectionId`. */
   readonly connectionId?: number | undefined;
   /**
-   * The credentials to pass along when a call is forwarded for this caller, so that the next server applies the same
-   * permissions.
+   * The credentials to pass along when a call is forwarded for this caller, so that the next server applies
+   * the same permissions.
    */
   readonly credentials: { readonly token?: string };
   /**
-   * Returns the caller's current permissions. Throws TOKEN_UNKNOWN, or NO_LEADER while this server is in no cluster.
+   * Returns the caller's current permissions. Throws TOKEN_UNKNOWN, or NO_LEADER while this server is in no
+   * cluster.
    */
   access(): Access;
 }
@@ -41,9 +42,9 @@ export interface Caller {
 /** Timeout for asking an agent for its token. It is short because a running agent answers from memory. */
 const tokenTimeoutMs = 1_000;
 /**
- * The ACL token that the agent on each connection has presented most recently. An agent first presents it right after
- * connecting, when it has its node id checked. Remembering the token lets an agent stay verified while its process
- * hangs and cannot answer.
+ * The ACL token that the agent on each connection has presented most recently. An agent first presents it
+ * right after connecting, when it has its node id checked. Remembering the token lets an agent stay verified
+ * while its process hangs and cannot answer.
  */
 const shownTokens = new WeakMap<AgentConnection, string>();
 
@@ -55,8 +56,8 @@ export function noteShownToken(agent: AgentConnection, { credentials }: Caller):
 const unrestricted = () => fullAccess;
 
 /**
- * Returns the secret that counts for a request. On the remote port, a request without a token has no rights, because operators grant
- * rights to the anonymous token with their own network in mind.
+ * Returns the secret that counts for a request. On the remote port, a request without a token has no rights,
+ * because operators grant rights to the anonymous token with their own network in mind.
  */
 export function secretOn(isRemotePort: boolean, secret: string): string {
   return isRemotePort && (secret === '' || secret === anonymousSecret) ? noRightsSecret : secret;
@@ -66,8 +67,8 @@ export function callerOf(context: MethodContext, peer: RpcPeer): Caller {
   const { nodeId, connectionId } = peer;
   const kind = peer.inProcess === true ? 'local' : peer.kind;
   const remoteHost = peer.isRemote ? peer.node : undefined;
-  // Everything is allowed without ACLs, and for a server or the agent in a server's process. If such a caller does send
-  // a token, it is acting for an API client, and that token's permissions apply.
+  // Everything is allowed without ACLs, and for a server or the agent in a server's process. If such a caller
+  // does send a token, it is acting for an API client, and that token's permissions apply.
   if (context.tokens === null || (kind !== 'agent' && peer.token === undefined)) {
     return { kind, nodeId, connectionId, remoteHost, credentials: {}, access: unrestricted };
   }
@@ -93,7 +94,10 @@ export function requireAgent({ kind, credentials }: Caller): void {
 
 type NamedNode = Pick<RpcPeer, 'node' | 'nodeId'>;
 
-/** Throws PERMISSION_DENIED unless the caller may write both the node with this name and the node with this id. */
+/**
+ * Throws PERMISSION_DENIED unless the caller may write both the node with this name and the node with this
+ * id.
+ */
 export function requireNode(context: MethodContext, caller: Caller, { node, nodeId }: NamedNode): void {
   const access = caller.access();
   if (access.isUnrestricted) return;
@@ -103,8 +107,8 @@ export function requireNode(context: MethodContext, caller: Caller, { node, node
 }
 
 /**
- * Throws PERMISSION_DENIED unless the caller may write this node and is the node's own agent, or is a server that
- * forwards an agent's request.
+ * Throws PERMISSION_DENIED unless the caller may write this node and is the node's own agent, or is a server
+ * that forwards an agent's request.
  */
 export function requireOwnNode(context: MethodContext, caller: Caller, node: NamedNode): void {
   requireNode(context, caller, node);
@@ -113,8 +117,8 @@ export function requireOwnNode(context: MethodContext, caller: Caller, node: Nam
 }
 
 /**
- * Whether the caller may write this node, by the rules of `requireNode`. Also false if this server does not know the
- * token.
+ * Whether the caller may write this node, by the rules of `requireNode`. Also false if this server does not
+ * know the token.
  */
 export function ownsNode(context: MethodContext, caller: Caller, node: NamedNode): boolean {
   try {
@@ -129,8 +133,8 @@ export function ownsNode(context: MethodContext, caller: Caller, node: NamedNode
 }
 
 /**
- * Runs `verifyAgent` for each connection that states the name and the id of this node. A host with another name is not even asked for its
- * token, because its silence would delay each call to the node.
+ * Runs `verifyAgent` for each connection that states the name and the id of this node. A host with another
+ * name is not even asked for its token, because its silence would delay each call to the node.
  */
 export function verifyAgentsOf(context: MethodContext, node: NamedNode): Array<Promise<AgentConnection>> {
   return context
@@ -140,9 +144,9 @@ export function verifyAgentsOf(context: MethodContext, node: NamedNode): Array<P
 }
 
 /**
- * Verifies that an agent connection may answer for this node, and resolves with the connection. Otherwise it rejects
- * with an `ExpectedError`. The token is checked on every call, because it can be set, replaced or deleted while the
- * connection is open.
+ * Verifies that an agent connection may answer for this node, and resolves with the connection. Otherwise it
+ * rejects with an `ExpectedError`. The token is checked on every call, because it can be set, replaced or
+ * deleted while the connection is open.
  */
 export async function verifyAgent(
   context: MethodContext,
@@ -150,8 +154,8 @@ export async function verifyAgent(
   node: NamedNode,
 ): Promise<AgentConnection> {
   if (context.tokens === null || agent.isLocal) return agent;
-  // Reject a remote connection that claims to be a server's agent, because that agent runs in the server's own process.
-  // Otherwise an agent token that all hosts share would be enough to stop a server.
+  // Reject a remote connection that claims to be a server's agent, because that agent runs in the server's
+  // own process. Otherwise an agent token that all hosts share would be enough to stop a server.
   if (context.consensus()?.fsm.state.servers.has(node.nodeId)) throw new ExpectedError('PERMISSION_DENIED');
   const isVerified = () => {
     const token = shownTokens.get(agent) ?? '';

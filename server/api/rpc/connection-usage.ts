@@ -7,8 +7,8 @@ import type { ServerUsages } from '../../../proto/schema/rpc/self-monitoring.ts'
 import { quoted } from '../../leader/self-monitoring/limit-usage.ts';
 
 /**
- * Returns the usage of connections and streams. It reports the fuller port and the busiest connection, because the limits
- * apply per port and per connection.
+ * Returns the usage of connections and streams. It reports the fuller port and the busiest connection,
+ * because the limits apply per port and per connection.
  */
 export function connectionUsages(
   connections: ReadonlySet<RpcConnection>,

@@ -1,4 +1,7 @@
-/** Runs every RPC method in the same order: validate, authorize, forward to the leader, wait for the read barrier, handle. */
+/**
+ * Runs every RPC method in the same order: validate, authorize, forward to the leader, wait for the read
+ * barrier, handle.
+ */
 
 import { z } from 'zod';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
@@ -19,8 +22,8 @@ import { requestLimit } from './request-limit.ts';
 type Named<Kind = Method['kind']> = Extract<Method, { kind: Kind }> & { readonly name: string };
 
 /**
- * How long a follower waits until a token that the leader already knows has been replicated to it, and how often it
- * checks for the token.
+ * How long a follower waits until a token that the leader already knows has been replicated to it, and how
+ * often it checks for the token.
  */
 const replicationMsMax = 2_000;
 const replicationPollMs = 20;
@@ -61,8 +64,8 @@ async function runCall(
   const caller = knownCaller(context, method, peer) ?? (await waitForToken(context, method, peer));
   const request = authorizedRequest(context, method, params, caller);
   const parsed = method.parse?.(params);
-  // Reads that list data for API clients can be expensive, so they are queued and share limited time slices of the
-  // event loop. Calls that agents and servers need to report a failure never wait in that queue.
+  // Reads that list data for API clients can be expensive, so they are queued and share limited time slices
+  // of the event loop. Calls that agents and servers need to report a failure never wait in that queue.
   const isList = method.access === 'filtered' && method.idempotency === 'read' && !method.isCheap?.(params);
   const relay = isList && !peer.inProcess;
   const handle = (given: unknown) => {
@@ -124,8 +127,8 @@ async function* runStream(
 }
 
 /**
- * Opens a stream on this server, or forwards it to the leader. Unlike a call, a stream does not wait for a leader to be
- * elected. It is forwarded at most once.
+ * Opens a stream on this server, or forwards it to the leader. Unlike a call, a stream does not wait for a
+ * leader to be elected. It is forwarded at most once.
  */
 async function openStream(
   method: Named<'streams'>,
@@ -148,12 +151,15 @@ async function openStream(
   });
 }
 
-/** The compiled schemas of parameters, by method name. Each is compiled on first use, because most methods are rarely called. */
+/**
+ * The compiled schemas of parameters, by method name. Each is compiled on first use, because most methods are
+ * rarely called.
+ */
 const compiled = new Map<string, z.ZodType>();
 
 /**
- * Validates a method's parameters and returns them without unknown keys. Throws BAD_REQUEST with the first few errors
- * in one line.
+ * Validates a method's parameters and returns them without unknown keys. Throws BAD_REQUEST with the first
+ * few errors in one line.
  */
 function validate({ name, params }: Named, value: unknown): unknown {
   let schema = compiled.get(name);
@@ -196,7 +202,8 @@ function authorize({ name, access: rule }: Named, params: unknown, request: Meth
 }
 
 /**
- * Identifies the caller. Returns null if the method needs the caller's token and this server does not know that token.
+ * Identifies the caller. Returns null if the method needs the caller's token and this server does not know
+ * that token.
  */
 function knownCaller(context: MethodContext, { access }: Method, peer: RpcPeer): Caller | null {
   const caller = callerOf(context, peer);
@@ -204,8 +211,8 @@ function knownCaller(context: MethodContext, { access }: Method, peer: RpcPeer):
 }
 
 /**
- * Waits until a token that this server does not know has been replicated to it, because the token may be new or this
- * server may lag. Rejects with TOKEN_UNKNOWN only if the leader does not know the token either.
+ * Waits until a token that this server does not know has been replicated to it, because the token may be new
+ * or this server may lag. Rejects with TOKEN_UNKNOWN only if the leader does not know the token either.
  */
 async function waitForToken(context: MethodContext, method: Method, peer: RpcPeer): Promise<Caller> {
   const resolve = { ...methods['acl.resolve'], name: 'acl.resolve' } as Named<'calls'>;

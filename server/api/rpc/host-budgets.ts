@@ -1,24 +1,31 @@
 /**
- * Limits the open requests of each client host where they arrive: the number of its connections, and the memory that its streams and
- * calls retain. A request counts until its handler has ended, even if the host has cancelled it or has closed the connection.
+ * Limits the open requests of each client host where they arrive: the number of its connections, and the
+ * memory that its streams and calls retain. A request counts until its handler has ended, even if the host
+ * has cancelled it or has closed the connection.
  */
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { RpcConnection } from '../../../proto/rpc/connection.ts';
 
 /** An agent normally has one connection, and a few more while it changes its server or a command runs. */
 const connectionsMax = 16;
-/** Streams have their own limit, so that the watches of API clients cannot keep an agent from reporting its checks. */
+/**
+ * Streams have their own limit, so that the watches of API clients cannot keep an agent from reporting its
+ * checks.
+ */
 const retainedBytesMax = { calls: 128 * 2 ** 20, streams: 384 * 2 ** 20 };
 type Kind = keyof typeof retainedBytesMax;
 
 /**
- * What a request counts without its parameters. A host can therefore have fewer than 8,192 calls, which is half of what a follower can
- * forward to the leader (`callsWaitingMax`).
+ * What a request counts without its parameters. A host can therefore have fewer than 8,192 calls, which is
+ * half of what a follower can forward to the leader (`callsWaitingMax`).
  */
 const handlerBytes = 16 * 1024;
 /** Estimated memory of a decoded value and its validated copy, without the characters of a string. */
 const valueBytes = 128;
-/** Estimated memory of a compiled filter expression per character. `regex-cache.ts` limits its regular expressions. */
+/**
+ * Estimated memory of a compiled filter expression per character. `regex-cache.ts` limits its regular
+ * expressions.
+ */
 const expressionBytes = 192;
 /** No longer expression is compiled; see `parseFilter`. */
 const expressionLengthMax = 4_096;
@@ -27,7 +34,10 @@ export class HostBudgets {
   readonly #connections = new Map<string, Set<RpcConnection>>();
   readonly #used = { calls: new Map<string, number>(), streams: new Map<string, number>() };
 
-  /** Counts a connection. If the host has too many, the oldest is closed, because it may be left over from before a restart of the host. */
+  /**
+   * Counts a connection. If the host has too many, the oldest is closed, because it may be left over from
+   * before a restart of the host.
+   */
   add(host: string, connection: RpcConnection): void {
     const open = this.#connections.get(host) ?? new Set();
     this.#connections.set(host, open.add(connection));
@@ -41,8 +51,8 @@ export class HostBudgets {
   }
 
   /**
-   * Counts a request, and returns the function that releases it. `encodedBytes` is the size of its frame. Throws BUSY if
-   * the request would take the host beyond its limit.
+   * Counts a request, and returns the function that releases it. `encodedBytes` is the size of its frame.
+   * Throws BUSY if the request would take the host beyond its limit.
    */
   reserve(host: string, kind: Kind, params: unknown, encodedBytes: number): () => void {
     const used = this.#used[kind];

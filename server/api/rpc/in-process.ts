@@ -5,8 +5,8 @@ import type { Rpc, RpcHandlers, RpcPeer } from '../../../proto/rpc/rpc.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 
 /**
- * Returns an `Rpc` that calls the server's handlers directly. `peer` describes this node. Values are not copied, so
- * neither side may modify them.
+ * Returns an `Rpc` that calls the server's handlers directly. `peer` describes this node. Values are not
+ * copied, so neither side may modify them.
  */
 export function localRpc(handlers: RpcHandlers, peer: RpcPeer, clock: Clock): Rpc {
   const calls = new PendingCalls(clock);

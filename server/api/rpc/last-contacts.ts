@@ -1,13 +1,16 @@
 /**
- * Remembers when this server last received data from each node. The absence of a host that the network has cut off counts from
- * that time, because detecting the failure takes many seconds.
+ * Remembers when this server last received data from each node. The absence of a host that the network has
+ * cut off counts from that time, because detecting the failure takes many seconds.
  */
 
 import type { RpcConnection } from '../../../proto/rpc/connection.ts';
 import { HandshakeError } from '../../../proto/rpc/handshake/handshake-error.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 
-/** How long a connection still counts after it has timed out. The failure of its node may be detected after the timeout. */
+/**
+ * How long a connection still counts after it has timed out. The failure of its node may be detected after
+ * the timeout.
+ */
 const keptMs = 60_000;
 /** Maximum number of remote agents whose closed connection is remembered. The oldest is dropped. */
 const closedMax = 100_000;
@@ -15,7 +18,10 @@ const closedMax = 100_000;
 export class LastContacts {
   readonly #clock: Clock;
   readonly #byNode = new Map<string, Set<RpcConnection>>();
-  /** By node name: the last contact on a closed connection of a remote agent. The silence of a remote host counts from that time. */
+  /**
+   * By node name: the last contact on a closed connection of a remote agent. The silence of a remote host
+   * counts from that time.
+   */
   readonly #closed = new Map<string, { readonly nodeId: string; readonly receivedMs: number }>();
 
   constructor(clock: Clock) {
@@ -39,7 +45,9 @@ export class LastContacts {
     });
   }
 
-  /** Returns the milliseconds since data last arrived from this node, or undefined if that time is not known. */
+  /**
+   * Returns the milliseconds since data last arrived from this node, or undefined if that time is not known.
+   */
   agoMs(node: string, nodeId: string): number | undefined {
     const timesMs = Array.from(this.#byNode.get(keyOf(node, nodeId)) ?? [], ({ receivedMs }) => receivedMs);
     const closed = this.#closed.get(node);
@@ -55,7 +63,10 @@ export class LastContacts {
   }
 }
 
-/** The id alone is not enough: a host can state any node id, while an enrolled host's certificate proves its name. */
+/**
+ * The id alone is not enough: a host can state any node id, while an enrolled host's certificate proves its
+ * name.
+ */
 function keyOf(node: string, nodeId: string): string {
   return JSON.stringify([node, nodeId]);
 }

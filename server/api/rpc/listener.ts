@@ -1,7 +1,7 @@
 /**
- * The RPC server: accepts connections, performs their handshakes and keeps track of them. Rejected connections are
- * reported with their reason. Until its handshake is complete, a connection counts against the port's limits for
- * unauthenticated connections (`proto/rpc/tcp.ts`).
+ * The RPC server: accepts connections, performs their handshakes and keeps track of them. Rejected
+ * connections are reported with their reason. Until its handshake is complete, a connection counts against
+ * the port's limits for unauthenticated connections (`proto/rpc/tcp.ts`).
  */
 
 import { ExpectedError } from '../../../proto/errors.ts';
@@ -32,8 +32,8 @@ export interface ListenerOptions {
   readonly limit?: ConnectionLimit;
   readonly onConnection?: (connection: RpcConnection) => void;
   /**
-   * Called with each connection of a host that wants to enroll, and responsible for closing it. By default, such
-   * connections are refused.
+   * Called with each connection of a host that wants to enroll, and responsible for closing it. By default,
+   * such connections are refused.
    */
   readonly onEnrollment?: ((stream: ByteStream) => void) | undefined;
   readonly onRejected?: (rejected: RejectedConnection) => void;
@@ -112,8 +112,8 @@ export class RpcListener {
         stream,
       );
     } catch (error) {
-      // Do not report a connection that was closed for exceeding the limits for unauthenticated connections, because the
-      // code that enforces those limits reports it itself.
+      // Do not report a connection that was closed for exceeding the limits for unauthenticated connections,
+      // because the code that enforces those limits reports it itself.
       if (!(stream.budgeted?.isEvicted && error instanceof HandshakeError))
         this.#reportRejected(stream, error);
     } finally {
@@ -123,8 +123,8 @@ export class RpcListener {
 
   #connectClient(stream: ByteStream, result: HandshakeResult): RpcConnection {
     // Group connections by host, so that limits apply per host. Only a host enrolled with a join token has a
-    // certificate that proves its name. Other agents may share an address and a certificate, so they are told apart by
-    // their address plus the name and id that they claim.
+    // certificate that proves its name. Other agents may share an address and a certificate, so they are told
+    // apart by their address plus the name and id that they claim.
     const key =
       stream.certificate?.()?.enrolledAs ?? `${stream.remote.host} ${result.peer.node} ${result.peer.nodeId}`;
     this.#lastConnectionId += 1;
@@ -158,7 +158,8 @@ export class RpcListener {
     if (!(error instanceof ExpectedError)) throw error;
     if (this.#stopping) return;
     const reason = error instanceof HandshakeError ? error.reason : 'protocol';
-    // On the remote port a connection that just ends is nobody's fault: a proxy reloads, or the agent keeps another one.
+    // On the remote port a connection that just ends is nobody's fault: a proxy reloads, or the agent keeps
+    // another one.
     if (isRemote && reason === 'incomplete') return;
     this.#options.onRejected?.({ remote, isRemote, reason, detail: error.message, node });
   }

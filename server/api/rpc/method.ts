@@ -23,8 +23,9 @@ export class MethodRequest {
   }
 
   /**
-   * Enforces the method's access rule. Call it again after a wait and before a write, because the token may have been revoked meanwhile.
-   * The rule runs again only if the ACL table has changed. Throws PERMISSION_DENIED or TOKEN_UNKNOWN.
+   * Enforces the method's access rule. Call it again after a wait and before a write, because the token may
+   * have been revoked meanwhile. The rule runs again only if the ACL table has changed. Throws
+   * PERMISSION_DENIED or TOKEN_UNKNOWN.
    */
   authorize(): void {
     const index =
@@ -67,8 +68,8 @@ interface Routed<Params> {
   /** Where the method runs: on the leader, or with `any` on the server that received the request. */
   readonly runsOn: PerRequest<Params, 'any' | 'leader'>;
   /**
-   * The read barrier that the leader passes before it handles the request, so that it sees all earlier writes. Default:
-   * none.
+   * The read barrier that the leader passes before it handles the request, so that it sees all earlier
+   * writes. Default: none.
    */
   readonly readBarrier?: PerRequest<Params, 'default' | 'consistent'>;
 }
@@ -80,24 +81,27 @@ export interface StreamDefinition<Params, Item> extends Routed<Params> {
 export interface CallDefinition<Params, Answer> extends Routed<Params> {
   readonly idempotency: PerRequest<Params, Idempotency>;
   /**
-   * Whether a read with the access rule `filtered` is cheap enough to run at once. Other such reads are queued to share
-   * limited time slices of the event loop, and can fail with TOO_MANY_READS.
+   * Whether a read with the access rule `filtered` is cheap enough to run at once. Other such reads are
+   * queued to share limited time slices of the event loop, and can fail with TOO_MANY_READS.
    */
   isCheap?(params: Params): boolean;
   /**
-   * Admission control: can delay a request before `run` handles it or forwards it to the leader. By default, requests
-   * do not wait.
+   * Admission control: can delay a request before `run` handles it or forwards it to the leader. By default,
+   * requests do not wait.
    */
   admit?(params: Params, request: MethodRequest, run: () => Promise<unknown>): Promise<unknown>;
   /**
-   * Adjusts the parameters before each attempt on the leader, for example to add `waitedMs` to relative times. By
-   * default, they stay unchanged.
+   * Adjusts the parameters before each attempt on the leader, for example to add `waitedMs` to relative
+   * times. By default, they stay unchanged.
    */
   paramsForLeader?(params: Params, waitedMs: number): Params;
   handle(params: Params, request: MethodRequest): Answer | Promise<Answer>;
 }
 
-/** The definition of a forwarded HTTP route. Only `handle` receives the parsed query, and `forwardedRoutes` has the access rule. */
+/**
+ * The definition of a forwarded HTTP route. Only `handle` receives the parsed query, and `forwardedRoutes`
+ * has the access rule.
+ */
 type RouteDefinition<Route extends ForwardedRoute> = Omit<
   CallDefinition<unknown, never>,
   'access' | 'handle'
@@ -119,7 +123,9 @@ export type Method =
   | (WireMethod<'messages'> & MessageDefinition<unknown>)
   | (WireMethod<'streams'> & StreamDefinition<unknown, unknown>);
 
-/** Settings for a method that reads on the leader after a read barrier, so that it sees all earlier writes. */
+/**
+ * Settings for a method that reads on the leader after a read barrier, so that it sees all earlier writes.
+ */
 export const leaderRead = { runsOn: 'leader', idempotency: 'read', readBarrier: 'default' } as const;
 /** Settings for a read that the called server answers itself, whether or not it is the leader. */
 export const localRead = { runsOn: 'any', idempotency: 'read' } as const;
@@ -127,8 +133,8 @@ export const localRead = { runsOn: 'any', idempotency: 'read' } as const;
 export const idempotentWrite = { runsOn: 'leader', idempotency: 'idempotent' } as const;
 
 /**
- * Combines a group of method schemas from `proto/schema/rpc/` with their server-side definitions. Every method must
- * have a definition.
+ * Combines a group of method schemas from `proto/schema/rpc/` with their server-side definitions. Every
+ * method must have a definition.
  */
 export function defineMethods<M extends RpcMethod>(
   wire: Record<M, WireMethod>,

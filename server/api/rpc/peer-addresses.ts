@@ -1,6 +1,6 @@
 /**
- * Decides at which addresses this server dials the other servers. Gossip knows a new address before the Raft configuration does, but
- * any member can announce any server at any address.
+ * Decides at which addresses this server dials the other servers. Gossip knows a new address before the Raft
+ * configuration does, but any member can announce any server at any address.
  */
 
 import type { Membership, ServerId } from '../../../proto/raft/raft.ts';
@@ -20,7 +20,10 @@ export interface PeerAddressesPorts {
   readonly id: ServerId;
   readonly gossip: Pick<GossipView, 'members'>;
   readonly links: ServerLinks;
-  /** An enrolled server keeps trying the address in the Raft configuration. Otherwise the address from gossip replaces it. */
+  /**
+   * An enrolled server keeps trying the address in the Raft configuration. Otherwise the address from gossip
+   * replaces it.
+   */
   readonly isEnrolled: boolean;
 }
 

@@ -3,8 +3,9 @@
  *
  *     idle ──address──▶ dialing ──▶ connected ──lost──▶ waiting ──▶ dialing …
  *
- * Both servers dial each other. If that results in two connections, both sides keep the connection that the server with
- * the lower id dialed, so they need not negotiate. A connection to an earlier process of the peer is always replaced.
+ * Both servers dial each other. If that results in two connections, both sides keep the connection that the
+ * server with the lower id dialed, so they need not negotiate. A connection to an earlier process of the peer
+ * is always replaced.
  */
 
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
@@ -22,16 +23,17 @@ import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';
 const redialMsMin = 50;
 const redialMsMax = 1_000;
 /**
- * Maximum number of batches of Raft messages that wait while the connection is being opened. The oldest are dropped,
- * which is safe because Raft resends its messages.
+ * Maximum number of batches of Raft messages that wait while the connection is being opened. The oldest are
+ * dropped, which is safe because Raft resends its messages.
  */
 const batchesWaitingMax = 64;
 /** Raft messages are dropped when this many bytes are waiting for a slow peer. */
 const waitingBytesMax = 16 * 1024 * 1024;
 
 /**
- * When a new process connects with the id of an already connected server, this is how long the old process has to
- * answer before the new process replaces it. A server that is slower than this would also lose an election.
+ * When a new process connects with the id of an already connected server, this is how long the old process
+ * has to answer before the new process replaces it. A server that is slower than this would also lose an
+ * election.
  */
 const answerMsMax = 1_000;
 
@@ -72,7 +74,9 @@ export class PeerConnection {
     return this.#connection?.usable === true;
   }
 
-  /** With `trusted`, each attempt dials that address first, and `address` only if `trusted` fails or is slow. */
+  /**
+   * With `trusted`, each attempt dials that address first, and `address` only if `trusted` fails or is slow.
+   */
   setAddress(address: Endpoint, trusted?: Endpoint): void {
     this.#trusted = trusted;
     if (isSame(this.#address, address)) return;
@@ -94,8 +98,8 @@ export class PeerConnection {
   }
 
   /**
-   * Returns the current connection, waiting for it if it is being opened. Rejects with CONNECTION_LOST if there is
-   * none.
+   * Returns the current connection, waiting for it if it is being opened. Rejects with CONNECTION_LOST if
+   * there is none.
    */
   async connection(): Promise<RpcConnection> {
     if (!this.connected) await this.#dialing?.catch(() => {});
@@ -107,9 +111,9 @@ export class PeerConnection {
   }
 
   /**
-   * Decides during a handshake whether a further connection with this peer's server id is allowed. As long as the
-   * already connected process answers, only that process may open more connections, because a copy of the server could
-   * vote a second time in a Raft election. Rejects with NODE_ID_IN_USE.
+   * Decides during a handshake whether a further connection with this peer's server id is allowed. As long as
+   * the already connected process answers, only that process may open more connections, because a copy of the
+   * server could vote a second time in a Raft election. Rejects with NODE_ID_IN_USE.
    */
   async admit(nonce: string): Promise<void> {
     const current = this.#connection;
@@ -175,7 +179,10 @@ export class PeerConnection {
     this.#dialLater();
   }
 
-  /** A connection through an address from gossip may pass a stolen host, so it lasts only until the trusted address works. */
+  /**
+   * A connection through an address from gossip may pass a stolen host, so it lasts only until the trusted
+   * address works.
+   */
   #needsDial(): boolean {
     if (!this.#connection?.usable) return true;
     const dialedAt = this.#dialedAt.get(this.#connection);
@@ -202,8 +209,8 @@ export class PeerConnection {
         this.#batches = [];
         if (!isExpected(error)) throw error;
         this.#lastError = `: ${error.message}`;
-        // Only react if the peer rejected this server's id. A `HandshakeError` means the opposite: this server rejected
-        // the peer.
+        // Only react if the peer rejected this server's id. A `HandshakeError` means the opposite: this
+        // server rejected the peer.
         if (error.code === 'NODE_ID_IN_USE' && !(error instanceof HandshakeError)) this.#host.onIdInUse?.();
         if (this.#needsDial()) this.#dialLater();
       },
@@ -211,7 +218,8 @@ export class PeerConnection {
   }
 
   async #connectToEither(address: Endpoint, trusted: Endpoint): Promise<RpcConnection> {
-    // A false address can forward to the real server, and would then control the connection or make that server replace it.
+    // A false address can forward to the real server, and would then control the connection or make that
+    // server replace it.
     const toTrusted = this.#connectTo(trusted);
     const early = await new Promise<RpcConnection | null>((resolve) => {
       const timer = afterRunning(this.#host.clock, trustedAloneMs, () => resolve(null));
@@ -233,8 +241,8 @@ export class PeerConnection {
         'CONNECTION_LOST',
         `rpc error: ${address.host}:${address.port} is server ${id}, not ${this.#id}`,
       );
-    // Gossip can announce any id at the address of a real server. If the handshake were completed, that server would replace its
-    // working connection to this server with the new one.
+    // Gossip can announce any id at the address of a real server. If the handshake were completed, that
+    // server would replace its working connection to this server with the new one.
     const admit = async (id: string, nonce: string) => {
       if (id !== this.#id) throw wrongPeer(id);
       await this.#host.admit?.(id, nonce);

@@ -1,4 +1,7 @@
-/** Connections to the other servers by id. Their addresses come from the Raft configuration and from gossip and can change. */
+/**
+ * Connections to the other servers by id. Their addresses come from the Raft configuration and from gossip
+ * and can change.
+ */
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { RaftMessage, ServerId } from '../../../proto/raft/raft.ts';
 import type { RpcHost } from '../../../proto/rpc/client.ts';
@@ -51,12 +54,13 @@ export class PeerConnections {
   }
 
   /**
-   * Returns an `Rpc` for calling another server. Its calls reject with CONNECTION_LOST if there is no connection and
-   * none is being opened.
+   * Returns an `Rpc` for calling another server. Its calls reject with CONNECTION_LOST if there is no
+   * connection and none is being opened.
    */
   rpc(to: ServerId): Rpc {
     if (this.#stopped) throw new ExpectedError('STOPPING', 'this server is stopping');
-    // The id may come from gossip. An unknown id gets no entry, so that invented ids cannot take the room of real servers.
+    // The id may come from gossip. An unknown id gets no entry, so that invented ids cannot take the room of
+    // real servers.
     return rpcVia({
       connection: () => (this.#peers.get(to) ?? new PeerConnection(to, this.#host)).connection(),
     });

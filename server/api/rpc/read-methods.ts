@@ -1,6 +1,6 @@
 /**
- * Builds the RPC methods `TABLE.query`, `TABLE.versions` and `TABLE.indexes` for any table. They only return what the
- * caller's token may read at that moment.
+ * Builds the RPC methods `TABLE.query`, `TABLE.versions` and `TABLE.indexes` for any table. They only return
+ * what the caller's token may read at that moment.
  */
 import type { Access } from '../../../proto/acl/access.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
@@ -27,9 +27,9 @@ import type { CallDefinition, MethodRequest, StreamDefinition } from './method.t
 import { untilStopped } from './methods/context.ts';
 
 /**
- * Maximum number of rows that a server sends along when it tells an agent that the result of a blocking query has a new
- * index. Sending the rows saves two round trips. For larger results, the agent fetches the rows itself, and only if a
- * client is waiting.
+ * Maximum number of rows that a server sends along when it tells an agent that the result of a blocking query
+ * has a new index. Sending the rows saves two round trips. For larger results, the agent fetches the rows
+ * itself, and only if a client is waiting.
  */
 const streamedRowsMax = 200;
 
@@ -43,13 +43,16 @@ export function byReadMode<Params extends ReadOptions>(): Omit<CallDefinition<Pa
     },
     idempotency: 'read',
     readBarrier: ({ mode }) => (mode === 'consistent' ? 'consistent' : 'default'),
-    // A stale read is forwarded to the leader if this server's data is too old. Forward it as a default read, so that a
-    // server that has lost its leadership does not answer it.
+    // A stale read is forwarded to the leader if this server's data is too old. Forward it as a default read,
+    // so that a server that has lost its leadership does not answer it.
     paramsForLeader: (params) => (params.mode === 'stale' ? { ...params, mode: 'default' } : params),
   };
 }
 
-/** Drops the filter of a caller without credentials, who gets no rows anyway, because compiling it can be expensive. */
+/**
+ * Drops the filter of a caller without credentials, who gets no rows anyway, because compiling it can be
+ * expensive.
+ */
 function queryFor<Query, Rows>(read: Read<Query, Rows>, query: Query, access: Access): Query {
   return access.hasCredentials ? query : (read.withoutFilter?.(query) ?? query);
 }
@@ -105,8 +108,8 @@ export function indexesMethod<Query, Rows>(
     async *handle({ query: given, after }, request, signal) {
       const { context, caller } = request;
       const { indexNotifier, raftNode } = request.consensus;
-      // End the stream when this server has been without a leader for a while. It receives no changes then, but another
-      // server might.
+      // End the stream when this server has been without a leader for a while. It receives no changes then,
+      // but another server might.
       let stopListening = () => {};
       const removeReader = raftNode.addReader();
       try {
@@ -128,7 +131,8 @@ export function indexesMethod<Query, Rows>(
             (isResultSmall ? resultOf(read, state, query, access) : null);
           return result && answerOf(read, query, result, request);
         };
-        // A separate function, because a variable of the generator would retain a large result until the next change.
+        // A separate function, because a variable of the generator would retain a large result until the next
+        // change.
         const nextItem = async (index: number) => {
           const answer = await runStep(context.clock, nextAnswer, 'reads');
           const isSmall = answer !== null && read.count(answer.rows) <= streamedRowsMax;
@@ -137,8 +141,8 @@ export function indexesMethod<Query, Rows>(
           return isSmall ? { index: last, answer } : { index: last };
         };
         for await (const { index } of changes) {
-          // Skip a change that the previous answer already included, because that answer was built after this change
-          // was applied.
+          // Skip a change that the previous answer already included, because that answer was built after this
+          // change was applied.
           if (index > last) yield nextItem(index);
         }
       } finally {
@@ -151,8 +155,8 @@ export function indexesMethod<Query, Rows>(
 }
 
 /**
- * Adds the read metadata to a result and filters its rows. Call it right after producing `result`, with no `await` in
- * between, so that the event log offset in the metadata matches the rows.
+ * Adds the read metadata to a result and filters its rows. Call it right after producing `result`, with no
+ * `await` in between, so that the event log offset in the metadata matches the rows.
  */
 async function answerOf<Query, Rows>(
   read: Read<Query, Rows>,

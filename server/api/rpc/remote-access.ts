@@ -1,6 +1,7 @@
 /**
- * Decides which RPC methods can be called through the remote port, and which with the tokens of a remote host. A remote host is easier
- * to steal than a host in a rack, so a method that is not listed here is refused. The access rule of the method applies in addition.
+ * Decides which RPC methods can be called through the remote port, and which with the tokens of a remote
+ * host. A remote host is easier to steal than a host in a rack, so a method that is not listed here is
+ * refused. The access rule of the method applies in addition.
  */
 
 import { noRightsSecret } from '../../../proto/acl/access.ts';
@@ -140,13 +141,19 @@ export const needsAclsText =
 /** Replaces an address or a name in an answer to a caller for which `isOutsider` is true. */
 export const hidden = 'hidden';
 
-/** Whether the caller must not learn addresses or names of the internal network, although the method needs no particular right. */
+/**
+ * Whether the caller must not learn addresses or names of the internal network, although the method needs no
+ * particular right.
+ */
 export function isOutsider(caller: Caller): boolean {
   const access = knownAccess(caller);
   return access?.isRemoteHost || (caller.remoteHost !== undefined && !access?.hasCredentials);
 }
 
-/** Throws PERMISSION_DENIED if the call comes through the remote port or has a token of a remote host, and the rules above forbid it. */
+/**
+ * Throws PERMISSION_DENIED if the call comes through the remote port or has a token of a remote host, and the
+ * rules above forbid it.
+ */
 export function requireRemoteAccess(method: string, params: unknown, request: MethodRequest): void {
   const { caller, context } = request;
   const { remoteHost } = caller;

@@ -98,8 +98,8 @@ export class RpcTransport implements ServerTransport {
   }
 
   /**
-   * Starts listening and returns the advertised address. Further calls return the same address. Rejects with a Node.js
-   * error (`EADDRINUSE` …).
+   * Starts listening and returns the advertised address. Further calls return the same address. Rejects with
+   * a Node.js error (`EADDRINUSE` …).
    */
   async start(): Promise<Endpoint> {
     this.#listening ??= this.#listener.start();

@@ -1,6 +1,6 @@
 /**
- * Determines the checks that the servers assign to one agent: the fleet checks that select its host, and the checks of
- * the targets (hosts or URLs without an agent) that were assigned to it.
+ * Determines the checks that the servers assign to one agent: the fleet checks that select its host, and the
+ * checks of the targets (hosts or URLs without an agent) that were assigned to it.
  */
 
 import { createHash } from 'node:crypto';
@@ -15,17 +15,17 @@ import { isSelected } from '../../state/fsm/fleet-selection.ts';
 import type { State } from '../../state/fsm/state.ts';
 
 /**
- * Returns an index that rises whenever the checks that the servers assign to this agent may have changed. It is at
- * least 1.
+ * Returns an index that rises whenever the checks that the servers assign to this agent may have changed. It
+ * is at least 1.
  */
 export function workIndex({ catalog }: Readonly<State>, node: string): number {
   return Math.max(1, ...workTopics(node).map((topic) => catalog.indexes.of(topic)));
 }
 
 /**
- * Returns the checks that the servers assign to this agent (`work`), and their digest. `work` is null if the digest
- * equals `known`, the digest that the agent already has. The digest is '' if there are no checks. Throws PROTOCOL if
- * this server cannot parse a definition.
+ * Returns the checks that the servers assign to this agent (`work`), and their digest. `work` is null if the
+ * digest equals `known`, the digest that the agent already has. The digest is '' if there are no checks.
+ * Throws PROTOCOL if this server cannot parse a definition.
  */
 export function* workOf(
   state: Readonly<State>,
@@ -57,13 +57,16 @@ export function* workOf(
   return { index, digest, work: { checks, targets } };
 }
 
-/** How many agents are told of a changed fleet check in each second. Each then calls the leader, and soon sends its first result. */
+/**
+ * How many agents are told of a changed fleet check in each second. Each then calls the leader, and soon
+ * sends its first result.
+ */
 const announcedPerSecond = 1_500;
 
 /**
- * Returns how long a server waits before it tells an agent of the change with this index. A change of the fleet checks concerns all agents,
- * whose calls would keep the servers from running Raft if they came at the same moment. A change of a host's targets is delayed only
- * if it comes during that wait.
+ * Returns how long a server waits before it tells an agent of the change with this index. A change of the
+ * fleet checks concerns all agents, whose calls would keep the servers from running Raft if they came at the
+ * same moment. A change of a host's targets is delayed only if it comes during that wait.
  */
 export function announceDelayMs({ catalog }: Readonly<State>, node: string, index: number): number {
   const [ofAll] = workTopics(node);

@@ -1,6 +1,6 @@
 /**
- * Monitors cron jobs by the rules of Healthchecks: a job becomes critical if it reports a failure, or if it reports no
- * success before its grace time ends.
+ * Monitors cron jobs by the rules of Healthchecks: a job becomes critical if it reports a failure, or if it
+ * reports no success before its grace time ends.
  */
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { ParamsOf } from '../../../proto/rpc/rpc.ts';
@@ -27,8 +27,8 @@ import { mayStateDurations, unconfirmedMs } from '../../state/fsm/unconfirmed-st
 import type { LeaderContext } from '../context.ts';
 
 /**
- * How long before its scheduled time a job's report still counts for that scheduled run, because the clock of the job's
- * host may be ahead.
+ * How long before its scheduled time a job's report still counts for that scheduled run, because the clock of
+ * the job's host may be ahead.
  */
 const earlyMsMax = 10_000;
 /**
@@ -77,8 +77,8 @@ function expectedAfter(
 }
 
 /**
- * Returns `run` with the next run that counts for its deadline. After a step of the servers' clock, nobody knows whether
- * the old or the new time is right, so a `cron` schedule is late only if it is late by both.
+ * Returns `run` with the next run that counts for its deadline. After a step of the servers' clock, nobody
+ * knows whether the old or the new time is right, so a `cron` schedule is late only if it is late by both.
  */
 function byBothClocks(run: CronRun, job: CronJob | null): CronRun {
   if (
@@ -135,7 +135,10 @@ function scheduleText({ schedule }: CronJob): string {
     : `${schedule.cron} (${schedule.timezone})`;
 }
 
-/** Finds a job by its secret or, if `secret` is '', by its name. Throws NOT_FOUND, or BAD_REQUEST if the two do not match. */
+/**
+ * Finds a job by its secret or, if `secret` is '', by its name. Throws NOT_FOUND, or BAD_REQUEST if the two
+ * do not match.
+ */
 function reportedJob(state: Readonly<State>, secret: string, name: string | undefined): CronRun {
   const run = state.cronRuns.get((secret === '' ? name : state.cronSecrets.get(secret)) ?? '');
   if (run === undefined) {
@@ -143,7 +146,8 @@ function reportedJob(state: Readonly<State>, secret: string, name: string | unde
     throw new ExpectedError('NOT_FOUND', secret === '' ? unknownName : 'no cron job has this URL');
   }
   if (name === undefined || name === run.name) return run;
-  // After a line of a crontab was copied, the successes of one job would otherwise hide the failures of another.
+  // After a line of a crontab was copied, the successes of one job would otherwise hide the failures of
+  // another.
   throw new ExpectedError(
     'BAD_REQUEST',
     `this URL belongs to the cron job "${run.name}", and not to ${JSON.stringify(name)}`,
@@ -151,8 +155,8 @@ function reportedJob(state: Readonly<State>, secret: string, name: string | unde
 }
 
 /**
- * Returns the Raft command for a cron job's report, or null if the report changes nothing. Throws NOT_FOUND for an
- * unknown secret, and PERMISSION_DENIED for an HTTP method that the job does not allow.
+ * Returns the Raft command for a cron job's report, or null if the report changes nothing. Throws NOT_FOUND
+ * for an unknown secret, and PERMISSION_DENIED for an HTTP method that the job does not allow.
  */
 export function pingCommand(
   state: Readonly<State>,
@@ -178,7 +182,8 @@ export function pingCommand(
       ? ''
       : ` after ${wholeSeconds(atWallMs - start.atWallMs)}`;
   const delay = report.isDelayed ? ` It reported this at ${timeText(atWallMs)}.` : '';
-  // A job that is late by the time from before a step of the clock has shown that it does not run by that time.
+  // A job that is late by the time from before a step of the clock has shown that it does not run by that
+  // time.
   const shiftMs = atWallMs <= (run.expectedWallMs ?? 0) + job.graceMs ? (run.clockShiftMs ?? 0) : 0;
   return {
     ...report,
@@ -193,8 +198,8 @@ export function pingCommand(
 }
 
 /**
- * Computes the next run of new and changed cron jobs, and marks jobs that have missed their deadline as critical. For `heardAgoMs`, see
- * `RemoteLiveness`.
+ * Computes the next run of new and changed cron jobs, and marks jobs that have missed their deadline as
+ * critical. For `heardAgoMs`, see `RemoteLiveness`.
  */
 export function monitorCronJobs(
   { clock, state, propose }: Pick<LeaderContext, 'clock' | 'state' | 'propose'>,
@@ -207,7 +212,8 @@ export function monitorCronJobs(
     untilMs: clock.nowMs() + keptReportsWaitMs,
     jobs: new Set(state().cronRuns.keys()),
   });
-  // The link of a job may have failed just before its deadline. So the job waits until its host or site has been heard since, or has failed.
+  // The link of a job may have failed just before its deadline. So the job waits until its host or site has
+  // been heard since, or has failed.
   const awaitedUntilMs = new Map<string, number>();
   const awaitsLink = (job: string, overdueMs: number) => {
     const node = reportingNodeOf(state(), job);

@@ -1,4 +1,7 @@
-/** Tells the person who runs `rollcall apply` which hosts the definitions affect, and what will not work as written. */
+/**
+ * Tells the person who runs `rollcall apply` which hosts the definitions affect, and what will not work as
+ * written.
+ */
 
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { CheckRow, NodeRow } from '../../../proto/schema/catalog.ts';
@@ -25,8 +28,8 @@ const overridden: Obstacle = {
 };
 
 /**
- * Returns the changes that a `rollcall apply` makes, and its warnings. The warnings cover all submitted definitions,
- * even unchanged ones, so that running the command again shows which warnings still apply.
+ * Returns the changes that a `rollcall apply` makes, and its warnings. The warnings cover all submitted
+ * definitions, even unchanged ones, so that running the command again shows which warnings still apply.
  */
 export function* effectsOf(
   state: Readonly<State>,
@@ -62,8 +65,8 @@ export function* effectsOf(
   }
   const warnings: string[] = [];
   const fleetChecks = yield* fleetChecksAfter(state, plan);
-  // Group the targets (hosts or URLs to check) by what they require of the agents that check them. Thousands of targets
-  // usually have the same requirements, and would otherwise each get the same warning.
+  // Group the targets (hosts or URLs to check) by what they require of the agents that check them. Thousands
+  // of targets usually have the same requirements, and would otherwise each get the same warning.
   const targets = new Map<string, [first: Target, names: string[]]>();
   for (const { kind, definition } of plan.given) {
     if (kind === 'fleet_checks') {
@@ -127,8 +130,9 @@ function* fleetChecksAfter({ fleet }: Readonly<State>, plan: Plan): Work<FleetCh
 }
 
 /**
- * Returns the host's own check that has the same id as the fleet check (a check that the servers distribute to many
- * hosts), if there is one. A default check of the package does not count, because the fleet check replaces it.
+ * Returns the host's own check that has the same id as the fleet check (a check that the servers distribute
+ * to many hosts), if there is one. A default check of the package does not count, because the fleet check
+ * replaces it.
  */
 function localCheckOn({ catalog }: Readonly<State>, host: NodeRow, check: FleetCheck): CheckRow | undefined {
   const row = catalog.check(host.name, check.definition.id);
@@ -182,12 +186,17 @@ function fleetWarnings(state: Readonly<State>, check: FleetCheck, hosts: readonl
   ];
 }
 
-/** The id of the default check that this fleet check replaces, if the host has a default check with that id. */
+/**
+ * The id of the default check that this fleet check replaces, if the host has a default check with that id.
+ */
 function replacedId({ definition }: FleetCheck): string {
   return definition.replacesDefault ?? definition.id;
 }
 
-/** Returns the id of the default check that reports the same failures as this fleet check. `host-load` reports none. */
+/**
+ * Returns the id of the default check that reports the same failures as this fleet check. `host-load` reports
+ * none.
+ */
 function similarDefault({ definition: { spec } }: FleetCheck): string | null {
   if (spec.type === 'disk' && spec.path === '*') return 'host-disks';
   if (spec.type === 'os_service' && spec.unit === '*') return 'host-units';

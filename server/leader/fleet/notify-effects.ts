@@ -1,4 +1,7 @@
-/** Tells the person who applies `notify` which open problems get other receivers, and what will not work as written. */
+/**
+ * Tells the person who applies `notify` which open problems get other receivers, and what will not work as
+ * written.
+ */
 
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
@@ -23,7 +26,9 @@ import { cronCheckName, type Plan } from './plan.ts';
 
 const listedMax = 100;
 
-/** Compares the receivers of the open problems under two sets of routes, including escalations and all hours. */
+/**
+ * Compares the receivers of the open problems under two sets of routes, including escalations and all hours.
+ */
 export function* findRerouted(
   state: Readonly<State>,
   open: readonly Problem[],
@@ -80,8 +85,8 @@ export function* findUnknownRouteNames(
 }
 
 /**
- * Warns about the nodes whose failure no route matches, among `nodes` and the targets and cron jobs of this `apply`. A node without an
- * agent fails only through its checks, so these are compared instead.
+ * Warns about the nodes whose failure no route matches, among `nodes` and the targets and cron jobs of this
+ * `apply`. A node without an agent fails only through its checks, so these are compared instead.
  */
 export function* findUnrouted(
   { catalog }: Readonly<State>,
@@ -136,8 +141,9 @@ export function* findUnrouted(
 }
 
 /**
- * Returns the warnings that follow from the servers' answers, which are null for a server that has not answered. `current` has the
- * rules in use. Throws BAD_REQUEST if `block` would end all notifications without saying so.
+ * Returns the warnings that follow from the servers' answers, which are null for a server that has not
+ * answered. `current` has the rules in use. Throws BAD_REQUEST if `block` would end all notifications without
+ * saying so.
  */
 export function serverWarningsOf(
   block: NotifySettings | null,

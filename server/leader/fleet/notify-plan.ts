@@ -1,6 +1,7 @@
 /**
- * Compares the `notify` block of a `rollcall apply` with the stored block. Each receiver is one definition, and so is each other
- * key, such as `routes`. As with all definitions, only `--prune` removes those that the files lack.
+ * Compares the `notify` block of a `rollcall apply` with the stored block. Each receiver is one definition,
+ * and so is each other key, such as `routes`. As with all definitions, only `--prune` removes those that the
+ * files lack.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
@@ -32,7 +33,10 @@ export interface NotifyPlan {
   readonly warnings: readonly string[];
 }
 
-/** `source` is the JSON of the submitted block. Throws BAD_REQUEST, with a message that begins with the invalid key. */
+/**
+ * `source` is the JSON of the submitted block. Throws BAD_REQUEST, with a message that begins with the
+ * invalid key.
+ */
 export function planNotify(
   state: Pick<State, 'appliedNotify' | 'level'>,
   source: string,
@@ -108,8 +112,8 @@ function merged(stored: NotifySettings, given: NotifySettings): NotifySettings {
 }
 
 /**
- * Returns the definitions in a block by their names, such as `receiver ops` and `notify routes`. An empty list of receivers is a
- * definition too, because it overrides the receivers in the servers' files.
+ * Returns the definitions in a block by their names, such as `receiver ops` and `notify routes`. An empty
+ * list of receivers is a definition too, because it overrides the receivers in the servers' files.
  */
 export function partsOf(block: NotifySettings) {
   const { receivers = [], ...others } = block;

@@ -1,4 +1,7 @@
-/** Hides the secrets of applied receivers and of the heartbeat, and puts them back when an exported file is applied. */
+/**
+ * Hides the secrets of applied receivers and of the heartbeat, and puts them back when an exported file is
+ * applied.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
@@ -6,7 +9,10 @@ import { hiddenValue, plainValueAt } from '../../../proto/schema/notify/applied.
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import { formatPath, type Path } from '../../../proto/text/key-path.ts';
 
-/** The keys whose values are shown. All others are hidden, so that the secret of a future receiver type is safe too. */
+/**
+ * The keys whose values are shown. All others are hidden, so that the secret of a future receiver type is
+ * safe too.
+ */
 const publicKey =
   /^(?:name|type|timeout|interval|tls(?:_\w+)?|labels|channel|username|server|from|to|hello|chat_id|message_thread_id|args\.0|headers\.content-type)$/i;
 /** The keys that have no influence on which host or program gets the secrets of a receiver. */
@@ -31,7 +37,10 @@ function mapSecrets(
   return typeof value === 'string' && onlyReference.test(value) ? value : replace(value, path);
 }
 
-/** Hides the secrets of a receiver or of the heartbeat. A secret that has another value in `before` is marked as changed. */
+/**
+ * Hides the secrets of a receiver or of the heartbeat. A secret that has another value in `before` is marked
+ * as changed.
+ */
 export function hideSecrets(destination: unknown, before?: unknown): unknown {
   return mapSecrets(destination, (secret, path) =>
     isDeepStrictEqual(plainValueAt(before, path) ?? secret, secret) ? hiddenValue : '(hidden, changed)',
@@ -49,8 +58,9 @@ export function exportedNotify(block: NotifySettings): object {
 }
 
 /**
- * Replaces each `(hidden)` in the receiver or heartbeat at the path `at` with its stored value. Throws BAD_REQUEST if no value is
- * stored, or if the secret would go to another host or program, where the author could read it.
+ * Replaces each `(hidden)` in the receiver or heartbeat at the path `at` with its stored value. Throws
+ * BAD_REQUEST if no value is stored, or if the secret would go to another host or program, where the author
+ * could read it.
  */
 export function withStoredSecrets(given: unknown, stored: unknown, at: Path): unknown {
   const invalid = (path: Path, text: string) =>

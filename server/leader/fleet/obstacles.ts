@@ -29,7 +29,10 @@ export function needsOf(checks: readonly FleetCheckDefinition[]): Needs {
 }
 
 export interface Obstacle {
-  /** What happens to the check. A host refuses a check that it does not allow, but runs a check that it is unable to perform. */
+  /**
+   * What happens to the check. A host refuses a check that it does not allow, but runs a check that it is
+   * unable to perform.
+   */
   readonly effect: 'will not run' | 'will fail';
   /** Worded as the end of a sentence. */
   readonly reason: string;
@@ -47,7 +50,10 @@ export function obstacleFinder(checks: readonly FleetCheckDefinition[]): (host: 
   };
 }
 
-/** Returns the address, such as `localhost`, with which this check reaches the host that runs it. Undefined if there is none. */
+/**
+ * Returns the address, such as `localhost`, with which this check reaches the host that runs it. Undefined if
+ * there is none.
+ */
 export function ownAddressIn(spec: CheckSpec): string | undefined {
   if (spec.type === 'icmp') return [spec.host].find(isOwnHost);
   // Finds `-H localhost`, `--host=localhost`, `localhost:80` and URLs.
@@ -76,7 +82,10 @@ function addressRightsOf(spec: CheckSpec): FleetRight[] {
   return endpoint.port === apiPort && isOwnHost(endpoint.host) ? ['agent_api'] : [];
 }
 
-/** Returns the server that the agent connects to in order to check it. Null if there is none, or if a proxy connects. */
+/**
+ * Returns the server that the agent connects to in order to check it. Null if there is none, or if a proxy
+ * connects.
+ */
 function endpointOf(spec: CheckSpec): Endpoint | null {
   if (spec.type === 'http') return spec.proxy ? null : endpointOfUrl(spec.url);
   if (spec.type === 'dns') return spec.server;

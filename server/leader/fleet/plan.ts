@@ -1,6 +1,6 @@
 /**
- * Compares the definitions that `rollcall apply` submits with the stored ones, and builds the Raft command that stores
- * them.
+ * Compares the definitions that `rollcall apply` submits with the stored ones, and builds the Raft command
+ * that stores them.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -47,8 +47,8 @@ export type Given = {
 
 export interface Plan {
   /**
-   * Version of the stored definitions (`fleetRevision`) at the start of the comparison. The command is rejected if
-   * another `rollcall apply` has changed them since.
+   * Version of the stored definitions (`fleetRevision`) at the start of the comparison. The command is
+   * rejected if another `rollcall apply` has changed them since.
    */
   readonly after: number;
   readonly given: readonly Given[];
@@ -58,8 +58,8 @@ export interface Plan {
 }
 
 /**
- * Compares the submitted definitions with the stored ones. Throws BAD_REQUEST if a definition is invalid, a name is
- * used twice or by another node, or there are too many definitions.
+ * Compares the submitted definitions with the stored ones. Throws BAD_REQUEST if a definition is invalid, a
+ * name is used twice or by another node, or there are too many definitions.
  */
 export function* planApply(
   state: Readonly<State>,
@@ -167,8 +167,8 @@ function invalid(message: string): ExpectedError {
 }
 
 /**
- * Who ran the `apply`. `by` is the unverified name that the API client sent. `token` is the accessor id that the server
- * has verified, or ''.
+ * Who ran the `apply`. `by` is the unverified name that the API client sent. `token` is the accessor id that
+ * the server has verified, or ''.
  */
 export interface Author {
   readonly by: string;
@@ -204,8 +204,8 @@ function putOf({ kind, source, definition, before }: Given): PutDefinition {
     const detection = definition.checks.map((check) => detectionTimeOf(check.definition));
     return { ...common, detection, node: { address: definition.address, meta, checks } };
   }
-  // The check of a cron job has no start period (the grace time of a new check). It also does not count as failing
-  // while it waits for the job's first run.
+  // The check of a cron job has no start period (the grace time of a new check). It also does not count as
+  // failing while it waits for the job's first run.
   const labels = withLabels({ ...definition, startPeriodMs: 0, cron: definition.schedule });
   const check = {
     id: cronCheckId,

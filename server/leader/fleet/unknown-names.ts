@@ -38,13 +38,19 @@ export function* findUnknownNames(
 class KnownNames {
   readonly #state: Readonly<State>;
   readonly #agents: readonly NodeRow[];
-  /** The metadata of the hosts, and the site that a host gets from a join token. Definitions often come before the hosts. */
+  /**
+   * The metadata of the hosts, and the site that a host gets from a join token. Definitions often come before
+   * the hosts.
+   */
   readonly #metas: ReadonlyArray<Readonly<Record<string, string>>>;
   /** The check ids of the targets and cron jobs that are being applied, by the name of the target or job. */
   readonly #givenNodes = new Map<string, readonly string[]>();
   readonly #fleetCheckIds: string[] = [];
   readonly #removedNodes: ReadonlySet<string>;
-  /** Results by the name that was looked up. Thousands of targets often have the same selector and the same parent. */
+  /**
+   * Results by the name that was looked up. Thousands of targets often have the same selector and the same
+   * parent.
+   */
   readonly #results = new Map<string, string | null>();
 
   constructor(state: Readonly<State>, { given, removed }: Plan, agents: readonly NodeRow[]) {
@@ -123,7 +129,10 @@ class KnownNames {
     }
   }
 
-  /** `ownNode` is the target or job that has the dependency, or '' for a fleet check, which runs on many hosts. */
+  /**
+   * `ownNode` is the target or job that has the dependency, or '' for a fleet check, which runs on many
+   * hosts.
+   */
   #ofDependency(key: string, { node, service, check }: Dependency, ownNode = ''): string | null {
     const { catalog, absentNodes } = this.#state;
     const checkNode = check === '' ? '' : node || ownNode;

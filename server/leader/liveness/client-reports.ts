@@ -1,6 +1,7 @@
 /**
- * Decides which reports of a client agent the leader uses in a cluster with access control. About another node, a client agent may say
- * only that its own probes have failed, which the servers then verify. A false "alive" or "left" would delay or hide a real failure.
+ * Decides which reports of a client agent the leader uses in a cluster with access control. About another
+ * node, a client agent may say only that its own probes have failed, which the servers then verify. A false
+ * "alive" or "left" would delay or hide a real failure.
  */
 
 import type { Observation } from '../../../proto/rpc/rpc.ts';
@@ -10,12 +11,16 @@ import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import type { LivenessContext } from './context.ts';
 
-/** Each report makes all servers ping a node, so the leader uses at most `reportsMax` reports of one agent in each period. */
+/**
+ * Each report makes all servers ping a node, so the leader uses at most `reportsMax` reports of one agent in
+ * each period.
+ */
 const reportsMax = 1_000;
 const periodMs = 30_000;
 /**
- * For how long after an election agents deliver the reports that have waited for a leader, and how long before the loss of the last
- * leader such a failure can have begun. Any other old report would only give a failure a false time.
+ * For how long after an election agents deliver the reports that have waited for a leader, and how long
+ * before the loss of the last leader such a failure can have begun. Any other old report would only give a
+ * failure a false time.
  */
 const lateMsMax = 60_000;
 /** Maximum length of the evidence as JSON. Real evidence has about 1,500 characters. */
@@ -34,11 +39,15 @@ export class ClientReports {
     this.#periodStartMs = this.#electedMs;
   }
 
-  /** Returns the part of the report that the leader may use, or null. The caller has verified the name in `observer`. */
+  /**
+   * Returns the part of the report that the leader may use, or null. The caller has verified the name in
+   * `observer`.
+   */
   admit(report: Observation): Observation | null {
     const { node, observer, state, fromAgoMs } = report;
     if (this.#context.state().catalog.node(observer) === undefined) return null;
-    // Reports about the agent itself are counted separately, so that its leave counts even during a mass failure.
+    // Reports about the agent itself are counted separately, so that its leave counts even during a mass
+    // failure.
     if (node === observer) return this.#count(`own ${observer}`) ? report : null;
     const isOfProbe = state === 'failed' || state === 'unreachable';
     if (!isOfProbe || !this.#isAgeCredible(fromAgoMs) || !this.#count(`other ${observer}`)) return null;
@@ -68,8 +77,8 @@ export class ClientReports {
   }
 
   /**
-   * The address and the witnesses appear in the notification about the other node, so they must not be free text. With null, the
-   * failure gets the evidence of the servers' own pings.
+   * The address and the witnesses appear in the notification about the other node, so they must not be free
+   * text. With null, the failure gets the evidence of the servers' own pings.
    */
   #evidenceOf({ node, evidence }: Observation): FailureEvidence | null {
     if (evidence === null || JSON.stringify(evidence).length > evidenceLengthMax) return null;
@@ -86,7 +95,10 @@ export class ClientReports {
   }
 }
 
-/** Whether the details, which `rollcall why` and the web page show, consist of times, node names, the node's address and short results. */
+/**
+ * Whether the details, which `rollcall why` and the web page show, consist of times, node names, the node's
+ * address and short results.
+ */
 function hasNoFreeText(details: GossipDetails, address: string, isNode: (name: string) => boolean): boolean {
   const probes = [details.FirstProbe, details.LastProbe].filter((probe) => probe !== null);
   const helpers = probes.flatMap(({ Helpers }) => Helpers);

@@ -1,7 +1,7 @@
 /**
- * Finds the running client agents to which no server can connect, as behind NAT or a firewall. Gossip's pings do not show that: in a small
- * cluster, the host's own packets keep a stateful firewall open for all members. So the servers test the gossip port from new sockets,
- * as they do for `rollcall doctor`.
+ * Finds the running client agents to which no server can connect, as behind NAT or a firewall. Gossip's pings
+ * do not show that: in a small cluster, the host's own packets keep a stateful firewall open for all members.
+ * So the servers test the gossip port from new sockets, as they do for `rollcall doctor`.
  */
 import { isExpected } from '../../../proto/errors.ts';
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
@@ -14,13 +14,20 @@ import { askServers, isAnswer } from './verify.ts';
 const intervalMs = 4_000;
 /** The shortest time between two tests of a host whose port was open. */
 const retestMs = 600_000;
-/** Maximum number of hosts in doubt, and of other hosts, that are tested in one interval. A server runs at most 64 tests at once. */
+/**
+ * Maximum number of hosts in doubt, and of other hosts, that are tested in one interval. A server runs at
+ * most 64 tests at once.
+ */
 const testsMax = 16;
-/** The port counts as closed after this many tests in a row, each followed by an answer of the agent. A paused host fails a test too. */
+/**
+ * The port counts as closed after this many tests in a row, each followed by an answer of the agent. A paused
+ * host fails a test too.
+ */
 const failuresMin = 3;
 /**
- * If the servers reach none of more than this many hosts, the fault is probably at the servers. The failed pings of gossip then decide
- * which host gets a warning. With fewer hosts, a firewall on each of them is more likely.
+ * If the servers reach none of more than this many hosts, the fault is probably at the servers. The failed
+ * pings of gossip then decide which host gets a warning. With fewer hosts, a firewall on each of them is more
+ * likely.
  */
 const allClosedMax = 10;
 /** Longer than a test, which takes up to 3 s. */
@@ -35,7 +42,9 @@ interface Doubt {
 
 export class ClosedPorts {
   readonly #context: LivenessContext;
-  /** The hosts whose last test has failed, by name. The host that has waited longest for a test comes first. */
+  /**
+   * The hosts whose last test has failed, by name. The host that has waited longest for a test comes first.
+   */
   readonly #doubts = new Map<string, Doubt>();
   /** The other hosts that wait for a test. */
   readonly #queue = new Set<string>();
@@ -50,7 +59,10 @@ export class ClosedPorts {
     void every({ clock: context.clock, signal, intervalMs }, () => this.#testNext());
   }
 
-  /** Queues a test, unless the node is no client agent, or was tested recently and has neither returned nor moved since. */
+  /**
+   * Queues a test, unless the node is no client agent, or was tested recently and has neither returned nor
+   * moved since.
+   */
   consider(node: string): void {
     const row = this.#client(node);
     if (row === undefined || this.#doubts.has(node) || this.#tested.get(node)?.key === keyOf(row)) return;
@@ -128,7 +140,10 @@ export class ClosedPorts {
     return { key: keyOf(row), failures: isCounted ? failures + 1 : 0, servers: servers.sort() };
   }
 
-  /** Whether the servers reach no host at present, although there are more hosts to test or many hosts in doubt. */
+  /**
+   * Whether the servers reach no host at present, although there are more hosts to test or many hosts in
+   * doubt.
+   */
   #mayServersBeAtFault(): boolean {
     if (this.#hasReached.before) return false;
     return this.#tested.size + this.#queue.size > 0 || this.#doubts.size > allClosedMax;

@@ -1,6 +1,6 @@
 /**
- * Builds the Raft commands with which the leader logs that a node has joined, returned, failed or left. `rules.ts` chooses the
- * command.
+ * Builds the Raft commands with which the leader logs that a node has joined, returned, failed or left.
+ * `rules.ts` chooses the command.
  */
 
 import { keepaliveMs } from '../../../proto/rpc/keepalive.ts';
@@ -15,7 +15,10 @@ import type { CommandBody } from '../../state/fsm/command.ts';
 import { bestEvidence, currentExits, exitMs, type Facts, needsOwnAgent, type RowFacts } from './facts.ts';
 import { isOwnLeave, saysGone, saysUp, wallMsOf } from './observation.ts';
 
-/** The type of evidence in a command. Evidence arrives over the network as plain data, so a cast to this type is safe. */
+/**
+ * The type of evidence in a command. Evidence arrives over the network as plain data, so a cast to this type
+ * is safe.
+ */
 export type Json = HealthEvent['Evidence'];
 
 export function joinCommand(facts: Facts, member: GossipMember): CommandBody {
@@ -33,8 +36,8 @@ export function returnCommand({ row, member, observations, hasAccessControl }: R
     address: isAnnounced ? member.host : row.address,
     datacenter: (isAnnounced && member.datacenter) || row.datacenter,
   };
-  // An agent can restart with a lower incarnation. If the catalog kept the higher number, the next failure of the node would look
-  // outdated.
+  // An agent can restart with a lower incarnation. If the catalog kept the higher number, the next failure of
+  // the node would look outdated.
   const incarnations = observations.filter(saysUp).map(({ incarnation }) => incarnation);
   return { kind: 'node.alive', v: 1, identity, incarnation: incarnations[0] ?? 0 };
 }
@@ -48,13 +51,14 @@ export function leaveCommand({ name: node, life }: NodeRow, cause: 'leave' | 'op
 }
 
 /**
- * Returns the command that logs a node as failed or left. If the node went away before this server became the leader, the command
- * includes the time at which members saw the node go.
+ * Returns the command that logs a node as failed or left. If the node went away before this server became the
+ * leader, the command includes the time at which members saw the node go.
  */
 export function exitCommand(facts: RowFacts): CommandBody {
   const { row, leadingMs, wallMs } = facts;
   const exits = currentExits(facts);
-  // Take the latest of the observed times, because a member that was cut off itself has seen the node as failed for too long.
+  // Take the latest of the observed times, because a member that was cut off itself has seen the node as
+  // failed for too long.
   const agoMs = Math.min(...exits.map(({ fromAgoMs }) => fromAgoMs).filter((ms) => ms > leadingMs + 1));
   const late = Number.isFinite(agoMs) ? { observedWallMs: wallMsOf(agoMs, wallMs) } : {};
   if (isLeaveUnconfirmed(facts, exits))
@@ -80,15 +84,16 @@ export function lastContact({
   const agesMs = verification?.answers.flatMap(({ contactAgoMs }) => contactAgoMs ?? []) ?? [];
   const connectedAgoMs = verifiedAgoMs + Math.min(...agesMs);
   const agoMs = Math.min(reachedAgoMs, rowAgoMs, connectedAgoMs);
-  // An agent leaves a connection that has been silent for this long. Its next server may have restarted or may not have replied.
+  // An agent leaves a connection that has been silent for this long. Its next server may have restarted or
+  // may not have replied.
   const silentMsMax = 3 * keepaliveMs;
   const mayHaveMoved = connectedAgoMs - (verification?.isComplete ? agoMs : 0) > silentMsMax;
   return agesMs.length === 0 || mayHaveMoved ? {} : { contactWallMs: wallMsOf(agoMs, wallMs) };
 }
 
 /**
- * Whether a node that is gone was shut down cleanly, and has not crashed. One member that saw the leave outweighs all that report a
- * failure, because a member that misses the leave message sees a failure.
+ * Whether a node that is gone was shut down cleanly, and has not crashed. One member that saw the leave
+ * outweighs all that report a failure, because a member that misses the leave message sees a failure.
  */
 export function hasLeft(facts: RowFacts, exits: readonly Observation[]): boolean {
   const { row, observations, verification, rowAgoMs } = facts;
@@ -96,7 +101,8 @@ export function hasLeft(facts: RowFacts, exits: readonly Observation[]): boolean
   if (hasProofOfLeave(facts, exits)) return true;
   if (exits.some(({ observer, state }) => observer === row.name && state === 'failed')) return false;
   if (verification?.outcome === 'left') return true;
-  // A leave from before the node's last return, which a restarted server may report, says nothing about this exit.
+  // A leave from before the node's last return, which a restarted server may report, says nothing about this
+  // exit.
   const sinceReturn = observations.filter(saysGone).filter(({ fromAgoMs }) => fromAgoMs <= rowAgoMs);
   const usable = exits.length > 0 || observations.some(saysUp) ? exits : sinceReturn;
   return (
@@ -116,9 +122,10 @@ export function hasProofOfLeave(facts: RowFacts, exits: readonly Observation[]):
 }
 
 /**
- * Whether the leave of an enrolled agent counts only because the servers were down and could not ask the agent, or only because of a
- * confirmation after which the agent may have started again and crashed. That is possible if the confirming server has restarted, or if any
- * server has received data from the agent much later. Such data does not prove a start, because TCP can deliver data after an exit.
+ * Whether the leave of an enrolled agent counts only because the servers were down and could not ask the
+ * agent, or only because of a confirmation after which the agent may have started again and crashed. That is
+ * possible if the confirming server has restarted, or if any server has received data from the agent much
+ * later. Such data does not prove a start, because TCP can deliver data after an exit.
  */
 function isLeaveUnconfirmed(facts: RowFacts, exits: readonly Observation[]): boolean {
   const contactAgoMs = newestAgoMs(facts, 'contactAgoMs');
@@ -140,9 +147,9 @@ export function hasConfirmedLeave({ row, verification }: RowFacts): boolean {
 }
 
 /**
- * Whether a member has heard the node announce its leave to the previous leader, which was replaced before it could log the leave. That
- * member lists the node as `leaving` until its own gossip notices that the node is gone, which can be after other members have declared
- * a failure.
+ * Whether a member has heard the node announce its leave to the previous leader, which was replaced before it
+ * could log the leave. That member lists the node as `leaving` until its own gossip notices that the node is
+ * gone, which can be after other members have declared a failure.
  */
 function wasLeavingBeforeElection(facts: RowFacts): boolean {
   const announced = facts.observations
@@ -154,19 +161,24 @@ function wasLeavingBeforeElection(facts: RowFacts): boolean {
 
 /** The time that agents need to find a new leader and send it their reports. */
 const newLeaderMs = 2_000;
-/** The time after an election within which the leader has decided about all nodes that went away before the election. */
+/**
+ * The time after an election within which the leader has decided about all nodes that went away before the
+ * election.
+ */
 export const catchUpMs = 120_000;
 
 /**
- * Whether a reported leave can be trusted. A forged leave would turn the failure of a host into a shutdown, for which nobody is paged.
- * So with access control, the leaving agent must tell the leader itself. The word of other members is enough only for a leave before
- * the election, when the agent had no leader to tell.
+ * Whether a reported leave can be trusted. A forged leave would turn the failure of a host into a shutdown,
+ * for which nobody is paged. So with access control, the leaving agent must tell the leader itself. The word
+ * of other members is enough only for a leave before the election, when the agent had no leader to tell.
  */
 function isLeaveBelieved(facts: RowFacts, leave: Observation): boolean {
   return !needsOwnAgent(facts) || isCurrentOwnLeave(facts, leave) || isBeforeElection(facts, leave);
 }
 
-/** Whether the agent left when it could not yet tell this leader, which was elected less than 2 minutes ago. */
+/**
+ * Whether the agent left when it could not yet tell this leader, which was elected less than 2 minutes ago.
+ */
 function isBeforeElection(facts: RowFacts, leave: Observation): boolean {
   const { row, leadingMs } = facts;
   if (isEnrolledAgent(row) && !mayHaveLeftWithoutLeader(facts)) return false;
@@ -174,8 +186,8 @@ function isBeforeElection(facts: RowFacts, leave: Observation): boolean {
 }
 
 /**
- * Whether an enrolled agent has told a server that it leaves, and has not returned in the catalog, started or answered this leader since;
- * see `confirmed-leaves.ts`.
+ * Whether an enrolled agent has told a server that it leaves, and has not returned in the catalog, started or
+ * answered this leader since; see `confirmed-leaves.ts`.
  */
 function hasConfirmedEarlier(facts: RowFacts): boolean {
   const { row, reachedAgoMs, verification, verifiedAgoMs } = facts;
@@ -186,12 +198,18 @@ function hasConfirmedEarlier(facts: RowFacts): boolean {
   });
 }
 
-/** Whether the agent itself has reported this leave, and has not started since. A former leader may hand over an old report. */
+/**
+ * Whether the agent itself has reported this leave, and has not started since. A former leader may hand over
+ * an old report.
+ */
 function isCurrentOwnLeave(facts: RowFacts, leave: Observation): boolean {
   return isOwnLeave(leave) && leave.fromAgoMs <= newestAgoMs(facts, 'startAgoMs');
 }
 
-/** The time since the newest start of the agent, or contact with the agent, that any server reports. Infinity if none does. */
+/**
+ * The time since the newest start of the agent, or contact with the agent, that any server reports. Infinity
+ * if none does.
+ */
 function newestAgoMs(
   { verification, verifiedAgoMs }: RowFacts,
   field: 'startAgoMs' | 'contactAgoMs',
@@ -200,8 +218,8 @@ function newestAgoMs(
 }
 
 /**
- * Whether an enrolled agent may have left while no server could confirm that. The leave and its age may be forged, so the node is then
- * always expected back; see `expectBack`.
+ * Whether an enrolled agent may have left while no server could confirm that. The leave and its age may be
+ * forged, so the node is then always expected back; see `expectBack`.
  */
 function mayHaveLeftWithoutLeader({ reachedAgoMs, isAfterRestart }: RowFacts): boolean {
   return isAfterRestart && !Number.isFinite(reachedAgoMs);

@@ -1,10 +1,11 @@
 /**
- * Lets every server keep proof for the next leader that an enrolled agent has left, because any member can forge a leave in gossip. A client
- * agent tells the server to which it is connected. In addition, each server that hears of a leave pings the agent, which runs for one more
- * second. Each server also notes when agents have started, which disproves the older confirmation of a server that was cut off.
+ * Lets every server keep proof for the next leader that an enrolled agent has left, because any member can
+ * forge a leave in gossip. A client agent tells the server to which it is connected. In addition, each server
+ * that hears of a leave pings the agent, which runs for one more second. Each server also notes when agents
+ * have started, which disproves the older confirmation of a server that was cut off.
  *
- * The server may restart before there is a leader, so each answer is saved as the name of an empty file, which needs no free space. Disk
- * errors are ignored: the answer is then only known until the restart.
+ * The server may restart before there is a leader, so each answer is saved as the name of an empty file,
+ * which needs no free space. Disk errors are ignored: the answer is then only known until the restart.
  */
 import { isExpected } from '../../../proto/errors.ts';
 import type { Disk } from '../../../proto/runtime/host.ts';
@@ -20,9 +21,15 @@ interface Ports extends Pick<LivenessContext, 'clock' | 'gossip' | 'state'> {
   hasLeader(): boolean;
 }
 
-/** With more confirmed leaves, or more starts, the oldest is dropped. All enrolled hosts may stop at the same time. */
+/**
+ * With more confirmed leaves, or more starts, the oldest is dropped. All enrolled hosts may stop at the same
+ * time.
+ */
 const leavesMax = sharedLimits.enrolled_nodes.max;
-/** Maximum number of pings in progress. A leader needs the rest of gossip's limit for direct pings to verify failures. */
+/**
+ * Maximum number of pings in progress. A leader needs the rest of gossip's limit for direct pings to verify
+ * failures.
+ */
 const pingsMax = { withLeader: 15, withoutLeader: 200 };
 const recheckMs = 5_000;
 
@@ -30,7 +37,9 @@ export class ConfirmedLeaves {
   readonly #ports: Ports;
   /** By node id, oldest first: the `life` of the node's row when its agent answered that it leaves. */
   readonly #lives = new Map<string, number>();
-  /** By node id: the monotonic time of the latest answer. Answers that were loaded from disk have no entry. */
+  /**
+   * By node id: the monotonic time of the latest answer. Answers that were loaded from disk have no entry.
+   */
   readonly #answeredMs = new Map<string, number>();
   /** By node id, least recently reported first: the monotonic time at which the agent's process started. */
   readonly #startedMs = new Map<string, number>();
@@ -66,7 +75,10 @@ export class ConfirmedLeaves {
     if (isEnrolledHost(row) && row.id === nodeId && row.state === 'alive') this.#addAnswer(row);
   }
 
-  /** The names of the remote hosts whose leave is confirmed and not logged yet. No gossip tells the leader about these leaves. */
+  /**
+   * The names of the remote hosts whose leave is confirmed and not logged yet. No gossip tells the leader
+   * about these leaves.
+   */
   ofRemoteHosts(): string[] {
     const { catalog } = this.#ports.state();
     return [...this.#lives].flatMap(([id, life]) => {
@@ -96,14 +108,20 @@ export class ConfirmedLeaves {
     return row !== undefined && this.#lives.get(row.id) === row.life;
   }
 
-  /** The age of the agent's confirmation. Null if the confirmation was loaded from disk, and undefined if there is none. */
+  /**
+   * The age of the agent's confirmation. Null if the confirmation was loaded from disk, and undefined if
+   * there is none.
+   */
   agoMs(node: string): number | null | undefined {
     if (!this.has(node)) return undefined;
     const answeredMs = this.#answeredMs.get(this.#ports.state().catalog.node(node)!.id);
     return answeredMs === undefined ? null : this.#ports.clock.nowMs() - answeredMs;
   }
 
-  /** Drops the leaves that are logged, and those of agents that run again, so that a later crash does not count as a shutdown. */
+  /**
+   * Drops the leaves that are logged, and those of agents that run again, so that a later crash does not
+   * count as a shutdown.
+   */
   async #dropOutdated(signal: AbortSignal): Promise<void> {
     for (const [id, life] of this.#lives) {
       const row = this.#ports.state().catalog.nodeById(id);

@@ -1,7 +1,7 @@
 /**
- * Compares the event log with an agent's downtimes: the times in which the agent did not run, according to its own record
- * (`agent/link/servers/run-history.ts`). A downtime either explains an absence that a leader has logged, or is logged as a new absence if no
- * leader has noticed that the agent was gone.
+ * Compares the event log with an agent's downtimes: the times in which the agent did not run, according to
+ * its own record (`agent/link/servers/run-history.ts`). A downtime either explains an absence that a leader
+ * has logged, or is logged as a new absence if no leader has noticed that the agent was gone.
  */
 import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
@@ -18,32 +18,49 @@ type Log = Pick<State, 'catalog' | 'nodeExits' | 'leaderless' | 'servers' | 'clo
 type Absence = NonNullable<NodeExit['current']>;
 
 /**
- * The longest time that a leader needs to log that a host is gone. If an agent says that it was gone for 3 days in which leaders logged
- * nothing, then the reported start is wrong: the disk was read-only, the data directory is from a backup, or the clock was wrong.
+ * The longest time that a leader needs to log that a host is gone. If an agent says that it was gone for 3
+ * days in which leaders logged nothing, then the reported start is wrong: the disk was read-only, the data
+ * directory is from a backup, or the clock was wrong.
  */
 const noticedMs = 120_000;
 /**
- * The longest time that a leader needs to log the return of a running agent. If a rebooted host is still logged as failed 5 minutes after
- * its agent has started, then the reboot alone does not explain the absence.
+ * The longest time that a leader needs to log the return of a running agent. If a rebooted host is still
+ * logged as failed 5 minutes after its agent has started, then the reboot alone does not explain the absence.
  */
 const returnMs = 60_000;
-/** A failure can be logged this long after the agent has started again, because the last pings must time out first. */
+/**
+ * A failure can be logged this long after the agent has started again, because the last pings must time out
+ * first.
+ */
 const lateExitMs = 5_000;
-/** The time allowed for an agent's report to reach the leader. The report says "5 s ago", so the leader dates it this much too late. */
+/**
+ * The time allowed for an agent's report to reach the leader. The report says "5 s ago", so the leader dates
+ * it this much too late.
+ */
 const transitMs = 1_000;
-/** An agent dates a crash by its last save, and talks to the servers before its run begins. So it can be heard this far inside a downtime. */
+/**
+ * An agent dates a crash by its last save, and talks to the servers before its run begins. So it can be heard
+ * this far inside a downtime.
+ */
 const heardInDowntimeMs = 10_000;
-/** The longest time from the last contact with a remote agent to the moment at which its host or its link fails. */
+/**
+ * The longest time from the last contact with a remote agent to the moment at which its host or its link
+ * fails.
+ */
 const contactToFailureMs = 25_000;
 
-/** How much longer than gossip the servers may need to notice that this host is gone or back. Elections can double `remote.failed_after`. */
+/**
+ * How much longer than gossip the servers may need to notice that this host is gone or back. Elections can
+ * double `remote.failed_after`.
+ */
 function remoteDelayMs({ catalog }: Log, node: string): number {
   return 2 * (catalog.node(node)?.remote?.failedAfterMs ?? 0);
 }
 
 /**
- * Returns the ages between which a downtime must lie to explain an absence: the downtime must end after `endAgoMs`, and begin before `startAgoMs`.
- * A silent remote host is logged as gone long after its last contact. By then, the host may have booted and be waiting for its router.
+ * Returns the ages between which a downtime must lie to explain an absence: the downtime must end after
+ * `endAgoMs`, and begin before `startAgoMs`. A silent remote host is logged as gone long after its last
+ * contact. By then, the host may have booted and be waiting for its router.
  */
 function boundsOf({ catalog }: Log, node: string, absence: Absence, wallMs: number) {
   const exitAgoMs = wallMs - absence.goneWallMs;
@@ -58,8 +75,9 @@ function boundsOf({ catalog }: Log, node: string, absence: Absence, wallMs: numb
 }
 
 /**
- * Says why a returning node was gone, and for how long. Returns null when that is not certain, such as for a host that was first cut
- * off by the network and then rebooted. `wallMs` is the time at which the leader received the report.
+ * Says why a returning node was gone, and for how long. Returns null when that is not certain, such as for a
+ * host that was first cut off by the network and then rebooted. `wallMs` is the time at which the leader
+ * received the report.
  */
 export function explainReturn(
   log: Log,
@@ -82,9 +100,10 @@ export function explainReturn(
       AbsentMs: Math.round(Math.max(exitAgoMs, wallMs - absence.contactWallMs)),
     };
   }
-  // Find the downtime during which the node was logged as gone. Later downtimes belong to the same absence, because no leader saw the agent run
-  // between them.
-  // A remote agent that is stopped while it has no connection cannot say so, and is logged as failed during that stop.
+  // Find the downtime during which the node was logged as gone. Later downtimes belong to the same absence,
+  // because no leader saw the agent run between them.
+  // A remote agent that is stopped while it has no connection cannot say so, and is logged as failed during
+  // that stop.
   const first = overlapping.findLast(
     (downtime) => downtime.fromAgoMs >= (isOrderlyStop(downtime) ? exitAgoMs - transitMs : startAgoMs),
   );
@@ -112,8 +131,9 @@ function isOrderlyStop({ reason }: Downtime): boolean {
 }
 
 /**
- * For how long an agent may have run without being seen, if its `gaps` are to explain its absence. A remote host whose agent has run
- * unheard for `remote.failed_after` would have failed without any downtime. But a host that has booted may have waited for its router.
+ * For how long an agent may have run without being seen, if its `gaps` are to explain its absence. A remote
+ * host whose agent has run unheard for `remote.failed_after` would have failed without any downtime. But a
+ * host that has booted may have waited for its router.
  */
 function unseenMsMax(log: Log, node: string, absence: Absence, gaps: readonly Downtime[]): number {
   const remote = log.catalog.node(node)?.remote;
@@ -123,8 +143,9 @@ function unseenMsMax(log: Log, node: string, absence: Absence, gaps: readonly Do
 }
 
 /**
- * Whether the host still answered after its agent had ended. An agent that was killed some time before a reboot cannot tell that
- * from a power cut. A closed port between the boot and the start of the agent proves nothing.
+ * Whether the host still answered after its agent had ended. An agent that was killed some time before a
+ * reboot cannot tell that from a power cut. A closed port between the boot and the start of the agent proves
+ * nothing.
  */
 function hasHostOutlivedAgent({ refusedWallMs }: Absence, downtime: Downtime, wallMs: number): boolean {
   if (downtime.reason !== 'host_crashed' || refusedWallMs === undefined) return false;
@@ -132,7 +153,10 @@ function hasHostOutlivedAgent({ refusedWallMs }: Absence, downtime: Downtime, wa
   return bootedAgoMs > downtime.fromAgoMs + transitMs || wallMs - refusedWallMs > bootedAgoMs + transitMs;
 }
 
-/** Whether a server heard from the agent while the host was said to be off. The host has then booted with a clock that is ahead. */
+/**
+ * Whether a server heard from the agent while the host was said to be off. The host has then booted with a
+ * clock that is ahead.
+ */
 function wasHeardDuring({ contactWallMs }: Absence, downtime: Downtime, wallMs: number): boolean {
   if (!downtime.hasBooted || contactWallMs === undefined) return false;
   const contactAgoMs = wallMs - contactWallMs;
@@ -143,8 +167,8 @@ function wasHeardDuring({ contactWallMs }: Absence, downtime: Downtime, wallMs: 
 }
 
 /**
- * Whether a later downtime makes the reason of the first downtime untrue for the whole absence. For example, an agent is killed, runs for a second,
- * and then its host is off for three hours.
+ * Whether a later downtime makes the reason of the first downtime untrue for the whole absence. For example,
+ * an agent is killed, runs for a second, and then its host is off for three hours.
  */
 function contradicts(later: Downtime, first: Downtime): boolean {
   const hasBooted = ({ reason }: Downtime) => reason === 'host_crashed' || reason === 'host_rebooted';
@@ -154,8 +178,9 @@ function contradicts(later: Downtime, first: Downtime): boolean {
 }
 
 /**
- * Returns the command that logs a time in which the agent of an alive node did not run. Returns null if the event log already has that
- * absence, if the absence ended before the node joined or is too short for a remote host, or if the reported times are not credible.
+ * Returns the command that logs a time in which the agent of an alive node did not run. Returns null if the
+ * event log already has that absence, if the absence ended before the node joined or is too short for a
+ * remote host, or if the reported times are not credible.
  */
 export function absenceCommand(
   log: Log,
@@ -164,12 +189,14 @@ export function absenceCommand(
   wallMs: number,
 ): CommandBody | null {
   const { name: node, id: nodeId, remote } = row;
-  // A remote host may be silent for `remote.failed_after`. A boot or an orderly stop is logged however short it was.
+  // A remote host may be silent for `remote.failed_after`. A boot or an orderly stop is logged however short
+  // it was.
   const isShort = downtime.fromAgoMs - downtime.untilAgoMs < (remote?.failedAfterMs ?? 0);
   if (isShort && downtime.state === 'failed' && downtime.isStartKnown && !downtime.hasBooted) return null;
   const goneWallMs = wallMsOf(downtime.fromAgoMs, wallMs);
   const returnedWallMs = wallMsOf(downtime.untilAgoMs, wallMs);
-  // A failure that was logged just after the agent's restart belongs to this downtime, unless the agent had already stopped again.
+  // A failure that was logged just after the agent's restart belongs to this downtime, unless the agent had
+  // already stopped again.
   const slackMs = Math.max(transitMs, Math.min(lateExitMs + remoteDelayMs(log, node), downtime.ranForMs));
   if (isReturnRecorded(log, node, returnedWallMs, slackMs) || isBeforeJoin(log, node, returnedWallMs))
     return null;
@@ -177,8 +204,9 @@ export function absenceCommand(
   const command = { kind: 'node.absence', v: 1, node, nodeId, state, returnedWallMs } as const;
   if (isStartCredible(log, node, downtime, returnedWallMs, wallMs))
     return { ...command, goneWallMs, evidence: { ...evidenceOf(downtime) } };
-  // The start time of the downtime is unknown, so the downtime may have been a quick restart. A leader would have noticed a long absence, so the
-  // downtime is logged only if there was no leader shortly before its end, or if the host has booted, which is logged however short it was.
+  // The start time of the downtime is unknown, so the downtime may have been a quick restart. A leader would
+  // have noticed a long absence, so the downtime is logged only if there was no leader shortly before its
+  // end, or if the host has booted, which is logged however short it was.
   const wasLeaderless = log.leaderless.some(
     ([fromWallMs, untilWallMs]) => fromWallMs <= returnedWallMs && untilWallMs >= returnedWallMs - noticedMs,
   );
@@ -197,8 +225,8 @@ function evidenceOf({ reason, kill, fromAgoMs, untilAgoMs }: Downtime): AbsenceE
 }
 
 /**
- * Whether the agent can have stopped running at the time that it reports, although the event log has the node as alive until
- * `aliveUntilWallMs`. That is credible unless leaders had enough time to notice the absence.
+ * Whether the agent can have stopped running at the time that it reports, although the event log has the node
+ * as alive until `aliveUntilWallMs`. That is credible unless leaders had enough time to notice the absence.
  */
 function isStartCredible(
   log: Log,
@@ -207,15 +235,17 @@ function isStartCredible(
   aliveUntilWallMs: number,
   wallMs: number,
 ): boolean {
-  // A single server remains the leader during its own pause, however long, so no leader could have logged that pause.
+  // A single server remains the leader during its own pause, however long, so no leader could have logged
+  // that pause.
   if (downtime.reason === 'paused' && log.servers.has(log.catalog.node(node)?.id ?? '')) return true;
   const unnoticedMs = timeWithLeaderMs(log, wallMs - downtime.fromAgoMs, aliveUntilWallMs);
   return downtime.isStartKnown && unnoticedMs <= noticedMs + remoteDelayMs(log, node);
 }
 
 /**
- * Whether an absence ended before the node joined the catalog. The servers forget the absences of a node that is removed from the
- * catalog, so after the node has joined again, they would log these absences a second time.
+ * Whether an absence ended before the node joined the catalog. The servers forget the absences of a node that
+ * is removed from the catalog, so after the node has joined again, they would log these absences a second
+ * time.
  */
 function isBeforeJoin(log: Log, node: string, returnedWallMs: number): boolean {
   const joinedWallMs = lastChangeWallMs(log, log.catalog.check(node, serfHealth));

@@ -1,6 +1,6 @@
 /**
- * What the leader knows about one node, as the input of `rules.ts`. A field that ends in `AgoMs` is Infinity if its event has not
- * happened.
+ * What the leader knows about one node, as the input of `rules.ts`. A field that ends in `AgoMs` is Infinity
+ * if its event has not happened.
  */
 
 import type { Observation } from '../../../proto/rpc/rpc.ts';
@@ -13,8 +13,8 @@ import type { Verification } from './verify.ts';
 /** The facts that the leader collects only while it doubts that the catalog is right about a node. */
 export interface TrackedFacts {
   /**
-   * What other members say about the node: reports of agents, answers to gossip queries, and the member lists of the servers. Reports
-   * and answers expire after 30 s.
+   * What other members say about the node: reports of agents, answers to gossip queries, and the member lists
+   * of the servers. Reports and answers expire after 30 s.
    */
   readonly observations: readonly Observation[];
   /** The result of the last verification, in which all servers pinged the node; null before the first. */
@@ -22,7 +22,10 @@ export interface TrackedFacts {
   readonly verifiedAgoMs: number;
   /** Whether a verification is in progress or due. */
   readonly isVerifying: boolean;
-  /** Whether a member has reported the node, its agent has called or its gossip state has changed since the servers last began to ping it. */
+  /**
+   * Whether a member has reported the node, its agent has called or its gossip state has changed since the
+   * servers last began to ping it.
+   */
   readonly hasNews: boolean;
   readonly reachedAgoMs: number;
   /** For how long, and how many times in a row, no server has got an answer from the node. */
@@ -31,8 +34,8 @@ export interface TrackedFacts {
   /** The time since the node's entry in the leader's member list changed, or else since the doubt began. */
   readonly changedAgoMs: number;
   /**
-   * The node id of the agent that has called the leader under this node name, or answered the leader's call, in the last 3 s; '' if no
-   * agent has. With access control, that agent has shown a token for the name.
+   * The node id of the agent that has called the leader under this node name, or answered the leader's call,
+   * in the last 3 s; '' if no agent has. With access control, that agent has shown a token for the name.
    */
   readonly callerId: string;
 }
@@ -49,16 +52,24 @@ export interface Facts extends TrackedFacts {
   readonly leadingMs: number;
   /** Whether the node has been absent for long enough (72 h by default) to be removed from the catalog. */
   readonly isExpired: boolean;
-  /** Whether an operator has removed this enrolled host, and no agent with a token for its name has called since. */
+  /**
+   * Whether an operator has removed this enrolled host, and no agent with a token for its name has called
+   * since.
+   */
   readonly isRevoked: boolean;
   /** Whether the node had a rollcall agent, was shut down or reaped, and has not been retired. */
   readonly isExpectedBack: boolean;
   /** Whether this leader has already logged an agent's evidence for the current failure of the node. */
   readonly hasEvidence: boolean;
   readonly hasAccessControl: boolean;
-  /** Whether a member with this name becomes a node only when its agent has called with a token for the name. */
+  /**
+   * Whether a member with this name becomes a node only when its agent has called with a token for the name.
+   */
   readonly needsCallToJoin: boolean;
-  /** Whether the node has had the warning `_agent_reachability` during this doubt, as a client agent behind NAT has. */
+  /**
+   * Whether the node has had the warning `_agent_reachability` during this doubt, as a client agent behind
+   * NAT has.
+   */
   readonly isHardToReach: boolean;
   /** Whether the node is the leader itself. */
   readonly isSelf: boolean;
@@ -68,13 +79,16 @@ export interface Facts extends TrackedFacts {
   readonly wallMs: number;
 }
 
-/** The facts about a node that is in the catalog and has, or had, an agent. All observations have the node id of the row. */
+/**
+ * The facts about a node that is in the catalog and has, or had, an agent. All observations have the node id
+ * of the row.
+ */
 export type RowFacts = Facts & { readonly row: NodeRow };
 
 /**
- * Whether only the node's own agent can tell the servers that the node has left or returned. With access control, that is true for
- * every agent that has used its token, because any member can gossip in the name of another member. Agents of Consul and Serf have no
- * other way than gossip.
+ * Whether only the node's own agent can tell the servers that the node has left or returned. With access
+ * control, that is true for every agent that has used its token, because any member can gossip in the name of
+ * another member. Agents of Consul and Serf have no other way than gossip.
  */
 export function needsOwnAgent({
   row,
@@ -91,12 +105,15 @@ export function hasRollcallAgent(row: NodeRow): boolean {
 
 /** How long an agent may still answer pings after it has announced its exit. */
 export const exitMs = 10_000;
-/** How long after the leave of an agent its last calls can still arrive. Lost packets can delay a call for many seconds. */
+/**
+ * How long after the leave of an agent its last calls can still arrive. Lost packets can delay a call for
+ * many seconds.
+ */
 export const lastCallMs = 30_000;
 
 /**
- * Returns the reports that the node has failed or left, except outdated ones. A report is outdated if the node has since refuted the
- * report in gossip, returned in the catalog, or answered the ping of a server.
+ * Returns the reports that the node has failed or left, except outdated ones. A report is outdated if the
+ * node has since refuted the report in gossip, returned in the catalog, or answered the ping of a server.
  */
 export function currentExits({ row, observations, reachedAgoMs, rowAgoMs }: RowFacts): Observation[] {
   const newest = Math.max(
@@ -112,13 +129,16 @@ export function currentExits({ row, observations, reachedAgoMs, rowAgoMs }: RowF
   });
 }
 
-/** Returns the report whose evidence goes into `node.failed`. The agent's own report of an error is preferred to another member's probes. */
+/**
+ * Returns the report whose evidence goes into `node.failed`. The agent's own report of an error is preferred
+ * to another member's probes.
+ */
 export function bestEvidence(
   { row, verification }: RowFacts,
   exits: readonly Observation[],
 ): Observation | undefined {
-  // If the servers' pings timed out, then the refused connection that an observer saw came from a firewall, and does not show that the
-  // agent has stopped.
+  // If the servers' pings timed out, then the refused connection that an observer saw came from a firewall,
+  // and does not show that the agent has stopped.
   const isTimeout = verification?.answers.every(({ result }) => result === 'timeout') ?? false;
   const usable = exits.filter(
     ({ evidence }) =>

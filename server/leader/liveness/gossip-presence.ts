@@ -6,8 +6,8 @@ import type { LivenessContext } from './context.ts';
 import { verify } from './verify.ts';
 
 /**
- * Any member can forge gossip, which can hide a running enrolled agent, or keep a dead one alive in the catalog for two minutes. So for an
- * enrolled agent, only its answer to a ping counts.
+ * Any member can forge gossip, which can hide a running enrolled agent, or keep a dead one alive in the
+ * catalog for two minutes. So for an enrolled agent, only its answer to a ping counts.
  */
 export function gossipPresence(context: LivenessContext): Presence {
   return {

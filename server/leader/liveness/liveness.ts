@@ -1,7 +1,8 @@
 /**
- * The leader's task that keeps the catalog right about which nodes are alive. It collects the facts about each node in doubt, asks
- * `rules.ts` what to do, and does that. It compares all nodes with gossip at the start of the term and then every minute, so that a
- * change during an election is not lost. `remote/` judges the hosts that do not gossip.
+ * The leader's task that keeps the catalog right about which nodes are alive. It collects the facts about
+ * each node in doubt, asks `rules.ts` what to do, and does that. It compares all nodes with gossip at the
+ * start of the term and then every minute, so that a change during an election is not lost. `remote/` judges
+ * the hosts that do not gossip.
  */
 
 import { ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
@@ -36,18 +37,28 @@ import { decide, isReplaced } from './rules.ts';
 import { verify } from './verify.ts';
 
 const defaults = { reconnectTimeoutMs: 72 * 60 * 60 * 1000, compareIntervalMs: 60_000 };
-/** How long the leader waits before it repeats a rejected Raft proposal, or a gossip query for nodes that are not in its member list. */
+/**
+ * How long the leader waits before it repeats a rejected Raft proposal, or a gossip query for nodes that are
+ * not in its member list.
+ */
 const retryMs = 2_000;
 const nodesPerQuery = 64;
 /** Maximum number of observations that one call of `liveness.observe` accepts. */
 const observationsPerCall = 100;
-/** Maximum number of nodes that the servers ping at the same time. Each ping may need a TCP connection on every server. */
+/**
+ * Maximum number of nodes that the servers ping at the same time. Each ping may need a TCP connection on
+ * every server.
+ */
 const verificationsMax = 160;
-/** A node that has answered a server within this time counts as running, so a failed ping to the node is blamed on the network. */
+/**
+ * A node that has answered a server within this time counts as running, so a failed ping to the node is
+ * blamed on the network.
+ */
 const runningMs = 4_000;
 /**
- * How long the leader delays the event of a return until the agent has said why it was gone, and how often the leader asks. A starting
- * agent often answers pings a moment before it has connected to a server and can be asked.
+ * How long the leader delays the event of a return until the agent has said why it was gone, and how often
+ * the leader asks. A starting agent often answers pings a moment before it has connected to a server and can
+ * be asked.
  */
 const reasonWaitMs = 5_000;
 const reasonRetryMs = 100;
@@ -64,7 +75,9 @@ export class Liveness {
   readonly #trackers = new Map<string, NodeTracker>();
   /** The names of the failed nodes for which this leader has logged the probe results of an agent. */
   readonly #withEvidence = new Set<string>();
-  /** The names of the nodes that wait to be pinged, because `verificationsMax` nodes are being pinged already. */
+  /**
+   * The names of the nodes that wait to be pinged, because `verificationsMax` nodes are being pinged already.
+   */
   readonly #queued = { urgent: new Set<string>(), other: new Set<string>() };
   #verifications = 0;
   #isUrgentTurn = false;
@@ -95,7 +108,10 @@ export class Liveness {
     void every({ clock, signal, intervalMs: retryMs, firstMs: 0 }, () => this.#queryUnknown());
   }
 
-  /** Takes what an agent has observed about other nodes, and verifies each node that the catalog may have wrong. */
+  /**
+   * Takes what an agent has observed about other nodes, and verifies each node that the catalog may have
+   * wrong.
+   */
   observe(observations: readonly Observation[]): void {
     for (const observation of observations) this.#observe(observation);
   }
@@ -106,8 +122,8 @@ export class Liveness {
   }
 
   /**
-   * Takes the times in which an agent did not run, and returns the commands that log those that the event log lacks. Throws BUSY if the
-   * leader cannot compare them yet. The agent then repeats its report.
+   * Takes the times in which an agent did not run, and returns the commands that log those that the event log
+   * lacks. Throws BUSY if the leader cannot compare them yet. The agent then repeats its report.
    */
   missingAbsences({ node, nodeId, gaps, leaderWallMs }: ParamsOf<'liveness.reportGaps'>): CommandBody[] {
     const { clock, state, isElectionLogged } = this.#context;
@@ -116,16 +132,18 @@ export class Liveness {
       throw new ExpectedError('BUSY', `the leader has not yet seen that ${node} is alive`);
     if (!mayStateDurations(state(), clock.wallMs()))
       throw new ExpectedError('BUSY', 'the servers have just booted, and their clock may still be corrected');
-    // The downtimes are dated by their ages. After a delay or a step of the clock, a logged downtime would not be recognized, and be logged again.
+    // The downtimes are dated by their ages. After a delay or a step of the clock, a logged downtime would
+    // not be recognized, and be logged again.
     if (leaderWallMs !== undefined && Math.abs(clock.wallMs() - leaderWallMs) > reportTransitMs)
       throw new ExpectedError('BUSY', 'the report of the agent has taken too long to reach the leader');
     return gaps.flatMap((downtime) => absenceCommand(state(), row, downtime, clock.wallMs()) ?? []);
   }
 
   /**
-   * Marks a node as alive because its agent has called with the right to this name and id. Resolves when the leader has logged the
-   * return or has to wait, so that the events of the checks come after the return in the log. Rejects with BUSY if the agent
-   * is not in the catalog yet, and has just left. `accessorId` names the token of the call; the default '' is for a caller that needs none.
+   * Marks a node as alive because its agent has called with the right to this name and id. Resolves when the
+   * leader has logged the return or has to wait, so that the events of the checks come after the return in
+   * the log. Rejects with BUSY if the agent is not in the catalog yet, and has just left. `accessorId` names
+   * the token of the call; the default '' is for a caller that needs none.
    */
   async ensureNode(
     { node, nodeId, address, settings }: Pick<AgentIdentity, 'node' | 'nodeId' | 'address' | 'settings'>,
@@ -141,7 +159,8 @@ export class Liveness {
       tracker.onSettled.push(resolve);
       this.#consider(node);
     });
-    // A delayed call of an agent that has already stopped would add the node as alive, and the node would then be logged as failed.
+    // A delayed call of an agent that has already stopped would add the node as alive, and the node would
+    // then be logged as failed.
     if (state().catalog.node(node)?.id === nodeId || !this.#hasJustLeft(node, nodeId)) return;
     // A forged leave must not keep an enrolled host out of the catalog.
     const port = settings?.gossipPort;
@@ -158,8 +177,9 @@ export class Liveness {
   }
 
   /**
-   * At the end of the term, passes on the leaves that agents have announced to this leader and that are not logged yet. These agents
-   * have exited and cannot tell the next leader. If gossip is blocked, the next leader would log their stops as failures.
+   * At the end of the term, passes on the leaves that agents have announced to this leader and that are not
+   * logged yet. These agents have exited and cannot tell the next leader. If gossip is blocked, the next
+   * leader would log their stops as failures.
    */
   async #handOverLeaves(): Promise<void> {
     const { name, state, reportToLeader } = this.#context;
@@ -169,7 +189,8 @@ export class Liveness {
       .slice(0, observationsPerCall)
       .map((leave) => ({ ...leave, fromAgoMs: Math.round(leave.fromAgoMs) }));
     if (leaves.length === 0) return;
-    // This method is called while Raft changes the role of this server. Wait for the change, so that the report goes to the next leader.
+    // This method is called while Raft changes the role of this server. Wait for the change, so that the
+    // report goes to the next leader.
     await Promise.resolve();
     await reportToLeader(leaves).catch((error: unknown) => {
       if (!isExpected(error)) throw error;
@@ -191,15 +212,16 @@ export class Liveness {
     const { clock, name } = this.#context;
     const tracker = this.#tracker(member.name);
     tracker.noteMemberChange();
-    // The tag with an exit reason speaks for the node itself, and would replace the report of an enrolled agent that it leaves.
+    // The tag with an exit reason speaks for the node itself, and would replace the report of an enrolled
+    // agent that it leaves.
     if (evidence !== null && !(this.#context.enrollment && member.exitReason !== undefined))
       tracker.noteObservation({ ...observationOf(member, name, clock.wallMs()), evidence });
     this.#consider(member.name);
   }
 
   /**
-   * Compares every node in the catalog with gossip, in time slices. Call this method when rows have changed without gossip, as in
-   * a restore.
+   * Compares every node in the catalog with gossip, in time slices. Call this method when rows have changed
+   * without gossip, as in a restore.
    */
   compare(): Promise<void> {
     return runSliced(this.#context.clock, this.#compareAll());
@@ -218,8 +240,8 @@ export class Liveness {
   }
 
   /**
-   * Asks other members about nodes that are alive in the catalog and unknown to gossip. Gossip does not tell a server who failed or
-   * left before that server started.
+   * Asks other members about nodes that are alive in the catalog and unknown to gossip. Gossip does not tell
+   * a server who failed or left before that server started.
    */
   async #queryUnknown(): Promise<void> {
     const { gossip, state } = this.#context;
@@ -266,8 +288,8 @@ export class Liveness {
       row,
       member,
       idOwner: member && catalog.nodeById(member.id),
-      // The age comes from the check `serfHealth`. It is unknown if the node has left and lost that check, or if the clock of an earlier
-      // leader was ahead.
+      // The age comes from the check `serfHealth`. It is unknown if the node has left and lost that check, or
+      // if the clock of an earlier leader was ahead.
       rowAgoMs: rowAgoMs > -1 ? rowAgoMs : Number.POSITIVE_INFINITY,
       leadingMs: clock.nowMs() - this.#sinceMs,
       isExpired: row !== undefined && this.#isExpired(row),
@@ -290,7 +312,8 @@ export class Liveness {
     const { clusterMs, limits, state } = this.#context;
     const { nodeExits, outages, servers } = state();
     const exit = nodeExits.get(name);
-    // No node is removed while many hosts are down at once (an outage), because most of them return when the outage ends.
+    // No node is removed while many hosts are down at once (an outage), because most of them return when the
+    // outage ends.
     if (exit?.life !== life || servers.has(id) || outages.size > 0) return false;
     return clusterMs() - exit.clusterMs >= (limits.reconnectTimeoutMs ?? defaults.reconnectTimeoutMs);
   }
@@ -336,8 +359,8 @@ export class Liveness {
   }
 
   /**
-   * Makes sure that the real agent is back. Any member can answer a ping in the name of an absent node, but only the node's agent can
-   * answer on a connection that has shown its token.
+   * Makes sure that the real agent is back. Any member can answer a ping in the name of an absent node, but
+   * only the node's agent can answer on a connection that has shown its token.
    */
   async #callAgent(row: NodeRow, tracker: NodeTracker): Promise<void> {
     const { hasAccessControl, name } = this.#context;
@@ -345,7 +368,10 @@ export class Liveness {
     if ((await this.#runHistory(row.name, row.id)) !== null) tracker.noteCall(row.id);
   }
 
-  /** Asks an agent for the times in which it did not run. Returns null if the agent does not answer, or sends an invalid answer. */
+  /**
+   * Asks an agent for the times in which it did not run. Returns null if the agent does not answer, or sends
+   * an invalid answer.
+   */
   async #runHistory(node: string, nodeId: string): Promise<RunReport | null> {
     try {
       return await this.#context.runHistory(node, nodeId);
@@ -356,8 +382,8 @@ export class Liveness {
   }
 
   /**
-   * Asks a returning agent why it was gone, and adds the reason to the command that logs the return. Returns null if the agent has not
-   * answered and should be asked again.
+   * Asks a returning agent why it was gone, and adds the reason to the command that logs the return. Returns
+   * null if the agent has not answered and should be asked again.
    */
   async #withReason(command: Body<'node.alive'>, tracker: NodeTracker): Promise<CommandBody | null> {
     const { clock, gossip, state, isElectionLogged } = this.#context;
@@ -398,7 +424,8 @@ export class Liveness {
     const isReturn = decided.kind === 'node.alive' && state().nodeExits.get(node)?.current != null;
     const command = isReturn ? await this.#withReason(decided, tracker) : decided;
     if (command === null || this.#signal.aborted) {
-      // The rules decide again before the leader asks the agent once more why it was gone, because the node may be gone by then.
+      // The rules decide again before the leader asks the agent once more why it was gone, because the node
+      // may be gone by then.
       await sleep(clock, reasonRetryMs, this.#signal);
       tracker.isWriting = false;
       return this.#consider(node);
@@ -412,7 +439,8 @@ export class Liveness {
       else this.#withEvidence.delete(node);
     } catch (error) {
       if (!isExpected(error)) throw error;
-      // A proposal is rejected, for example, during a leadership transfer. The transfer may fail, so this leader tries again.
+      // A proposal is rejected, for example, during a leadership transfer. The transfer may fail, so this
+      // leader tries again.
       logger.debug(`cannot write the state of node ${node}: ${messageOf(error)}`, { command: command.kind });
       settle(tracker);
       await sleep(clock, retryMs, this.#signal);

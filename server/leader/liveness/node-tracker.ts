@@ -1,6 +1,6 @@
 /**
- * The leader's notes about one node, kept while the leader doubts that the catalog is right about the node: what members have
- * observed, and what the servers' pings have shown.
+ * The leader's notes about one node, kept while the leader doubts that the catalog is right about the node:
+ * what members have observed, and what the servers' pings have shown.
  */
 
 import type { Observation } from '../../../proto/rpc/rpc.ts';
@@ -11,8 +11,8 @@ import type { Verification } from './verify.ts';
 
 const observersMax = 16;
 /**
- * How long an observation is used. Observers do not report every later change, so an old observation may be wrong. The report of an
- * agent that it leaves never expires, because that agent cannot repeat the report.
+ * How long an observation is used. Observers do not report every later change, so an old observation may be
+ * wrong. The report of an agent that it leaves never expires, because that agent cannot repeat the report.
  */
 const keptMs = 30_000;
 /** How long a call from the agent counts as proof that the agent runs. */
@@ -27,11 +27,18 @@ export class NodeTracker {
   hasMissedPing = false;
   /** See `Facts.isHardToReach`. */
   isHardToReach = false;
-  /** Callbacks that run once, as soon as the leader waits neither for pings to this node nor for a Raft command about this node. */
+  /**
+   * Callbacks that run once, as soon as the leader waits neither for pings to this node nor for a Raft
+   * command about this node.
+   */
   readonly onSettled: Array<() => void> = [];
-  /** The number of gossip queries that have asked for this node. Nodes with fewer queries are asked for first. */
+  /**
+   * The number of gossip queries that have asked for this node. Nodes with fewer queries are asked for first.
+   */
   queries = 0;
-  /** When the leader first asked the returning agent why it was gone; null while the node is not returning. */
+  /**
+   * When the leader first asked the returning agent why it was gone; null while the node is not returning.
+   */
   askedWhyMs: number | null = null;
   readonly #clock: Clock;
   /** The newest observation of each observer, by the name of the observer, oldest first. */
@@ -85,8 +92,9 @@ export class NodeTracker {
   }
 
   /**
-   * Notes that the leader proposes a Raft command about this node. Returns the function to call when the command is applied. That
-   * function drops the facts that led to the command, so that they cannot cause a second event, and keeps newer observations.
+   * Notes that the leader proposes a Raft command about this node. Returns the function to call when the
+   * command is applied. That function drops the facts that led to the command, so that they cannot cause a
+   * second event, and keeps newer observations.
    */
   beginWrite(): () => void {
     const used = [...this.#observations];
@@ -103,8 +111,9 @@ export class NodeTracker {
   }
 
   /**
-   * Returns what is known about the node now, as input for `rules.ts`. `leader` is the name of this server. What this server's member
-   * list said during the last pings is left out, because the caller adds the current entry of that list.
+   * Returns what is known about the node now, as input for `rules.ts`. `leader` is the name of this server.
+   * What this server's member list said during the last pings is left out, because the caller adds the
+   * current entry of that list.
    */
   facts(leader: string): TrackedFacts {
     const nowMs = this.#clock.nowMs();

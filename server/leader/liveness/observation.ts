@@ -1,4 +1,7 @@
-/** Helpers for observations. An observation is what one member says about the state of a node, such as "web-1 failed 3 s ago". */
+/**
+ * Helpers for observations. An observation is what one member says about the state of a node, such as "web-1
+ * failed 3 s ago".
+ */
 import type { Observation } from '../../../proto/rpc/rpc.ts';
 import { noEvidence } from '../../../proto/text/failure-sentence.ts';
 import type { GossipMember } from '../../gossip-view.ts';
@@ -14,7 +17,10 @@ export function observationOf(member: GossipMember, observer: string, wallMs: nu
   return { node, nodeId, incarnation, state, fromAgoMs, ...source };
 }
 
-/** Returns the observation with `byMs` added to its age, for example after the observation has waited for a leader. */
+/**
+ * Returns the observation with `byMs` added to its age, for example after the observation has waited for a
+ * leader.
+ */
 export function aged(observation: Observation, byMs: number): Observation {
   return { ...observation, fromAgoMs: observation.fromAgoMs + byMs };
 }
@@ -28,8 +34,8 @@ export function saysUp({ state }: Observation): boolean {
 }
 
 /**
- * Whether the agent itself has told the leader that it leaves. An observation with evidence does not count: it comes from a gossip
- * tag, which any member can set.
+ * Whether the agent itself has told the leader that it leaves. An observation with evidence does not count:
+ * it comes from a gossip tag, which any member can set.
  */
 export function isOwnLeave({ node, observer, state, evidence }: Observation): boolean {
   return observer === node && state === 'left' && evidence === null;

@@ -22,13 +22,17 @@ interface Target {
   readonly only?: 'address' | 'connection' | undefined;
 }
 
-/** How long a server waits for the answer to a gossip ping before it also calls the agent over RPC. Most pings are answered sooner. */
+/**
+ * How long a server waits for the answer to a gossip ping before it also calls the agent over RPC. Most pings
+ * are answered sooner.
+ */
 const callDelayMs = 100;
 
 /**
- * Pings the node, and returns `connected` if its agent answers only on an RPC connection. Both ways are needed: the gossip thread
- * answers even if the agent's main thread is blocked, and the RPC connection works even if the gossip port is blocked or another
- * member has announced a wrong address. Rejects with BUSY or STOPPING.
+ * Pings the node, and returns `connected` if its agent answers only on an RPC connection. Both ways are
+ * needed: the gossip thread answers even if the agent's main thread is blocked, and the RPC connection works
+ * even if the gossip port is blocked or another member has announced a wrong address. Rejects with BUSY or
+ * STOPPING.
  */
 export async function pingNode(context: PingContext, target: Target): Promise<PingResult | 'connected'> {
   let isConnected: Promise<boolean> | undefined;
@@ -55,8 +59,8 @@ async function pingAddresses(
   }
   const inCatalog = gossip.ping(node, { host: address.host, port: address.port || member.port });
   if (member.id !== nodeId || !mayHaveMoved) return inCatalog;
-  // The host may have moved to the announced address. Any member can announce an address, so only an answer counts from there, and a
-  // refusal does not.
+  // The host may have moved to the announced address. Any member can announce an address, so only an answer
+  // counts from there, and a refusal does not.
   const moved = gossip.ping(node, announced).then((result) => (result === 'answered' ? result : inCatalog));
   return Promise.race([moved, inCatalog.then((result) => (result === 'answered' ? result : moved))]);
 }

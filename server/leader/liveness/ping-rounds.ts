@@ -1,6 +1,6 @@
 /**
- * Has the leader ping every enrolled agent twice a minute. Gossip usually notices a failure much sooner, but any member can answer
- * gossip's probes in the name of a dead host, so that nobody ever suspects that host.
+ * Has the leader ping every enrolled agent twice a minute. Gossip usually notices a failure much sooner, but
+ * any member can answer gossip's probes in the name of a dead host, so that nobody ever suspects that host.
  */
 import { isExpected } from '../../../proto/errors.ts';
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
@@ -8,7 +8,9 @@ import { isEnrolledAgent, verifiedAddress } from '../../state/catalog/verified-a
 import type { LivenessContext } from './context.ts';
 
 const intervalMs = 30_000;
-/** Maximum number of pings in progress. The rest of gossip's limit for direct pings is left for verifications. */
+/**
+ * Maximum number of pings in progress. The rest of gossip's limit for direct pings is left for verifications.
+ */
 const pingsMax = 32;
 
 export class PingRounds {

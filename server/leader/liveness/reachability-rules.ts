@@ -1,13 +1,17 @@
-/** Decides which hosts get a warning when pairs of running hosts cannot reach each other, and writes the text of the warning. */
+/**
+ * Decides which hosts get a warning when pairs of running hosts cannot reach each other, and writes the text
+ * of the warning.
+ */
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 
 type Host = Pick<NodeRow, 'name' | 'meta'>;
 
 /**
- * Returns the hosts to warn about, each with the hosts that cannot reach that host. A ping needs both directions, so a failed ping
- * does not say which side is broken. The host that is in more pairs gets the warning, and with a tie the host with the higher `rank`.
- * For example, if five hosts cannot reach db-3, only db-3 gets a warning.
+ * Returns the hosts to warn about, each with the hosts that cannot reach that host. A ping needs both
+ * directions, so a failed ping does not say which side is broken. The host that is in more pairs gets the
+ * warning, and with a tie the host with the higher `rank`. For example, if five hosts cannot reach db-3, only
+ * db-3 gets a warning.
  */
 export function hostsToWarn(
   pairs: ReadonlyArray<readonly [string, string]>,
@@ -29,7 +33,10 @@ export function hostsToWarn(
   return warned;
 }
 
-/** The output of the warning, such as "zone b (web-1, web-2) cannot reach db-3, but zone a (s1) can. Its agent is running." */
+/**
+ * The output of the warning, such as "zone b (web-1, web-2) cannot reach db-3, but zone a (s1) can. Its agent
+ * is running."
+ */
 export function warningText(node: string, failing: readonly Host[], reaching: readonly Host[]): string {
   const others = reaching.length === 0 ? '' : `, but ${sideText(reaching, failing)} can`;
   return `${sideText(failing, reaching)} cannot reach ${node}${others}. Its agent is running.`;

@@ -1,6 +1,7 @@
 /**
- * Puts the warning `_agent_reachability` on hosts that some members can reach and others cannot, and removes the warning after a
- * repair. Such a host has not failed, but its network is partly broken. A client agent to which no server can connect gets the warning too.
+ * Puts the warning `_agent_reachability` on hosts that some members can reach and others cannot, and removes
+ * the warning after a repair. Such a host has not failed, but its network is partly broken. A client agent to
+ * which no server can connect gets the warning too.
  */
 
 import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
@@ -16,17 +17,26 @@ import { askServers, isAnswer } from './verify.ts';
 
 const intervalMs = 2_000;
 /**
- * A host gets the warning `_agent_reachability` only after pings to it have failed for 9 s, and at least 3 times. Two lost pings that
- * are 10 s apart do not show that the network was broken in between.
+ * A host gets the warning `_agent_reachability` only after pings to it have failed for 9 s, and at least 3
+ * times. Two lost pings that are 10 s apart do not show that the network was broken in between.
  */
 const lastingMs = 9_000;
 const failuresMin = 3;
-/** The network between two hosts counts as repaired after this time without a failed ping. Agents repeat their reports every 5 s while their pings fail. */
+/**
+ * The network between two hosts counts as repaired after this time without a failed ping. Agents repeat their
+ * reports every 5 s while their pings fail.
+ */
 const expiryMs = 13_000;
-/** How long a new leader keeps the warnings of the previous leader, so that the agents' reports have time to arrive. */
+/**
+ * How long a new leader keeps the warnings of the previous leader, so that the agents' reports have time to
+ * arrive.
+ */
 const takeOverMs = 20_000;
 const pathsMax = 32_768;
-/** Maximum number of warnings that the leader writes every 2 s, so that a large network fault does not flood the Raft log. */
+/**
+ * Maximum number of warnings that the leader writes every 2 s, so that a large network fault does not flood
+ * the Raft log.
+ */
 const writesMax = 16;
 /** Maximum number of hosts that the servers ping every 2 s to find out whether their agents run. */
 const pingsMax = 64;
@@ -48,7 +58,10 @@ export class Reachability {
   readonly #closedPorts: ClosedPorts;
   readonly #sinceMs: number;
   readonly #paths = new Map<string, BrokenPath>();
-  /** For each node with a warning, the hosts that the warning names, one per line; '' if an earlier leader wrote the warning. */
+  /**
+   * For each node with a warning, the hosts that the warning names, one per line; '' if an earlier leader
+   * wrote the warning.
+   */
   readonly #warned = new Map<string, string>();
   #updatedMs = 0;
 
@@ -65,8 +78,9 @@ export class Reachability {
   }
 
   /**
-   * Notes that a ping from `observer` to `node` has failed. `isRunning` says that the node's agent seems to run. Otherwise the node
-   * is probably down, so the failed ping can prolong a warning but cannot lead to a new one.
+   * Notes that a ping from `observer` to `node` has failed. `isRunning` says that the node's agent seems to
+   * run. Otherwise the node is probably down, so the failed ping can prolong a warning but cannot lead to a
+   * new one.
    */
   noteFailure(observer: string, node: string, isRunning: boolean): void {
     const pair = [observer, node] as const;
@@ -87,8 +101,8 @@ export class Reachability {
   }
 
   /**
-   * Returns the key of two hosts in `#paths`. The key includes each host's `life`, which counts its returns, so that the pings that
-   * failed while a host was down do not cause a warning after its return.
+   * Returns the key of two hosts in `#paths`. The key includes each host's `life`, which counts its returns,
+   * so that the pings that failed while a host was down do not cause a warning after its return.
    */
   #keyOf(pair: BrokenPath['pair']): string {
     const { catalog } = this.#context.state();
@@ -114,15 +128,17 @@ export class Reachability {
       if (nowMs - lastMs > expiryMs || this.#aliveRows(pair).length < 2) this.#paths.delete(key);
     }
     await this.#dropPathsToSilentHosts(nowMs);
-    // Pings that have failed only briefly also count when the leader chooses which host gets the warning. Otherwise, when nobody can
-    // reach db-3, the warning could go to the first host that has reported db-3.
+    // Pings that have failed only briefly also count when the leader chooses which host gets the warning.
+    // Otherwise, when nobody can reach db-3, the warning could go to the first host that has reported db-3.
     const paths = [...this.#paths.values()].filter(({ answeredMs }) => answeredMs !== null);
-    // A report from before the last update keeps a warning, but does not start a warning: the network may have been repaired since.
+    // A report from before the last update keeps a warning, but does not start a warning: the network may
+    // have been repaired since.
     const reported = paths.filter(({ lastMs }) => lastMs >= this.#updatedMs);
     this.#updatedMs = nowMs;
     const closed = this.#closedPorts.closed();
     const lasting = new Set([...closed.keys(), ...reported.filter(isProven).flatMap(({ pair }) => pair)]);
-    // A closed port explains the failed pings from and to that host, so these pings put no warning on another host.
+    // A closed port explains the failed pings from and to that host, so these pings put no warning on another
+    // host.
     const pairs = paths.map(({ pair }) => pair).filter((pair) => !pair.some((host) => closed.has(host)));
     const observers = new Set(pairs.map(([observer]) => observer));
     const wanted = new Map([
@@ -146,9 +162,10 @@ export class Reachability {
   }
 
   /**
-   * Has the servers ping the hosts that others cannot reach, and forgets the failed pings to hosts that answer no server. Gossip can list
-   * a dead host as alive for a minute, so only an answer shows that the network is at fault. A host is pinged when the first failure is
-   * reported, and again when the failures have lasted long enough for a warning.
+   * Has the servers ping the hosts that others cannot reach, and forgets the failed pings to hosts that
+   * answer no server. Gossip can list a dead host as alive for a minute, so only an answer shows that the
+   * network is at fault. A host is pinged when the first failure is reported, and again when the failures
+   * have lasted long enough for a warning.
    */
   async #dropPathsToSilentHosts(nowMs: number): Promise<void> {
     const unproven = [...this.#paths].filter(
@@ -168,8 +185,8 @@ export class Reachability {
   }
 
   /**
-   * Whether the warning fails to name one of these hosts. A warning that names too many hosts is not rewritten, because after a repair
-   * the reports expire one by one.
+   * Whether the warning fails to name one of these hosts. A warning that names too many hosts is not
+   * rewritten, because after a repair the reports expire one by one.
    */
   #isOutdated(node: string, others: readonly string[]): boolean {
     const named = new Set(this.#warned.get(node)?.split('\n'));
@@ -177,9 +194,10 @@ export class Reachability {
   }
 
   /**
-   * Decides which of two hosts that cannot reach each other gets the warning, if both have equally many broken paths. A host that already
-   * has the warning ranks highest, then a client agent, then a server. With access control, a client agent that reports failed pings
-   * precedes all of these, so that the word of one host puts no warning on another host.
+   * Decides which of two hosts that cannot reach each other gets the warning, if both have equally many
+   * broken paths. A host that already has the warning ranks highest, then a client agent, then a server. With
+   * access control, a client agent that reports failed pings precedes all of these, so that the word of one
+   * host puts no warning on another host.
    */
   #rank(host: string, isObserver: boolean): number {
     const { catalog, servers } = this.#context.state();
@@ -198,7 +216,8 @@ export class Reachability {
     const reaching = answers
       .filter(({ server, result }) => result === 'answered' && server !== name && !others.includes(server))
       .map(({ server }) => server);
-    // No server can ping a host behind NAT. A server cannot become a remote agent, and so gets no such advice.
+    // No server can ping a host behind NAT. A server cannot become a remote agent, and so gets no such
+    // advice.
     const mayBeBehindNat = reaching.length === 0 && !this.#context.state().servers.has(row.id);
     const text = warningText(name, failing, this.#aliveRows(reaching.sort()));
     const output = mayBeBehindNat ? `${text} ${firewallAdvice} ${remoteAgentAdvice}` : text;
@@ -222,7 +241,10 @@ function isLasting({ firstMs, lastMs, failures }: BrokenPath): boolean {
   return lastMs - firstMs >= lastingMs && failures >= failuresMin;
 }
 
-/** Whether the pings have failed for long enough, and the node has answered a server at the start and at the end of that time. */
+/**
+ * Whether the pings have failed for long enough, and the node has answered a server at the start and at the
+ * end of that time.
+ */
 function isProven(path: BrokenPath): boolean {
   return isLasting(path) && path.answeredMs !== null && path.answeredMs >= path.firstMs + lastingMs;
 }

@@ -1,5 +1,6 @@
 /**
- * Decides whether a node has joined, failed, left or returned. An observation from gossip only raises the question: the state of a
+ * Decides whether a node has joined, failed, left or returned. An observation from gossip only raises the
+ * question: the state of a
  * node changes when the servers have verified the observation (`verify.ts`). The rules are in three tables, for a new member, an alive
  * node and an absent node. In each table, the first rule that applies decides.
  */
@@ -33,7 +34,9 @@ import { saysGone, saysUp } from './observation.ts';
 
 export type Decision =
   | { readonly action: 'write'; readonly command: CommandBody }
-  /** Have all servers ping the node. When many nodes are in doubt at once, the urgent ones are pinged first. */
+  /**
+   * Have all servers ping the node. When many nodes are in doubt at once, the urgent ones are pinged first.
+   */
   | { readonly action: 'verify'; readonly isUrgent: boolean }
   | { readonly action: 'wait'; readonly waitMs: number }
   /** The catalog is right about the node, so the leader stops tracking the node. */
@@ -45,21 +48,30 @@ type Rule<Input> = readonly [
   decide: (facts: Input) => Decision,
 ];
 
-/** How long the result of a verification (all servers ping the node) is used. After that, the node may have failed or returned. */
+/**
+ * How long the result of a verification (all servers ping the node) is used. After that, the node may have
+ * failed or returned.
+ */
 const freshMs = 2_000;
-/** How often the servers ping a node in doubt: every `soonMs` if the node is about to be logged as failed, and otherwise every `laterMs`. */
+/**
+ * How often the servers ping a node in doubt: every `soonMs` if the node is about to be logged as failed, and
+ * otherwise every `laterMs`.
+ */
 const soonMs = 250;
 const laterMs = 2_000;
-/** How long the leader delays `node.failed`, so that the event can include the probe results of the agent that detected the failure. */
+/**
+ * How long the leader delays `node.failed`, so that the event can include the probe results of the agent that
+ * detected the failure.
+ */
 const evidenceWaitMs = 300;
 /**
- * How long a node must be silent to be logged as failed if gossip had wrongly declared the node failed earlier. Gossip starts no new
- * suspicion for such a node, so this wait replaces gossip's suspicion timeout.
+ * How long a node must be silent to be logged as failed if gossip had wrongly declared the node failed
+ * earlier. Gossip starts no new suspicion for such a node, so this wait replaces gossip's suspicion timeout.
  */
 const suspicionMs = 4_000;
 /**
- * How long a node must answer no server to be logged as failed if gossip does not report a failure. After a power cut of the whole
- * cluster, the hosts therefore have a minute to boot.
+ * How long a node must answer no server to be logged as failed if gossip does not report a failure. After a
+ * power cut of the whole cluster, the hosts therefore have a minute to boot.
  */
 const unknownMs = 60_000;
 
@@ -68,7 +80,10 @@ const write = (command: CommandBody): Decision => ({ action: 'write', command })
 const wait = (waitMs: number): Decision => ({ action: 'wait', waitMs });
 const writeExit = (facts: RowFacts) => write(exitCommand(facts));
 
-/** The rules for a running member whose name is not in the catalog, or belongs to an external node or to another node id. */
+/**
+ * The rules for a running member whose name is not in the catalog, or belongs to an external node or to
+ * another node id.
+ */
 const newMemberRules: ReadonlyArray<Rule<Facts & { readonly member: GossipMember }>> = [
   [
     'an agent that gave up a copied node id has not failed',
@@ -142,8 +157,9 @@ const aliveRules: ReadonlyArray<Rule<RowFacts>> = [
 ];
 
 /**
- * The rules for a node that the catalog has as failed or left. A failed node stays failed when gossip later lists it as left, because
- * gossip shows an operator's `force-leave` and a stop during a network split in the same way. `force-leave` calls `node.retire` instead.
+ * The rules for a node that the catalog has as failed or left. A failed node stays failed when gossip later
+ * lists it as left, because gossip shows an operator's `force-leave` and a stop during a network split in the
+ * same way. `force-leave` calls `node.retire` instead.
  */
 const absentRules: ReadonlyArray<Rule<RowFacts>> = [
   [
@@ -175,7 +191,8 @@ const absentRules: ReadonlyArray<Rule<RowFacts>> = [
 export function decide(facts: Facts): Decision {
   const { row, member } = facts;
   if (facts.isRevoked) return decideRevoked(facts);
-  // Gossip may still have a member from the time before the host became remote. That member says nothing about the host.
+  // Gossip may still have a member from the time before the host became remote. That member says nothing
+  // about the host.
   if (row?.remote !== undefined) return reapIfExpired(row, facts);
   if (member !== undefined && mayJoin(facts, member)) return firstOf(newMemberRules, { ...facts, member });
   if (row === undefined || row.external) return none();
@@ -184,8 +201,8 @@ export function decide(facts: Facts): Decision {
 }
 
 /**
- * Decides about a host whose certificate an operator has revoked. Gossip cannot bring such a host back. If a restored snapshot has the
- * host as alive, the host is logged as left again.
+ * Decides about a host whose certificate an operator has revoked. Gossip cannot bring such a host back. If a
+ * restored snapshot has the host as alive, the host is logged as left again.
  */
 function decideRevoked(facts: Facts): Decision {
   const { row } = facts;
@@ -193,7 +210,10 @@ function decideRevoked(facts: Facts): Decision {
   return row.state === 'left' ? reapIfExpired(row, facts) : write(leaveCommand(row, 'operator'));
 }
 
-/** A host that has failed with its link is kept, because the problem of its site must last for as long as the link is down. */
+/**
+ * A host that has failed with its link is kept, because the problem of its site must last for as long as the
+ * link is down.
+ */
 function reapIfExpired({ name: node, life, failedWith }: NodeRow, { isExpired }: Facts): Decision {
   return isExpired && failedWith === undefined ? write({ kind: 'node.reap', v: 1, node, life }) : none();
 }
@@ -203,24 +223,33 @@ function firstOf<Input>(rules: ReadonlyArray<Rule<Input>>, facts: Input): Decisi
   return decision(facts);
 }
 
-/** Whether a running member of gossip may get a new catalog row, or take over a row that has its name or its node id. */
+/**
+ * Whether a running member of gossip may get a new catalog row, or take over a row that has its name or its
+ * node id.
+ */
 function mayJoin(facts: Facts, member: GossipMember): boolean {
   const { row, idOwner, isExpectedBack, hasAccessControl, callerId } = facts;
   if (!isUp(member) || member.id === '' || (row?.id === member.id && !row.external)) return false;
-  // A member must not take the name of a target or cron job: the target would no longer be checked, and nobody would notice.
+  // A member must not take the name of a target or cron job: the target would no longer be checked, and
+  // nobody would notice.
   if (row?.appliedAs !== undefined) return false;
-  // Another agent is alive under this name in the catalog. That agent must fail or leave before this member gets the name.
+  // Another agent is alive under this name in the catalog. That agent must fail or leave before this member
+  // gets the name.
   if (isAliveAgent(row) && member.copyOf !== row?.id) return false;
   if (facts.needsCallToJoin) return callerId === member.id;
-  // After a rename, gossip can still list the old name as alive for some seconds. If the host stops or fails in that time, the old name
-  // must not take the node id back. So an absent node gets another name only when its agent calls the leader under that name.
+  // After a rename, gossip can still list the old name as alive for some seconds. If the host stops or fails
+  // in that time, the old name must not take the node id back. So an absent node gets another name only when
+  // its agent calls the leader under that name.
   if (idOwner !== undefined && idOwner.state !== 'alive' && hasRollcallAgent(idOwner))
     return callerId === member.id;
   const takesOver = row !== undefined || idOwner !== undefined || isExpectedBack;
   return !takesOver || !hasAccessControl || callerId === member.id;
 }
 
-/** Whether another agent runs under the node's name. For an enrolled node, that agent must have called with a token for the name. */
+/**
+ * Whether another agent runs under the node's name. For an enrolled node, that agent must have called with a
+ * token for the name.
+ */
 export function isReplaced({
   row,
   member,
@@ -245,8 +274,9 @@ function isInDoubt(facts: RowFacts): boolean {
 }
 
 /**
- * Whether the leader still waits for the node to answer a server. Only that answer ends a doubt: a node that is cut off from all servers
- * can refute a suspicion through other members, and any member can refute one or announce another address in the name of a node.
+ * Whether the leader still waits for the node to answer a server. Only that answer ends a doubt: a node that
+ * is cut off from all servers can refute a suspicion through other members, and any member can refute one or
+ * announce another address in the name of a node.
  */
 function awaitsOwnAnswer({ row, verification, isVerifying }: RowFacts, member: GossipMember): boolean {
   if (verification === null) return isVerifying || member.host !== row.address;
@@ -263,13 +293,19 @@ function verifyEvery(intervalMs: number, facts: RowFacts): Decision {
   return { action: 'verify', isUrgent: row.state === 'alive' ? isProbablyGone(facts) : hasNews };
 }
 
-/** Whether a member reports the node as gone. An enrolled agent that stops says so in its answer, so a normal answer disproves the report. */
+/**
+ * Whether a member reports the node as gone. An enrolled agent that stops says so in its answer, so a normal
+ * answer disproves the report.
+ */
 function isProbablyGone(facts: RowFacts): boolean {
   const isDisproved = isEnrolledAgent(facts.row) && facts.verification?.outcome === 'reached';
   return !isDisproved && currentExits(facts).length > 0;
 }
 
-/** Whether a leave was reported after the last verification began, and a server that was missing then may be able to confirm the leave. */
+/**
+ * Whether a leave was reported after the last verification began, and a server that was missing then may be
+ * able to confirm the leave.
+ */
 function awaitsConfirmation(facts: RowFacts): boolean {
   const { row, verification, hasNews, isVerifying, silentMs } = facts;
   if (!isEnrolledAgent(row) || verification?.isComplete || silentMs >= unknownMs) return false;
@@ -280,8 +316,9 @@ function awaitsConfirmation(facts: RowFacts): boolean {
 }
 
 /**
- * Whether the servers must ping a silent node a second time before it is logged as failed, because the first pings may have been lost.
- * This rarely delays the event: the servers usually ping a node twice while gossip still suspects the node.
+ * Whether the servers must ping a silent node a second time before it is logged as failed, because the first
+ * pings may have been lost. This rarely delays the event: the servers usually ping a node twice while gossip
+ * still suspects the node.
  */
 function needsSecondVerification(facts: RowFacts): boolean {
   const isRefused = facts.verification?.answers.every(({ result }) => result === 'refused');
@@ -291,7 +328,10 @@ function needsSecondVerification(facts: RowFacts): boolean {
   return facts.silentCount < 2 && !isRefused && !hasAnnouncedExit;
 }
 
-/** Gossip calls a client agent behind NAT failed while it runs. Only its connection shows that it runs, and a restore ends that connection. */
+/**
+ * Gossip calls a client agent behind NAT failed while it runs. Only its connection shows that it runs, and a
+ * restore ends that connection.
+ */
 function mayStillConnect({ isHardToReach, isAfterRestart, leadingMs, reachedAgoMs }: RowFacts): boolean {
   return isHardToReach && isAfterRestart && leadingMs < unknownMs && !Number.isFinite(reachedAgoMs);
 }
@@ -305,8 +345,8 @@ function awaitsEvidence(facts: RowFacts): boolean {
 }
 
 function mayHaveReturned({ row, member, observations, callerId, isSelf }: RowFacts): boolean {
-  // A stopping server can become the leader once more after it was logged as left. That server must not log its own return.
-  // Other enrolled agents say in their answer to a ping whether they leave.
+  // A stopping server can become the leader once more after it was logged as left. That server must not log
+  // its own return. Other enrolled agents say in their answer to a ping whether they leave.
   if (member?.state === 'leaving' && (isSelf || !isEnrolledAgent(row))) return false;
   return callerId === row.id || observations.some(saysUp);
 }
@@ -315,19 +355,28 @@ function isAgentItself(facts: RowFacts): boolean {
   return !needsOwnAgent(facts) || facts.callerId === facts.row.id;
 }
 
-/** Whether an absent node is back although all pings time out: gossip has seen the node return, and its agent has called the leader. */
+/**
+ * Whether an absent node is back although all pings time out: gossip has seen the node return, and its agent
+ * has called the leader.
+ */
 function isBackButSlow(facts: RowFacts): boolean {
   const { row, member, callerId, silentMs } = facts;
   const isAlive = member?.id === row.id && isReachable(member) && isMemberNewer(facts);
   return isAlive && callerId === row.id && silentMs >= suspicionMs;
 }
 
-/** Whether the node's state in the leader's member list has changed more recently than its state in the catalog. */
+/**
+ * Whether the node's state in the leader's member list has changed more recently than its state in the
+ * catalog.
+ */
 function isMemberNewer({ member, wallMs, rowAgoMs }: RowFacts): boolean {
   return member !== undefined && wallMs - member.sinceWallMs <= rowAgoMs;
 }
 
-/** Returns an agent's probe results for a failure that was logged without them; undefined if there are none to add. */
+/**
+ * Returns an agent's probe results for a failure that was logged without them; undefined if there are none to
+ * add.
+ */
 function lateEvidence(facts: RowFacts): unknown {
   const { row, observations, hasEvidence } = facts;
   if (row.state !== 'failed' || hasEvidence) return undefined;

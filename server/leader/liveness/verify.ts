@@ -1,6 +1,6 @@
 /**
- * Verifies a suspected failure or return by having all servers ping the node. One server alone cannot tell a dead host from a broken
- * link.
+ * Verifies a suspected failure or return by having all servers ping the node. One server alone cannot tell a
+ * dead host from a broken link.
  */
 
 import { isExpected } from '../../../proto/errors.ts';
@@ -26,9 +26,15 @@ export interface Verification {
 
 /** How long the leader waits for the answer of a server. This is longer than the longest ping. */
 const timeoutMs = 8_000;
-/** How long the leader waits for the ping results of the remaining servers after half of the voters have replied. */
+/**
+ * How long the leader waits for the ping results of the remaining servers after half of the voters have
+ * replied.
+ */
 const othersMs = 250;
-/** The same wait if gossip says that an enrolled agent has left, because the slowest server may have the only confirmation. */
+/**
+ * The same wait if gossip says that an enrolled agent has left, because the slowest server may have the only
+ * confirmation.
+ */
 const othersAfterLeaveMs = 2_000;
 
 /** Whether the agent has answered the server, by gossip or on its RPC connection. */
@@ -37,8 +43,9 @@ export function isAnswer({ result }: NodeProbe): boolean {
 }
 
 /**
- * Has all servers ping the node, and resolves as soon as the outcome is known. `onAnswer` gets every answer, including later ones.
- * `isAddressTaken` says that another agent with the node's name runs at the node's address.
+ * Has all servers ping the node, and resolves as soon as the outcome is known. `onAnswer` gets every answer,
+ * including later ones. `isAddressTaken` says that another agent with the node's name runs at the node's
+ * address.
  */
 export async function verify(
   context: LivenessContext,
@@ -59,8 +66,9 @@ export async function verify(
 }
 
 /**
- * Has all servers ping the node, and collects their answers. `isEnough` says that at least half of the voters have replied, such as 2
- * of 3 or 2 of 4, so the others are no majority. The wait ends early at an answer for which `isFinal` returns true.
+ * Has all servers ping the node, and collects their answers. `isEnough` says that at least half of the voters
+ * have replied, such as 2 of 3 or 2 of 4, so the others are no majority. The wait ends early at an answer for
+ * which `isFinal` returns true.
  */
 export function askServers(
   { clock, gossip, probe, state, voters: currentVoters }: LivenessContext,
@@ -107,7 +115,10 @@ export function askServers(
   });
 }
 
-/** Adds `byMs` to the age of the agent's start. Otherwise a start could seem to follow a leave that a slower server reports. */
+/**
+ * Adds `byMs` to the age of the agent's start. Otherwise a start could seem to follow a leave that a slower
+ * server reports.
+ */
 function agedAnswer(answer: NodeProbe, byMs: number): NodeProbe {
   return answer.startAgoMs === undefined ? answer : { ...answer, startAgoMs: answer.startAgoMs + byMs };
 }

@@ -29,8 +29,8 @@ export function digestsOf(config: NotifyConfig | null): NotifyDigests {
 }
 
 /**
- * A `JSON.stringify` replacer that sorts object keys and lists of strings, whose order does not matter. A program's
- * `args` keep their order.
+ * A `JSON.stringify` replacer that sorts object keys and lists of strings, whose order does not matter. A
+ * program's `args` keep their order.
  */
 function sorted(key: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null || key === 'args') return value;
@@ -39,9 +39,9 @@ function sorted(key: string, value: unknown): unknown {
 }
 
 /**
- * Finds the servers whose `notify` configuration differs from the usual one, which is the most common among the
- * configurations that have receivers. Each returned text describes the difference, and is worded to follow the server's
- * name in a sentence. The result does not depend on which server is the leader.
+ * Finds the servers whose `notify` configuration differs from the usual one, which is the most common among
+ * the configurations that have receivers. Each returned text describes the difference, and is worded to
+ * follow the server's name in a sentence. The result does not depend on which server is the leader.
  */
 export function findDifferences(servers: ReadonlyMap<ServerId, NotifyDigests>): Map<ServerId, string> {
   const all = [...servers.keys()].sort().map((id) => servers.get(id)!);

@@ -1,6 +1,6 @@
 /**
- * Tests a server's disk with a small write. While nothing is written to the Raft log, a hanging disk would otherwise go
- * unnoticed.
+ * Tests a server's disk with a small write. While nothing is written to the Raft log, a hanging disk would
+ * otherwise go unnoticed.
  */
 import { messageOf } from '../../../proto/errors.ts';
 import type { Clock, Disk } from '../../../proto/runtime/host.ts';
@@ -29,7 +29,8 @@ export class DiskProbe {
   #isTooSlow = false;
   #loggedMs = Number.NEGATIVE_INFINITY;
   /**
-   * The probe in progress. It is reused until its write has finished, so that writes do not pile up on a hanging disk.
+   * The probe in progress. It is reused until its write has finished, so that writes do not pile up on a
+   * hanging disk.
    */
   #pending: Promise<Result> | null = null;
 

@@ -1,4 +1,7 @@
-/** Decides which warnings about the servers apply. A new leader keeps an open warning until it has seen that its cause is gone. */
+/**
+ * Decides which warnings about the servers apply. A new leader keeps an open warning until it has seen that
+ * its cause is gone.
+ */
 import type { ServerId } from '../../../proto/raft/raft.ts';
 import { freeBytesMin } from '../../../proto/runtime/store/free-space.ts';
 import { shortenedText } from '../../../proto/schema/bounded.ts';
@@ -22,14 +25,14 @@ export interface MonitorContext {
 /** How long a voter must be down before a warning is raised. An ordinary restart takes less time. */
 const voterDownMs = 90_000;
 /**
- * How long deliveries to a receiver must fail before a warning is raised: `min` if every server has already tried and
- * failed, and otherwise `max`.
+ * How long deliveries to a receiver must fail before a warning is raised: `min` if every server has already
+ * tried and failed, and otherwise `max`.
  */
 const undeliveredMs = { min: 60_000, max: 90_000 };
 const notifyStuckMs = 45_000;
 /**
- * A disk warning ends only when the free space reaches this multiple of the minimum, so that a disk near its limit does
- * not cause one warning after another.
+ * A disk warning ends only when the free space reaches this multiple of the minimum, so that a disk near its
+ * limit does not cause one warning after another.
  */
 const diskRecoveryFactor = 1.25;
 
@@ -86,9 +89,10 @@ function deliveryWarning(
   const { isOpen, ...draft } = draftOf(leader, 'delivery', name, leader.id);
   const health = delivery.health.get(name);
   if (health === undefined) {
-    // This leader has not tried to send to the receiver yet, so it cannot tell whether the receiver works again. Keep
-    // an open warning as long as an attempt is still to come. That attempt may be a queued notification or, since
-    // rejected notifications are not queued again, the delivery of this warning itself.
+    // This leader has not tried to send to the receiver yet, so it cannot tell whether the receiver works
+    // again. Keep an open warning as long as an attempt is still to come. That attempt may be a queued
+    // notification or, since rejected notifications are not queued again, the delivery of this warning
+    // itself.
     const isUnsent = findOpenWarning(leader.state(), draft)?.receivers.some(
       (each) => each.name === name && each.sent === 0,
     );
@@ -98,10 +102,11 @@ function deliveryWarning(
   if (sinceMs === null) return null;
   const haveAllTried = delivery.senders().every((id) => failedSenders.has(id));
   if (!isOpen && leader.clock.nowMs() - sinceMs < undeliveredMs[haveAllTried ? 'min' : 'max']) return null;
-  // Leave out the reason, because it quotes the receiver's response, which only tokens with `operator:read` may see.
+  // Leave out the reason, because it quotes the receiver's response, which only tokens with `operator:read`
+  // may see.
   const output = `Notifications cannot be delivered to the receiver ${name}. \`rollcall notify status\` shows the reason.`;
-  // Send the warning to all other receivers. If the failing receiver is reachable and only rejected a message, send the
-  // warning to it too, because it may accept this message.
+  // Send the warning to all other receivers. If the failing receiver is reachable and only rejected a
+  // message, send the warning to it too, because it may accept this message.
   return {
     ...draft,
     output,
@@ -152,8 +157,8 @@ function appliedWarnings({ leader, probes }: MonitorContext): WarningDraft[] {
 }
 
 /**
- * Returns a warning without its text, and whether that warning is already open. The warning is shown on the node of
- * `server`.
+ * Returns a warning without its text, and whether that warning is already open. The warning is shown on the
+ * node of `server`.
  */
 export function draftOf(
   { state, notify }: Pick<LeaderContext, 'state' | 'notify'>,

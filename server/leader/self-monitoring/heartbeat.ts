@@ -1,6 +1,6 @@
 /**
- * Regularly requests a URL outside the cluster for as long as the servers work. The service behind the URL, such as
- * healthchecks.io, raises an alarm when the requests stop, for example because all servers are down.
+ * Regularly requests a URL outside the cluster for as long as the servers work. The service behind the URL,
+ * such as healthchecks.io, raises an alarm when the requests stop, for example because all servers are down.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -8,7 +8,10 @@ import { isExpected, messageOf } from '../../../proto/errors.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import type { LeaderContext } from '../context.ts';
 
-/** Interval at which the configuration is read again, so that a new heartbeat does not wait for the old interval. */
+/**
+ * Interval at which the configuration is read again, so that a new heartbeat does not wait for the old
+ * interval.
+ */
 const rereadMs = 2_000;
 /**
  * While the cluster is not working, the leader sends no heartbeats. This is the interval at which the leader
@@ -17,7 +20,10 @@ const rereadMs = 2_000;
 const heldMs = 1_000;
 const heldReportedMs = 30_000;
 
-/** Calls `report` with a sentence that says why the heartbeat does not arrive, or with '' when that reason has ended. */
+/**
+ * Calls `report` with a sentence that says why the heartbeat does not arrive, or with '' when that reason has
+ * ended.
+ */
 export async function sendHeartbeats(
   leader: LeaderContext,
   isWorking: () => boolean,

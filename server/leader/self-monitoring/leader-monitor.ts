@@ -1,7 +1,7 @@
 /**
- * The part of self-monitoring that runs on the leader. When rollcall cannot record events or deliver notifications, a
- * person must find out within two minutes: from a notification if a server can send one, and otherwise because the
- * heartbeat stops.
+ * The part of self-monitoring that runs on the leader. When rollcall cannot record events or deliver
+ * notifications, a person must find out within two minutes: from a notification if a server can send one, and
+ * otherwise because the heartbeat stops.
  */
 
 import { runSliced } from '../../../proto/runtime/slices/scheduler.ts';
@@ -28,8 +28,8 @@ import { WarningSender } from './warning-sender.ts';
 
 const intervalMs = 2_500;
 /**
- * A receiver's last failed delivery is forgotten after this long without a new attempt, provided that no notification
- * is queued for the receiver.
+ * A receiver's last failed delivery is forgotten after this long without a new attempt, provided that no
+ * notification is queued for the receiver.
  */
 const forgetMs = 120_000;
 
@@ -42,8 +42,8 @@ export interface LeaderMonitor {
 }
 
 /**
- * Starts the leader's self-monitoring, which runs until `signal` aborts at the end of the term. All notifications must
- * be sent through the returned `delivery`.
+ * Starts the leader's self-monitoring, which runs until `signal` aborts at the end of the term. All
+ * notifications must be sent through the returned `delivery`.
  */
 export function startLeaderMonitor(
   leader: LeaderContext,
@@ -56,8 +56,8 @@ export function startLeaderMonitor(
   const delivery = new Delivery(leader, probes);
   const sender = new WarningSender(leader, delivery, signal);
   const context = { leader, probes, delivery, notifyTask };
-  // Log the open configuration warnings again, so that if this leader has no receivers, its own log says why nobody is
-  // notified.
+  // Log the open configuration warnings again, so that if this leader has no receivers, its own log says why
+  // nobody is notified.
   for (const { kind, output } of openWarnings(leader.state())) {
     if (kind === 'config') leader.logger.warn(output);
   }
@@ -68,8 +68,8 @@ export function startLeaderMonitor(
   };
   void sendHeartbeats(leader, () => probes.hasProgress && canNotify(context), report, signal);
   void every({ clock: leader.clock, signal, intervalMs }, async () => {
-    // Raise no warnings while the cluster cannot write to Raft. The alarm about a lost quorum covers that case, and
-    // everything else would look broken too.
+    // Raise no warnings while the cluster cannot write to Raft. The alarm about a lost quorum covers that
+    // case, and everything else would look broken too.
     if (!probes.hasProgress) return;
     forgetOldFailures(context);
     const ofLimits = await runSliced(leader.clock, findLimitWarnings(leader, probes.results));
@@ -119,8 +119,8 @@ function forgetOldFailures({ leader, delivery, notifyTask }: MonitorContext): vo
 }
 
 /**
- * Whether the leader can still reach a person. False while the notification task is stuck, or while a receiver or subscriber is
- * failing and no receiver has been told about that.
+ * Whether the leader can still reach a person. False while the notification task is stuck, or while a
+ * receiver or subscriber is failing and no receiver has been told about that.
  */
 function canNotify(context: MonitorContext): boolean {
   const isUntold = ({ kind, receivers }: ServerWarning) =>

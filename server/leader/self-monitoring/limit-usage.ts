@@ -1,10 +1,10 @@
 /**
- * Measures how much of each cluster-wide limit is used, and by whom. The totals are read every few seconds, so they
- * must be cheap to compute. The largest users are determined only when a warning begins.
+ * Measures how much of each cluster-wide limit is used, and by whom. The totals are read every few seconds,
+ * so they must be cheap to compute. The largest users are determined only when a warning begins.
  *
- * Rows do not record the token that wrote them, so a "user" is something that rows have in common, such as a node or
- * the start of their names. Any token that may read a server's node can see the warning, so the text that names a user
- * must never contain a secret, a session id or a whole key.
+ * Rows do not record the token that wrote them, so a "user" is something that rows have in common, such as a
+ * node or the start of their names. Any token that may read a server's node can see the warning, so the text
+ * that names a user must never contain a secret, a session id or a whole key.
  */
 
 import type { KeyRow } from '../../../proto/rpc/rpc.ts';
@@ -23,8 +23,8 @@ import { lastEnd } from '../../state/fsm/silences/table.ts';
 import type { State } from '../../state/fsm/state.ts';
 
 /**
- * The limits that apply to the replicated state. The remaining limits apply per server, and each server measures those
- * itself.
+ * The limits that apply to the replicated state. The remaining limits apply per server, and each server
+ * measures those itself.
  */
 export type StateLimitName = Exclude<LimitName, ServerLimitName>;
 
@@ -32,7 +32,8 @@ export interface Usage {
   /** An upper bound for `used()` that is available in constant time. */
   readonly atMost: number;
   /**
-   * Computes the exact usage. It leaves out rows that the servers delete when they need room, such as expired tokens.
+   * Computes the exact usage. It leaves out rows that the servers delete when they need room, such as expired
+   * tokens.
    */
   used(): Work<number>;
   /** Returns the largest group of rows for each way of grouping them, such as by name and by node. */
@@ -43,7 +44,9 @@ interface Table<Row> {
   rows(): Iterable<Row>;
   /** The sum of `amountOf` of all rows. */
   readonly total: number;
-  /** The ways of grouping rows. Each function returns the name of a row's group, such as `the node "web-1"`. */
+  /**
+   * The ways of grouping rows. Each function returns the name of a row's group, such as `the node "web-1"`.
+   */
   readonly groupings: ReadonlyArray<(row: Row) => string>;
   /** Returns how much a row counts toward the limit. Default: 1. */
   readonly amountOf?: (row: Row) => number;
@@ -54,7 +57,10 @@ interface Table<Row> {
 const nameLengthMax = 60;
 const keysPerStep = 1_000;
 
-/** Returns the usage of each limit of the replicated state. `wallMs` is the leader's time in Unix milliseconds. */
+/**
+ * Returns the usage of each limit of the replicated state. `wallMs` is the leader's time in Unix
+ * milliseconds.
+ */
 export function usagesOf(state: Readonly<State>, wallMs: number): Record<StateLimitName, Usage> {
   const { acl, fleet, keys } = state;
   const isValid = ({ expiresWallMs }: AclToken) => expiresWallMs === null || expiresWallMs > wallMs;
@@ -204,8 +210,8 @@ function byDescription({ description }: { readonly description: string }): strin
 }
 
 /**
- * Cuts a name before its first word that contains a digit: `celery-task-meta-4f1c…` becomes `celery-task-meta-*`.
- * Programs number their rows or give them random ids, and those ids may be secrets.
+ * Cuts a name before its first word that contains a digit: `celery-task-meta-4f1c…` becomes
+ * `celery-task-meta-*`. Programs number their rows or give them random ids, and those ids may be secrets.
  */
 function namePattern(name: string): string {
   const start = name.slice(0, nameLengthMax);
@@ -215,8 +221,8 @@ function namePattern(name: string): string {
 }
 
 /**
- * Returns the first folder of a key, such as `vault/*`. For a key without a folder, returns the start of its name
- * without the last word.
+ * Returns the first folder of a key, such as `vault/*`. For a key without a folder, returns the start of its
+ * name without the last word.
  */
 function keyPrefix(key: string): string {
   const start = key.slice(0, nameLengthMax);
@@ -227,8 +233,8 @@ function keyPrefix(key: string): string {
 }
 
 /**
- * Quotes a name for a message. Names come from API clients, so they are shortened and their control characters are
- * escaped.
+ * Quotes a name for a message. Names come from API clients, so they are shortened and their control
+ * characters are escaped.
  */
 export function quoted(name: string): string {
   return JSON.stringify(name.slice(0, 2 * nameLengthMax));

@@ -1,4 +1,7 @@
-/** Warns before a limit that the whole cluster shares is reached, and names its largest user. `server/state/fsm/shared-limits.ts` has the limits. */
+/**
+ * Warns before a limit that the whole cluster shares is reached, and names its largest user.
+ * `server/state/fsm/shared-limits.ts` has the limits.
+ */
 import type { ServerId } from '../../../proto/raft/raft.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import { serverLimitNames } from '../../../proto/schema/rpc/self-monitoring.ts';
@@ -15,16 +18,16 @@ import { type StateLimitName, type Usage, usagesOf } from './limit-usage.ts';
 import type { ProbeResult } from './progress-probes.ts';
 
 /**
- * Fractions of a limit at which its warning begins and ends. They differ so that usage hovering around 80 % causes only
- * one warning.
+ * Fractions of a limit at which its warning begins and ends. They differ so that usage hovering around 80 %
+ * causes only one warning.
  */
 const share = { begin: 0.8, end: 0.7 };
 
 type Leader = Pick<LeaderContext, 'id' | 'clock' | 'state' | 'notify' | 'storeBytesMax'>;
 
 /**
- * Returns the limit warnings that apply now. The output may be empty for a warning that is already open, because it
- * keeps its original text. Run this generator with `runSliced`.
+ * Returns the limit warnings that apply now. The output may be empty for a warning that is already open,
+ * because it keeps its original text. Run this generator with `runSliced`.
  */
 export function* findLimitWarnings(
   leader: Leader,

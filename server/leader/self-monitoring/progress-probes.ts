@@ -1,6 +1,6 @@
 /**
- * Lets the leader test whether it could record an event, without writing to Raft. Merely having a leader does not prove
- * that, because Raft's heartbeats are small and need no disk. A round of probes succeeds if
+ * Lets the leader test whether it could record an event, without writing to Raft. Merely having a leader does
+ * not prove that, because Raft's heartbeats are small and need no disk. A round of probes succeeds if
  * - the leader and a majority of the voters have exchanged a large message and written to their disks, and
  * - all entries that were in the Raft log at the previous round have been applied.
  *
@@ -21,8 +21,8 @@ export interface ProbeResult {
   /** Why the server failed the probe; '' if it works. */
   readonly problem: string;
   /**
-   * How long the server has been failing probes. It is reset to 0 only after two consecutive successes, so that a
-   * restart loop does not count as a recovery.
+   * How long the server has been failing probes. It is reset to 0 only after two consecutive successes, so
+   * that a restart loop does not count as a recovery.
    */
   readonly failingMs: number;
   /** Number of consecutive times that the server has passed the leader's probe. */
@@ -30,7 +30,10 @@ export interface ProbeResult {
   readonly space: DiskSpace | null;
   /** The server's usage of its per-server limits; null if it did not answer this probe. */
   readonly usages: ServerUsages | null;
-  /** Digests of the server's `notify` configuration from its last answer; null if it has not answered in this term. */
+  /**
+   * Digests of the server's `notify` configuration from its last answer; null if it has not answered in this
+   * term.
+   */
   readonly notify: NotifyDigests | null;
   /** What the server says about the applied `notify`; null if this probe has not found that out. */
   readonly appliedNotify: NotifyFindings | null;
@@ -41,7 +44,10 @@ export interface ProbeResult {
 const intervalMs = 5_000;
 const timeoutMs = diskTimeoutMs + 1_000;
 const roundMsMax = intervalMs + timeoutMs;
-/** Padding that makes a probe larger than a jumbo frame, so that a network that drops large packets is detected. */
+/**
+ * Padding that makes a probe larger than a jumbo frame, so that a network that drops large packets is
+ * detected.
+ */
 const padding = new Uint8Array(10_000);
 /** A leader whose own disk has failed for this time transfers its leadership. */
 const transferAfterMs = 15_000;
@@ -49,7 +55,9 @@ const transferAfterMs = 15_000;
 /** Probes all voters regularly during one term of the leader. */
 export class ProgressProbes {
   readonly #leader: LeaderContext;
-  /** Measures how long a server has failed its probes. A pause of the leader is not the fault of that server. */
+  /**
+   * Measures how long a server has failed its probes. A pause of the leader is not the fault of that server.
+   */
   readonly #running: RunningClock;
   #results: ReadonlyMap<ServerId, ProbeResult> = new Map();
   #rounds = 0;

@@ -1,7 +1,8 @@
 /**
- * Notifies the receivers in `on_quorum_loss` when the cluster has made no progress for a minute, meaning that it could
- * not have written to Raft (see `progress-probes.ts`). The servers cannot coordinate through Raft then. So they take
- * turns in the order of their ids, and each asks the others which receivers they have already notified.
+ * Notifies the receivers in `on_quorum_loss` when the cluster has made no progress for a minute, meaning that
+ * it could not have written to Raft (see `progress-probes.ts`). The servers cannot coordinate through Raft
+ * then. So they take turns in the order of their ids, and each asks the others which receivers they have
+ * already notified.
  */
 
 import { setMaxListeners } from 'node:events';
@@ -36,8 +37,8 @@ export interface QuorumAlarmOptions {
   readonly gossip: Pick<GossipView, 'members' | 'ping'>;
   rpc(server: ServerId): Rpc;
   /**
-   * Whether this server has just started and is still waiting for enough other servers to confirm its node id. Until
-   * then it does not run Raft and calls no other server.
+   * Whether this server has just started and is still waiting for enough other servers to confirm its node
+   * id. Until then it does not run Raft and calls no other server.
    */
   isWaiting(): boolean;
 }
@@ -47,14 +48,14 @@ type Kind = 'quorum_lost' | 'quorum_back';
 
 const checkMs = 2_500;
 /**
- * If the leader has not confirmed for this long that the cluster works, this server asks the other servers whether they
- * know more. The time is longer than the interval between two probes from the leader.
+ * If the leader has not confirmed for this long that the cluster works, this server asks the other servers
+ * whether they know more. The time is longer than the interval between two probes from the leader.
  */
 const askAfterMs = 15_000;
 const alarmAfterMs = 60_000;
 /**
- * The servers send the alarm one after another, in the order of their ids, with this delay between two servers. Each
- * server notifies only the receivers that have not been notified yet.
+ * The servers send the alarm one after another, in the order of their ids, with this delay between two
+ * servers. Each server notifies only the receivers that have not been notified yet.
  */
 const turnMs = 10_000;
 const retryMs = 15_000;
@@ -63,8 +64,8 @@ const exitMsMax = 2_500;
 /** Maximum time to wait for the answer of another voter while exiting. */
 const exitPingMs = 500;
 /**
- * Maximum time that a server waits for its alarm to be delivered before it exits because it cannot apply a Raft entry.
- * After its restart, the server tries to send the alarm again.
+ * Maximum time that a server waits for its alarm to be delivered before it exits because it cannot apply a
+ * Raft entry. After its restart, the server tries to send the alarm again.
  */
 const failedEntryMsMax = 30_000;
 
@@ -73,13 +74,16 @@ export class QuorumAlarm {
   readonly #saved: SentAlarms;
   readonly #disk: DiskProbe;
   readonly #partial: PartialDeliveries;
-  /** Mail receivers for which only some recipients have received `quorum_lost`. They must be sent `quorum_back` too. */
+  /**
+   * Mail receivers for which only some recipients have received `quorum_lost`. They must be sent
+   * `quorum_back` too.
+   */
   readonly #partlyNotified = new Set<string>();
   readonly #stopped = new AbortController();
   #progress: { readonly period: string; readonly atMs: number } | null = null;
   /**
-   * Whether another server has reported that the cluster worked recently. This server may never hear that from the
-   * leader itself, because the leader probes only voters and may be unable to reach this server.
+   * Whether another server has reported that the cluster worked recently. This server may never hear that
+   * from the leader itself, because the leader probes only voters and may be unable to reach this server.
    */
   #hasHeardOfProgress = false;
   #stalledMs = 0;
@@ -117,9 +121,9 @@ export class QuorumAlarm {
   }
 
   /**
-   * Records that the leader has just confirmed that the cluster works. `period` identifies the current uninterrupted
-   * stretch of working. It is the same on all servers, so they all use the same idempotency key for the alarm when that
-   * stretch ends.
+   * Records that the leader has just confirmed that the cluster works. `period` identifies the current
+   * uninterrupted stretch of working. It is the same on all servers, so they all use the same idempotency key
+   * for the alarm when that stretch ends.
    */
   noteProgress(period: string): void {
     this.#progress = { period, atMs: this.#options.clock.nowMs() };
@@ -131,17 +135,17 @@ export class QuorumAlarm {
   }
 
   /**
-   * Called when this server exits because of an error. If it is the last voter alive, it sends the alarm at once,
-   * because nobody would be left to send it a minute later. The alarm is sent only if this process has seen the cluster
-   * work, so a restart loop sends just one alarm.
+   * Called when this server exits because of an error. If it is the last voter alive, it sends the alarm at
+   * once, because nobody would be left to send it a minute later. The alarm is sent only if this process has
+   * seen the cluster work, so a restart loop sends just one alarm.
    */
   async beforeExit(): Promise<void> {
     const { clock, notify } = this.#options;
     if (this.#isExiting || this.#progress === null) return;
     const running = await Promise.all(this.#otherVoters().map((voter) => this.#isRunning(voter)));
     if (running.includes(true)) return;
-    // The cluster was working a moment ago, so `#check` would conclude that the quorum is back. This flag keeps it from
-    // sending `quorum_back` while the process stops.
+    // The cluster was working a moment ago, so `#check` would conclude that the quorum is back. This flag
+    // keeps it from sending `quorum_back` while the process stops.
     this.#isExiting = true;
     this.#loss ??= this.#describe(
       `Server ${this.#name()} has stopped because of an error, and it reaches no other voter.`,
@@ -152,9 +156,9 @@ export class QuorumAlarm {
   }
 
   /**
-   * Sends the alarm when this server is about to exit because it cannot apply a Raft entry. Each receiver gets this
-   * alarm once, however often the server restarts. It is sent even to receivers that already know of a lost quorum,
-   * because its text explains the repair. Never rejects.
+   * Sends the alarm when this server is about to exit because it cannot apply a Raft entry. Each receiver
+   * gets this alarm once, however often the server restarts. It is sent even to receivers that already know
+   * of a lost quorum, because its text explains the repair. Never rejects.
    */
   async reportFailedEntry(text: string): Promise<void> {
     const { clock, logger, notify, skipped } = this.#options;
@@ -162,8 +166,8 @@ export class QuorumAlarm {
     await this.#restored;
     if (skipped.failed === null) return;
     const { index, notified } = skipped.failed;
-    // Continue the open incident, or else use an id that is the same on all servers, so that a single `quorum_back`
-    // ends it.
+    // Continue the open incident, or else use an id that is the same on all servers, so that a single
+    // `quorum_back` ends it.
     const incident = this.#loss?.incident ?? `quorum-0-0-0-${index}`;
     const context = `Server ${this.#name()} has stopped: it ${text}`;
     this.#loss = { incident, alerts: [], total: 0, createdWallMs: clock.wallMs(), context };
@@ -194,12 +198,16 @@ export class QuorumAlarm {
     }
   }
 
-  /** `passedMs` is the time since the last check without the pauses of this process, which say nothing about the cluster. */
+  /**
+   * `passedMs` is the time since the last check without the pauses of this process, which say nothing about
+   * the cluster.
+   */
   async #check(passedMs: number): Promise<void> {
     const { id, notify } = this.#options;
     this.#stalledMs += passedMs;
     this.#stalledMs = Math.min(this.#stalledMs, this.report().ageMs ?? Number.POSITIVE_INFINITY);
-    // Without a leader nobody else probes the disk, and the alarm must be able to name a slow disk as the cause.
+    // Without a leader nobody else probes the disk, and the alarm must be able to name a slow disk as the
+    // cause.
     if (this.#stalledMs >= askAfterMs) void this.#disk.run();
     const names = notify.config()?.onQuorumLoss ?? [];
     const others = this.#stalledMs >= askAfterMs && names.length > 0 ? this.#votersToAsk() : [];
@@ -209,8 +217,8 @@ export class QuorumAlarm {
     if (this.#stalledMs < askAfterMs) {
       // A server that has just started does not know yet whether the quorum is back.
       if ((this.#progress === null && !this.#hasHeardOfProgress) || this.#isExiting) return;
-      // Do not send `quorum_back`: the cluster may be working, but this server is going to stop at the same Raft entry
-      // again.
+      // Do not send `quorum_back`: the cluster may be working, but this server is going to stop at the same
+      // Raft entry again.
       if (this.#options.skipped.failed !== null) return;
       this.#notifiedByOthers.clear();
       for (const name of this.#partlyNotified) this.#notified.add(name);
@@ -227,8 +235,9 @@ export class QuorumAlarm {
   }
 
   /**
-   * Asks another server when it last saw the cluster work, and which receivers it has notified. This is how a server
-   * that is only cut off from the leader learns that the cluster works. Returns false if there is no answer.
+   * Asks another server when it last saw the cluster work, and which receivers it has notified. This is how a
+   * server that is only cut off from the leader learns that the cluster works. Returns false if there is no
+   * answer.
    */
   async #ask(server: ServerId): Promise<boolean> {
     try {
@@ -245,7 +254,10 @@ export class QuorumAlarm {
     }
   }
 
-  /** Voters are taken from the Raft configuration, because any gossip member can claim to be a server and could otherwise delay the alarm. */
+  /**
+   * Voters are taken from the Raft configuration, because any gossip member can claim to be a server and
+   * could otherwise delay the alarm.
+   */
   #otherVoters(): ServerId[] {
     const { id, consensus } = this.#options;
     return consensus.raftNode.status().membership.voters.filter((voter) => voter !== id);
@@ -307,14 +319,15 @@ export class QuorumAlarm {
         labels: { datacenter: member.datacenter },
       }));
     const { commit, term } = consensus.raftNode.status();
-    // The incident id normally comes from the leader's last confirmation that the cluster works. If this server has
-    // received none, it uses the term of the last election (`electedTerm`). A server that has just started and is
-    // waiting for the others has not applied its log, and does not know that term. It uses its Raft term and commit
-    // index instead, which distinguishes this loss of quorum from an earlier one in the same term.
+    // The incident id normally comes from the leader's last confirmation that the cluster works. If this
+    // server has received none, it uses the term of the last election (`electedTerm`). A server that has just
+    // started and is waiting for the others has not applied its log, and does not know that term. It uses its
+    // Raft term and commit index instead, which distinguishes this loss of quorum from an earlier one in the
+    // same term.
     const ownPeriod = isWaiting() ? `${term}-0-${commit}` : `${consensus.fsm.state.electedTerm}`;
     const period = this.#progress?.period ?? ownPeriod;
-    // If this server is cut off twice while the cluster keeps working, `period` is the same both times. Add the time to
-    // the second incident's id, so that its notifications do not reuse an idempotency key.
+    // If this server is cut off twice while the cluster keeps working, `period` is the same both times. Add
+    // the time to the second incident's id, so that its notifications do not reuse an idempotency key.
     const incident =
       period === this.#lastPeriod ? `quorum-${period}-${Math.round(createdWallMs)}` : `quorum-${period}`;
     this.#lastPeriod = period;
@@ -332,9 +345,9 @@ export class QuorumAlarm {
   }
 
   /**
-   * Returns a sentence for the alarm that says that the unreachable servers may still be working. This server cannot
-   * tell whether a majority has stopped or is running without it. Returns '' if the unreachable servers are not a
-   * majority.
+   * Returns a sentence for the alarm that says that the unreachable servers may still be working. This server
+   * cannot tell whether a majority has stopped or is running without it. Returns '' if the unreachable
+   * servers are not a majority.
    */
   #describeMinority(): string {
     const { id, consensus } = this.#options;
@@ -350,8 +363,8 @@ export class QuorumAlarm {
   }
 
   /**
-   * Sends `quorum_lost` or `quorum_back` to one receiver. Never rejects. A receiver that fails does not delay the other
-   * receivers.
+   * Sends `quorum_lost` or `quorum_back` to one receiver. Never rejects. A receiver that fails does not delay
+   * the other receivers.
    */
   async #send(name: string, kind: Kind): Promise<void> {
     const { clock, logger } = this.#options;
@@ -377,8 +390,8 @@ export class QuorumAlarm {
   }
 
   /**
-   * Makes one attempt to notify a receiver. Resolves with the reason if it should be retried, and otherwise with null.
-   * `keySuffix` gives a further alarm of the same incident its own idempotency key.
+   * Makes one attempt to notify a receiver. Resolves with the reason if it should be retried, and otherwise
+   * with null. `keySuffix` gives a further alarm of the same incident its own idempotency key.
    */
   async #attempt(name: string, kind: Kind, keySuffix = ''): Promise<string | null> {
     const { notify, consensus } = this.#options;

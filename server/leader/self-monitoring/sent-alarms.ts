@@ -1,7 +1,7 @@
 /**
- * Remembers across a restart which receivers were sent `quorum_lost`, so that they are also sent `quorum_back`. Each
- * entry is stored as the name of an empty file, which most file systems can still create when they are full. Errors are
- * ignored, because the disk may be the cause of the alarm.
+ * Remembers across a restart which receivers were sent `quorum_lost`, so that they are also sent
+ * `quorum_back`. Each entry is stored as the name of an empty file, which most file systems can still create
+ * when they are full. Errors are ignored, because the disk may be the cause of the alarm.
  */
 import type { Disk } from '../../../proto/runtime/host.ts';
 

@@ -30,7 +30,10 @@ export class ServerMonitor {
     this.alarm = new QuorumAlarm(options, new SentAlarms(options.disk, folder), this.#disk);
   }
 
-  /** Answers a probe of the leader. Rejects with NO_LEADER until this server runs Raft, because it does not vote before that. */
+  /**
+   * Answers a probe of the leader. Rejects with NO_LEADER until this server runs Raft, because it does not
+   * vote before that.
+   */
   async probe({ padding, period }: ParamsOf<'server.probe'>): Promise<ProbeAnswer> {
     const { clock, consensus, notify, skipped, isWaiting } = this.#options;
     if (period !== '') this.alarm.noteProgress(period);

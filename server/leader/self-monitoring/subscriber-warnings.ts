@@ -1,7 +1,7 @@
 /**
- * Warns when a subscriber is stuck or gone, because its script may be somebody's pager. The leader warns when events have waited for a
- * cursor for its `warnAfterMs`, and the cursor has not moved in that time. The start of each wait is stored in Raft, so that an election
- * neither ends a warning nor begins the wait again.
+ * Warns when a subscriber is stuck or gone, because its script may be somebody's pager. The leader warns when
+ * events have waited for a cursor for its `warnAfterMs`, and the cursor has not moved in that time. The start
+ * of each wait is stored in Raft, so that an election neither ends a warning nor begins the wait again.
  */
 import { durationText } from '../../../proto/text/duration.ts';
 import { countEvents } from '../../state/fsm/offset-gaps.ts';
@@ -11,14 +11,20 @@ import type { LeaderContext } from '../context.ts';
 import type { CursorLeases } from '../cursor-leases.ts';
 import { draftOf } from './find-warnings.ts';
 
-/** How long a new leader begins no warning. Subscribers cannot acknowledge without a leader, and need time to reconnect. */
+/**
+ * How long a new leader begins no warning. Subscribers cannot acknowledge without a leader, and need time to
+ * reconnect.
+ */
 const reconnectMs = 30_000;
 /** Maximum number of cursors that have a warning of their own. One further warning stands for all others. */
 const warningsMax = 20;
 /** Maximum number of cursors in one Raft command. */
 const waitsMax = 1_000;
 
-/** Stores for which cursors events have begun or ceased to wait. Rejects with an `ExpectedError` if this server is no longer the leader. */
+/**
+ * Stores for which cursors events have begun or ceased to wait. Rejects with an `ExpectedError` if this
+ * server is no longer the leader.
+ */
 export async function recordCursorWaits(
   { state, propose }: LeaderContext,
   leases: CursorLeases,
@@ -35,7 +41,10 @@ export async function recordCursorWaits(
   if (waits.length > 0) await propose({ kind: 'cursor.waits', v: 1, waits });
 }
 
-/** Returns the warnings about subscribers that apply now. `leadingMs` is how long this server has been the leader. */
+/**
+ * Returns the warnings about subscribers that apply now. `leadingMs` is how long this server has been the
+ * leader.
+ */
 export function findSubscriberWarnings(
   leader: LeaderContext,
   leases: CursorLeases,

@@ -1,4 +1,7 @@
-/** The one warning that all members of an enrolled cluster share that take part in gossip but have never proved who they are. */
+/**
+ * The one warning that all members of an enrolled cluster share that take part in gossip but have never
+ * proved who they are.
+ */
 import { formatAddress } from '../../../proto/text/address.ts';
 import { type GossipMember, isUp } from '../../gossip-view.ts';
 import { findOpenWarning, type WarningDraft } from '../../state/fsm/tables/server-warnings.ts';
@@ -7,7 +10,10 @@ import { draftOf } from './find-warnings.ts';
 
 /** The time that a new host has to call the leader. */
 const callMs = 45_000;
-/** How long a failed member counts, and how long the warning lasts at least, so that members that come and go cause few notifications. */
+/**
+ * How long a failed member counts, and how long the warning lasts at least, so that members that come and go
+ * cause few notifications.
+ */
 const keptMs = 600_000;
 const namedMax = 3;
 

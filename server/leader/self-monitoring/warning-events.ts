@@ -1,4 +1,7 @@
-/** Tells subscribers of the warnings about the servers. Like `warning-sender.ts`, this must work while the notification task is stuck. */
+/**
+ * Tells subscribers of the warnings about the servers. Like `warning-sender.ts`, this must work while the
+ * notification task is stuck.
+ */
 
 import type { ProblemEvidence } from '../../../proto/schema/event.ts';
 import { announcementOf, endWithoutProblem, suppressedText } from '../../notify/subscribers/event-content.ts';
@@ -35,9 +38,9 @@ export function warningAnnouncements(state: Readonly<State>, wallMs: number): An
 }
 
 /**
- * Returns the silence or maintenance that suppresses the warning, or null. Only warnings about a server's host (a voter is down, a disk
- * is nearly full) can be suppressed. Otherwise maintenance on the leader's host would also hide the warning that
- * notifications are failing.
+ * Returns the silence or maintenance that suppresses the warning, or null. Only warnings about a server's
+ * host (a voter is down, a disk is nearly full) can be suppressed. Otherwise maintenance on the leader's host
+ * would also hide the warning that notifications are failing.
  */
 export function plannedForWarning(
   state: Readonly<State>,

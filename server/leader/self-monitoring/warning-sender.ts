@@ -1,6 +1,6 @@
 /**
- * Delivers the warnings about the servers. It bypasses the routes and the regular notification task, because it must
- * also be able to report that this task has failed.
+ * Delivers the warnings about the servers. It bypasses the routes and the regular notification task, because
+ * it must also be able to report that this task has failed.
  */
 import { isExpected, messageOf } from '../../../proto/errors.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
@@ -16,8 +16,8 @@ import type { LeaderContext } from '../context.ts';
 const retryMs = 5_000;
 const rejectedRetryMs = 60_000;
 /**
- * Delay before a configuration difference is notified, because the servers always differ for a while when a change is
- * rolled out.
+ * Delay before a configuration difference is notified, because the servers always differ for a while when a
+ * change is rolled out.
  */
 const configDelayMs = 300_000;
 const unauthorizedRetryMs = 120_000;
@@ -36,8 +36,8 @@ export class WarningSender {
   /** Names of the receivers that have a request in progress, or are waiting to retry one. */
   readonly #busy = new Set<string>();
   /**
-   * Time at which the open warnings are next repeated, by receiver name. Only receivers that need periodic repeats
-   * (Alertmanager) have an entry; see `Receiver.refreshMs`.
+   * Time at which the open warnings are next repeated, by receiver name. Only receivers that need periodic
+   * repeats (Alertmanager) have an entry; see `Receiver.refreshMs`.
    */
   readonly #refreshAtMs = new Map<string, number>();
 
@@ -85,8 +85,8 @@ export class WarningSender {
       const result = await receiver.send(this.#notificationOf(warning, name, number, config), this.#signal);
       if (result.kind === 'retry') {
         pauseMs = result.afterMs ?? (result.unauthorized ? unauthorizedRetryMs : retryMs);
-        // After a failure, stop sending to this receiver until the retry. The exception is a mail that was only
-        // deferred for some recipients, because the other recipients should still get the next warning.
+        // After a failure, stop sending to this receiver until the retry. The exception is a mail that was
+        // only deferred for some recipients, because the other recipients should still get the next warning.
         if (result.accepted === undefined) break;
       } else if (result.kind === 'rejected' && isOpen) pauseMs = rejectedRetryMs;
       else if (number > sent && !this.#signal.aborted)

@@ -1,7 +1,7 @@
 /**
- * Chooses the agents that check each target, that is, each host or URL that has no agent of its own. A target keeps its
- * agents unless replacing one distributes them better over the target's `spread` key (for example over racks), or evens
- * out the agents' load.
+ * Chooses the agents that check each target, that is, each host or URL that has no agent of its own. A target
+ * keeps its agents unless replacing one distributes them better over the target's `spread` key (for example
+ * over racks), or evens out the agents' load.
  */
 
 import { fnvMix, hashText } from '../../../proto/encoding/hash.ts';
@@ -15,14 +15,15 @@ export interface Assignment {
   readonly target: Target;
   readonly agents: readonly string[];
   /**
-   * Whether one of the agents may be replaced just to distribute the agents or their load better. True once all
-   * assigned agents have reported results, so that the remaining agents can determine the status while the new agent
-   * starts.
+   * Whether one of the agents may be replaced just to distribute the agents or their load better. True once
+   * all assigned agents have reported results, so that the remaining agents can determine the status while
+   * the new agent starts.
    */
   readonly mayMove: boolean;
   /**
-   * The agents that have refused to run one of the checks of this target (the host or URL to check), for example
-   * because a variable is not set or a program is missing. They are chosen only if no other agent is left.
+   * The agents that have refused to run one of the checks of this target (the host or URL to check), for
+   * example because a variable is not set or a program is missing. They are chosen only if no other agent is
+   * left.
    */
   readonly refusing: ReadonlySet<string>;
 }
@@ -30,8 +31,8 @@ export interface Assignment {
 export interface AvailableAgent {
   readonly row: NodeRow;
   /**
-   * Whether the agent has been available for a while. Only then may it take over checks from agents that are working,
-   * because a newly arrived agent may soon be gone again.
+   * Whether the agent has been available for a while. Only then may it take over checks from agents that are
+   * working, because a newly arrived agent may soon be gone again.
    */
   readonly isSettled: boolean;
 }
@@ -45,8 +46,8 @@ interface Candidate extends AvailableAgent {
 }
 
 /**
- * Returns a key that is equal for all targets (hosts or URLs to check) that can be checked by the same agents and have
- * the same `spread` setting.
+ * Returns a key that is equal for all targets (hosts or URLs to check) that can be checked by the same agents
+ * and have the same `spread` setting.
  */
 export function requirementsKey({ select, spread, checks }: Target): string {
   return JSON.stringify([
@@ -57,12 +58,12 @@ export function requirementsKey({ select, spread, checks }: Target): string {
 }
 
 /**
- * Plans which agents check which target (a host or URL without an agent). Returns the targets whose agents must change,
- * each with its new agents.
+ * Plans which agents check which target (a host or URL without an agent). Returns the targets whose agents
+ * must change, each with its new agents.
  *
- * Targets that have too few agents are served first. For any other target, at most one agent is replaced per call, so
- * call this function repeatedly until it returns nothing. At that point no single replacement would distribute a
- * target's agents better over its `spread` key, or even out a load difference of more than one.
+ * Targets that have too few agents are served first. For any other target, at most one agent is replaced per
+ * call, so call this function repeatedly until it returns nothing. At that point no single replacement would
+ * distribute a target's agents better over its `spread` key, or even out a load difference of more than one.
  */
 export function* planMoves(
   assignments: readonly Assignment[],
@@ -110,9 +111,10 @@ function candidatesOf({ select, checks }: Target, all: readonly Candidate[]): Ma
 }
 
 /**
- * Replaces one agent in `chosen` if that distributes the agents better over the `spread` key (such as racks) or evens
- * out their load. Returns whether it replaced an agent. Repeated calls cannot go on forever, because each replacement
- * reduces either the number of agents with equal `spread` values or the sum of the squared loads.
+ * Replaces one agent in `chosen` if that distributes the agents better over the `spread` key (such as racks)
+ * or evens out their load. Returns whether it replaced an agent. Repeated calls cannot go on forever, because
+ * each replacement reduces either the number of agents with equal `spread` values or the sum of the squared
+ * loads.
  */
 function improve(
   assignment: Assignment,
@@ -135,9 +137,9 @@ function improve(
 }
 
 /**
- * Returns the best agent to add to `chosen`. It prefers the agent whose value of the `spread` metadata key (its rack,
- * for example) is rarest among the chosen agents. Among those, it prefers the agent with the fewest hosts or URLs to
- * check.
+ * Returns the best agent to add to `chosen`. It prefers the agent whose value of the `spread` metadata key
+ * (its rack, for example) is rarest among the chosen agents. Among those, it prefers the agent with the
+ * fewest hosts or URLs to check.
  */
 function best(
   { target, agents, refusing }: Assignment,
@@ -150,12 +152,13 @@ function best(
   let foundRank = Number.POSITIVE_INFINITY;
   for (const agent of candidates.values()) {
     if ((mustBeSettled && !agent.isSettled) || chosen.includes(agent)) continue;
-    // Break ties differently for each target (host or URL to check). Otherwise many targets would get the same set of
-    // agents, and the failure of a few agents would leave all of them without a majority of results.
+    // Break ties differently for each target (host or URL to check). Otherwise many targets would get the
+    // same set of agents, and the failure of a few agents would leave all of them without a majority of
+    // results.
     const tieBreak = (fnvMix(agent.hash, targetHash) >>> 0) / 2 ** 32;
     const { name } = agent.row;
-    // If only agents that refuse to run the check are left, prefer those that are already assigned. An assigned agent
-    // keeps reporting, so the leader learns when it stops refusing.
+    // If only agents that refuse to run the check are left, prefer those that are already assigned. An
+    // assigned agent keeps reporting, so the leader learns when it stops refusing.
     const rank = refusing.has(name)
       ? refusingRank + Number(!agents.includes(name))
       : sharing(target, agent, chosen) * loadMax + agent.load + tieBreak;
@@ -165,15 +168,15 @@ function best(
 }
 
 /**
- * Weight that makes distributing the agents over the `spread` key (such as racks) always count more than their load. It
- * is larger than any agent's load can be.
+ * Weight that makes distributing the agents over the `spread` key (such as racks) always count more than
+ * their load. It is larger than any agent's load can be.
  */
 const loadMax = 1e6;
 const refusingRank = 1e9;
 
 /**
- * Counts the agents in `others` that have the same value as this agent for the metadata key `spread`. Agents without
- * that key count as having the same value.
+ * Counts the agents in `others` that have the same value as this agent for the metadata key `spread`. Agents
+ * without that key count as having the same value.
  */
 function sharing({ spread }: Target, { row }: Candidate, others: readonly Candidate[]): number {
   return spread === '' ? 0 : others.filter((other) => other.row.meta?.[spread] === row.meta?.[spread]).length;

@@ -1,7 +1,7 @@
 /**
- * Limits how long the leader waits for one agent's result when it determines the status of a target (a host or URL that
- * several agents check). Without a limit, an agent that reports "no result yet" forever would freeze the target's
- * status, whatever the other agents see.
+ * Limits how long the leader waits for one agent's result when it determines the status of a target (a host
+ * or URL that several agents check). Without a limit, an agent that reports "no result yet" forever would
+ * freeze the target's status, whatever the other agents see.
  */
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
@@ -9,27 +9,31 @@ import { parseCron } from '../../../proto/text/cron.ts';
 import { type AgentResult, isUsable } from './majority.ts';
 
 /**
- * Minimum number of check runs that the leader waits for an agent's result. Checks with higher thresholds get more
- * runs.
+ * Minimum number of check runs that the leader waits for an agent's result. Checks with higher thresholds get
+ * more runs.
  */
 const runsMin = 3;
-/** Time allowed for an agent to restart. The leader never waits less than this, even if the check runs every second. */
+/**
+ * Time allowed for an agent to restart. The leader never waits less than this, even if the check runs every
+ * second.
+ */
 export const restartMs = 30_000;
 /**
- * Maximum number of scheduled runs that are evaluated for a check with `cron`, so that very high thresholds stay cheap.
+ * Maximum number of scheduled runs that are evaluated for a check with `cron`, so that very high thresholds
+ * stay cheap.
  */
 const cronRunsMax = 100;
 
 /**
- * Tracks how long the leader has waited for each agent's result of one check of a target (a host or URL that several
- * agents check). An instance exists only while a usable result is missing.
+ * Tracks how long the leader has waited for each agent's result of one check of a target (a host or URL that
+ * several agents check). An instance exists only while a usable result is missing.
  */
 export class AwaitedAgents {
   readonly #clock: Pick<Clock, 'wallMs'>;
   readonly #definition: CheckDefinition | undefined;
   /**
-   * Start and limit of the wait for each agent's result, by node name. An entry is kept even while the check is not
-   * assigned to the agent, so that an agent that leaves and returns does not restart the wait.
+   * Start and limit of the wait for each agent's result, by node name. An entry is kept even while the check
+   * is not assigned to the agent, so that an agent that leaves and returns does not restart the wait.
    */
   readonly #waits = new Map<string, { readonly sinceMs: number; limitMs?: number }>();
   readonly #overdue = new Set<string>();
@@ -41,9 +45,9 @@ export class AwaitedAgents {
   }
 
   /**
-   * Starts, continues or ends the wait for one agent's result. Call it for each assigned agent every time the leader
-   * evaluates the check. `current` is the check's status in the catalog, and `nowMs` is how long this server has run as
-   * leader.
+   * Starts, continues or ends the wait for one agent's result. Call it for each assigned agent every time the
+   * leader evaluates the check. `current` is the check's status in the catalog, and `nowMs` is how long this
+   * server has run as leader.
    */
   note(node: string, result: AgentResult, current: string, nowMs: number): void {
     if (isUsable(result, current)) {
@@ -53,17 +57,17 @@ export class AwaitedAgents {
     }
     const wait = this.#waits.get(node) ?? { sinceMs: nowMs };
     this.#waits.set(node, wait);
-    // Compute the actual time limit only after the minimum wait has passed. Right after an election no check has
-    // results yet, and the new leader would otherwise evaluate thousands of cron expressions.
+    // Compute the actual time limit only after the minimum wait has passed. Right after an election no check
+    // has results yet, and the new leader would otherwise evaluate thousands of cron expressions.
     if (nowMs - wait.sinceMs < restartMs) return;
     wait.limitMs ??= waitLimitMs(this.#definition, this.#clock.wallMs());
     if (nowMs - wait.sinceMs >= wait.limitMs) this.#overdue.add(node);
   }
 
   /**
-   * Returns the agent's result as it counts toward the majority. If the leader has waited too long for this agent, the
-   * agent's latest status counts even though it has not reached the check's threshold (`isConfirmed`). An agent that
-   * has no status at all then loses its vote.
+   * Returns the agent's result as it counts toward the majority. If the leader has waited too long for this
+   * agent, the agent's latest status counts even though it has not reached the check's threshold
+   * (`isConfirmed`). An agent that has no status at all then loses its vote.
    */
   counted(node: string, result: AgentResult): AgentResult {
     if (!this.#overdue.has(node)) return result;
@@ -73,13 +77,13 @@ export class AwaitedAgents {
 }
 
 /**
- * Returns how long to wait for an agent's result: for example 40 s with `interval: 5s` and `timeout: 10s`, or 3 hours
- * and 10 s with `interval: 1h`.
+ * Returns how long to wait for an agent's result: for example 40 s with `interval: 5s` and `timeout: 10s`, or
+ * 3 hours and 10 s with `interval: 1h`.
  */
 function waitLimitMs(definition: CheckDefinition | undefined, wallMs: number): number {
   if (definition === undefined) return restartMs;
-  // Add one timeout for each run that a threshold needs, because each run may last until its timeout and the next run
-  // starts only afterwards.
+  // Add one timeout for each run that a threshold needs, because each run may last until its timeout and the
+  // next run starts only afterwards.
   const needed = Math.max(1, definition.failuresBeforeCritical, definition.successBeforePassing);
   const runsMs = timeOfRunsMs(definition, Math.max(runsMin, needed), wallMs);
   return Math.max(restartMs, runsMs) + needed * definition.timeoutMs;

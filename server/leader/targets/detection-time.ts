@@ -7,7 +7,9 @@ const reportMs = 5_000;
 const cronIntervalMs = 60_000;
 const detectionMsMax = 86_400_000;
 
-/** Returns the longest times from a failure, and from a recovery, to the new status. Each is at most one day. */
+/**
+ * Returns the longest times from a failure, and from a recovery, to the new status. Each is at most one day.
+ */
 export function detectionTimeOf(definition: CheckDefinition) {
   const { id, timeoutMs, retryIntervalMs, recoveryIntervalMs, recoveryIntervalMaxMs } = definition;
   const intervalMs = definition.intervalMs || cronIntervalMs;

@@ -1,13 +1,15 @@
 /**
- * Combines the results of several agents into the status of one check of a target (a host or URL that has no agent of
- * its own).
+ * Combines the results of several agents into the status of one check of a target (a host or URL that has no
+ * agent of its own).
  */
 import type { AgentView, TargetResult } from '../../../proto/schema/rpc/fleet.ts';
 
 /** The statuses that agents can vote for, from best to worst. */
 const severities: readonly string[] = ['passing', 'warning', 'critical'];
 
-/** What an assigned agent has reported for the current definition; undefined if it has reported nothing yet. */
+/**
+ * What an assigned agent has reported for the current definition; undefined if it has reported nothing yet.
+ */
 export type AgentResult = Pick<TargetResult, 'status' | 'isConfirmed'> | undefined;
 
 export interface Majority {
@@ -19,13 +21,16 @@ export interface Majority {
   /** Whether an agent has no usable result yet, but is expected to deliver one. */
   readonly isWaiting: boolean;
   /**
-   * Whether at least half of the assigned agents report something worse than `status`. Agents that have no result yet
-   * count toward the total.
+   * Whether at least half of the assigned agents report something worse than `status`. Agents that have no
+   * result yet count toward the total.
    */
   readonly isHalfWorse: boolean;
 }
 
-/** Whether the agent has no vote and is not waited for, because it cannot run the check or its result is too old. */
+/**
+ * Whether the agent has no vote and is not waited for, because it cannot run the check or its result is too
+ * old.
+ */
 export function isAbstention(result: AgentResult): boolean {
   return result?.status === 'refused' || result?.status === 'stale';
 }
@@ -33,20 +38,20 @@ export function isAbstention(result: AgentResult): boolean {
 /** Whether an agent's result counts as a vote for a check whose status is `current`. */
 export function isUsable(result: AgentResult, current: string): boolean {
   if (result === undefined || !severities.includes(result.status)) return false;
-  // A result that differs from the current status counts only once it is confirmed, that is, once the agent has seen it
-  // as often as `failures_before_critical` or a similar threshold requires. Otherwise an agent that has just taken over
-  // the check would bypass the threshold with its first result.
+  // A result that differs from the current status counts only once it is confirmed, that is, once the agent
+  // has seen it as often as `failures_before_critical` or a similar threshold requires. Otherwise an agent
+  // that has just taken over the check would bypass the threshold with its first result.
   return result.isConfirmed || result.status === current || !severities.includes(current);
 }
 
 /**
- * Computes a check's status as the median of the agents' results: critical if more than half are critical, passing if
- * more than half are passing. With an even number of results, the current status is kept if it lies between the two
- * middle results.
+ * Computes a check's status as the median of the agents' results: critical if more than half are critical,
+ * passing if more than half are passing. With an even number of results, the current status is kept if it
+ * lies between the two middle results.
  *
- * A result that is still outstanding could be anything, so the status changes only if it would change whatever those
- * results are. Otherwise the first agent to report to a new leader, or after a reassignment, would be a majority by
- * itself.
+ * A result that is still outstanding could be anything, so the status changes only if it would change
+ * whatever those results are. Otherwise the first agent to report to a new leader, or after a reassignment,
+ * would be a majority by itself.
  */
 export function majorityOf(current: string, reported: readonly AgentResult[]): Majority {
   const now = severities.indexOf(current);
@@ -72,7 +77,8 @@ export function majorityOf(current: string, reported: readonly AgentResult[]): M
 }
 
 /**
- * Builds the check's output: the output of an agent in the majority and, for a failure, the status that each agent saw.
+ * Builds the check's output: the output of an agent in the majority and, for a failure, the status that each
+ * agent saw.
  */
 export function outputOf(status: string, views: readonly AgentView[]): string {
   const agreeing = views.filter((view) => view.status === status);

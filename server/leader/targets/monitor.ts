@@ -1,8 +1,9 @@
 /**
- * The leader's task for targets, which are hosts or URLs that have no agent and are checked by several other agents.
- * The task runs in rounds. In each round it finds the available agents, assigns agents to each target, and only then
- * compares their results with the catalog. This order ensures that when agents fail, the remaining agents never decide
- * a status without the replacements. Nothing is written to Raft while nothing changes.
+ * The leader's task for targets, which are hosts or URLs that have no agent and are checked by several other
+ * agents. The task runs in rounds. In each round it finds the available agents, assigns agents to each
+ * target, and only then compares their results with the catalog. This order ensures that when agents fail,
+ * the remaining agents never decide a status without the replacements. Nothing is written to Raft while
+ * nothing changes.
  */
 
 import { isExpected } from '../../../proto/errors.ts';
@@ -25,18 +26,19 @@ import { TargetStatuses } from './statuses.ts';
 
 const roundMs = 500;
 /**
- * Minimum pause between two evaluations of the agents' results, which applies when new reports trigger an evaluation
- * early. The pause is longer after a slow evaluation, so that evaluations take at most a quarter of the leader's time.
+ * Minimum pause between two evaluations of the agents' results, which applies when new reports trigger an
+ * evaluation early. The pause is longer after a slow evaluation, so that evaluations take at most a quarter
+ * of the leader's time.
  */
 const gatherMs = 50;
 /**
- * How long an agent must have been available before the leader moves checks from other agents to it in order to even
- * out the load.
+ * How long an agent must have been available before the leader moves checks from other agents to it in order
+ * to even out the load.
  */
 const settleMs = 60_000;
 /**
- * Interval at which the leader plans again which agents check which hosts and URLs, as long as further reassignments
- * may still even out the load.
+ * Interval at which the leader plans again which agents check which hosts and URLs, as long as further
+ * reassignments may still even out the load.
  */
 const replanMs = 5_000;
 /** Maximum number of reassignments, and of status updates, in one Raft command. */
@@ -46,19 +48,25 @@ const updatesMax = 200;
 type Leader = Pick<LeaderContext, 'enrollment' | 'clock' | 'state' | 'propose' | 'gossip'>;
 
 /**
- * Assigns the targets (hosts or URLs without an agent) to agents, and derives each target's status from the agents'
- * results. One instance serves one term of the leader.
+ * Assigns the targets (hosts or URLs without an agent) to agents, and derives each target's status from the
+ * agents' results. One instance serves one term of the leader.
  */
 export class TargetMonitor {
   readonly #leader: Leader;
   readonly #reports = new Reports();
   readonly #statuses: TargetStatuses;
   readonly #changes: Notifier;
-  /** Measures all waits for agents. A pause of this server does not count, because agents cannot report to it then. */
+  /**
+   * Measures all waits for agents. A pause of this server does not count, because agents cannot report to it
+   * then.
+   */
   readonly #running: RunningClock;
   /** The time at which each available agent became available, by node name. */
   #availableSince = new Map<string, number>();
-  /** A fingerprint of the inputs of the last assignment plan, and when to plan again even if they have not changed. */
+  /**
+   * A fingerprint of the inputs of the last assignment plan, and when to plan again even if they have not
+   * changed.
+   */
   #planned = { inputs: '', againMs: 0 };
   #hasNews = false;
 
@@ -71,8 +79,8 @@ export class TargetMonitor {
   }
 
   /**
-   * Stores an agent's report. Returns false if the report cannot be used, in which case the agent must send all its
-   * results again.
+   * Stores an agent's report. Returns false if the report cannot be used, in which case the agent must send
+   * all its results again.
    */
   receive(report: ParamsOf<'targets.report'>): boolean {
     const isAccepted = this.#reports.receive(report);
@@ -151,7 +159,8 @@ export class TargetMonitor {
     this.#reports.forgetRefusals(state().fleet.targets, this.#availableSince);
     const assignments = await runSliced(clock, this.#assignments());
     const planned = await runSliced(clock, planMoves(assignments, available));
-    // A target keeps its last agents while their link is down, so that it is known to be stale because of that link.
+    // A target keeps its last agents while their link is down, so that it is known to be stale because of
+    // that link.
     const isBehindLink = (node: string) => linkParentOf(state(), { node, check: '' }) !== null;
     const moves = planned.filter(
       ([name, nodes]) => nodes.length > 0 || !state().targetAgents.get(name)?.every(isBehindLink),
@@ -172,7 +181,10 @@ export class TargetMonitor {
     this.#planned = { inputs, againMs: isDone ? Number.POSITIVE_INFINITY : this.#running.nowMs() + replanMs };
   }
 
-  /** Finds the agents that can check targets. The text `agents` changes whenever their change calls for a new plan. */
+  /**
+   * Finds the agents that can check targets. The text `agents` changes whenever their change calls for a new
+   * plan.
+   */
   *#availableAgents(): Work<{ available: AvailableAgent[]; agents: string }> {
     const nowMs = this.#running.nowMs();
     const availableSince = new Map<string, number>();

@@ -1,6 +1,6 @@
 /**
- * Stores the check results that agents have reported for their targets (hosts or URLs without an agent), and detects
- * agents that have stopped reporting. This data exists only in the leader's memory.
+ * Stores the check results that agents have reported for their targets (hosts or URLs without an agent), and
+ * detects agents that have stopped reporting. This data exists only in the leader's memory.
  */
 
 import type { ParamsOf } from '../../../proto/rpc/rpc.ts';
@@ -10,18 +10,18 @@ import { fleetDefinitionsMax, type TargetResult } from '../../../proto/schema/rp
 import { isAbstention } from './majority.ts';
 
 /**
- * If an agent sends no report for this long, its results are discarded and other agents take over the hosts and URLs
- * that it was checking. Agents report every 3 s.
+ * If an agent sends no report for this long, its results are discarded and other agents take over the hosts
+ * and URLs that it was checking. Agents report every 3 s.
  */
 const silentMsMax = 9_000;
 /**
- * A remote agent may be silent for longer by this multiple of its `remote.failed_after`. So its targets become stale only after its host or
- * its site has failed, even if the servers were slow to decide that.
+ * A remote agent may be silent for longer by this multiple of its `remote.failed_after`. So its targets
+ * become stale only after its host or its site has failed, even if the servers were slow to decide that.
  */
 const remoteFactor = 1.5;
 /**
- * When agents refuse to run the checks of a target (a host or URL without an agent), the leader tries other agents, up
- * to this many.
+ * When agents refuse to run the checks of a target (a host or URL without an agent), the leader tries other
+ * agents, up to this many.
  */
 const refusalsMax = 12;
 const nobody: ReadonlySet<string> = new Set();
@@ -54,8 +54,8 @@ export class Reports {
   readonly #reporters = new Map<string, Reporter>();
   readonly #silent = new Set<string>();
   /**
-   * For each target (a host or URL to check), the agents that have refused to run one of its checks. An agent stays
-   * listed after another agent has replaced it, until `noteResult` finds the refusal outdated.
+   * For each target (a host or URL to check), the agents that have refused to run one of its checks. An agent
+   * stays listed after another agent has replaced it, until `noteResult` finds the refusal outdated.
    */
   readonly #refusals = new Map<string, Refusals>();
   /** Counter that rises whenever an agent starts or stops refusing to run a check that it was assigned. */
@@ -63,7 +63,10 @@ export class Reports {
   /** The value of `refusalChanges` for which the leader has last assigned agents. */
   plannedRefusalChanges = 0;
 
-  /** Stores an agent's report. Returns false if the report contains only changes and an earlier report is missing. */
+  /**
+   * Stores an agent's report. Returns false if the report contains only changes and an earlier report is
+   * missing.
+   */
   receive({ node, runId, sequence, isComplete, hasMore, results }: ParamsOf<'targets.report'>): boolean {
     this.heardOf(node);
     const known = this.#reporters.get(node);
@@ -86,8 +89,8 @@ export class Reports {
   }
 
   /**
-   * Records whether an agent refuses to run at least one check of a target (a host or URL without an agent). Call it
-   * only for an agent that is currently assigned to the target.
+   * Records whether an agent refuses to run at least one check of a target (a host or URL without an agent).
+   * Call it only for an agent that is currently assigned to the target.
    */
   noteRefusal(target: string, revision: number, node: string, isRefusing: boolean): void {
     const agents = new Set(this.refusing(target, revision));
@@ -100,9 +103,9 @@ export class Reports {
   }
 
   /**
-   * Forgets the refusals of replaced agents when `node`, one of the `assigned` agents, refuses a check that it could run
-   * before. That is a new fault. The earlier refusals may be due to an outage that has ended, so the leader must try
-   * those agents again before it counts the fault as a failure of the target.
+   * Forgets the refusals of replaced agents when `node`, one of the `assigned` agents, refuses a check that
+   * it could run before. That is a new fault. The earlier refusals may be due to an outage that has ended, so
+   * the leader must try those agents again before it counts the fault as a failure of the target.
    */
   noteResult(
     node: string,
@@ -137,15 +140,17 @@ export class Reports {
     }
   }
 
-  /** Records that the agent can reach the leader, so that it may again be assigned hosts and URLs to check. */
+  /**
+   * Records that the agent can reach the leader, so that it may again be assigned hosts and URLs to check.
+   */
   heardOf(node: string): void {
     this.#silent.delete(node);
   }
 
   /**
-   * Adds `passedMs` to the time since each agent's last report, and marks the agents that have been silent for too
-   * long. It covers the agents that have reported before or have been assigned something to check. `rowOf` returns
-   * a node's row in the catalog.
+   * Adds `passedMs` to the time since each agent's last report, and marks the agents that have been silent
+   * for too long. It covers the agents that have reported before or have been assigned something to check.
+   * `rowOf` returns a node's row in the catalog.
    */
   count(
     passedMs: number,
@@ -169,8 +174,8 @@ export class Reports {
   }
 
   /**
-   * Restarts the report timeout of an agent that has just been assigned its first hosts or URLs to check, because it
-   * had nothing to report before.
+   * Restarts the report timeout of an agent that has just been assigned its first hosts or URLs to check,
+   * because it had nothing to report before.
    */
   assigned(node: string): void {
     const reporter = this.#reporters.get(node);
@@ -187,8 +192,8 @@ export class Reports {
   }
 
   /**
-   * Returns the results of a target's assigned agents as they count, in the order of `nodes`. When the leader has found no
-   * agent that can run the check, a plugin's UNKNOWN counts as a failure of the target.
+   * Returns the results of a target's assigned agents as they count, in the order of `nodes`. When the leader
+   * has found no agent that can run the check, a plugin's UNKNOWN counts as a failure of the target.
    */
   countedResults(
     nodes: readonly string[],
@@ -207,8 +212,8 @@ export class Reports {
   }
 
   /**
-   * Returns the agent's latest result for one check of a target (a host or URL without an agent). Returns undefined if
-   * the agent has reported no result for this version (`revision`) of the target's definition.
+   * Returns the agent's latest result for one check of a target (a host or URL without an agent). Returns
+   * undefined if the agent has reported no result for this version (`revision`) of the target's definition.
    */
   resultOf(node: string, target: string, check: string, revision: number): TargetResult | undefined {
     const reporter = this.#reporters.get(node);

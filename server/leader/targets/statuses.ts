@@ -1,7 +1,7 @@
 /**
- * Determines the status of each check of a target (a host or URL that several agents check) from the majority of the
- * agents' results, and compares it with the status in the catalog. Also detects when a tie between the agents, or a
- * lack of any result, has lasted too long.
+ * Determines the status of each check of a target (a host or URL that several agents check) from the majority
+ * of the agents' results, and compares it with the status in the catalog. Also detects when a tie between the
+ * agents, or a lack of any result, has lasted too long.
  */
 
 import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
@@ -23,14 +23,14 @@ import { isUsable, type Majority, majorityOf, outputOf, reasonIn, summaryOf } fr
 import { type Reports, reportTimeoutMs } from './reports.ts';
 
 /**
- * A tie between the agents that run a check, or a lack of any result, is reported after this many check intervals. For
- * a check with `cron`, `cronIntervalMs` is used as the interval.
+ * A tie between the agents that run a check, or a lack of any result, is reported after this many check
+ * intervals. For a check with `cron`, `cronIntervalMs` is used as the interval.
  */
 const intervalsMax = 3;
 const cronIntervalMs = 60_000;
 /**
- * Lower and upper bound of the time without any result after which a check becomes stale. The lower bound leaves time
- * for another agent to take over, or for the only agent to restart.
+ * Lower and upper bound of the time without any result after which a check becomes stale. The lower bound
+ * leaves time for another agent to take over, or for the only agent to restart.
  */
 const uncheckedMsMin = 15_000;
 const uncheckedMsMax = 60_000;
@@ -50,21 +50,21 @@ export class TargetStatuses {
   readonly #leader: Leader;
   readonly #reports: Reports;
   /**
-   * The time since which the agents have been tied about a check, or since which no agent has been running it. The keys
-   * are `tie TARGET/CHECK`, `unchecked TARGET/CHECK`, and `unreported TARGET/CHECK`, which includes the wait for remote
-   * agents. Each call of `compare` rebuilds the map.
+   * The time since which the agents have been tied about a check, or since which no agent has been running
+   * it. The keys are `tie TARGET/CHECK`, `unchecked TARGET/CHECK`, and `unreported TARGET/CHECK`, which
+   * includes the wait for remote agents. Each call of `compare` rebuilds the map.
    */
   #since = new Map<string, number>();
   /**
-   * Tracks how long the leader has waited for missing results, by the definition of the target (the host or URL to
-   * check) and then by check id. A changed definition is a new key, so it restarts all waits.
+   * Tracks how long the leader has waited for missing results, by the definition of the target (the host or
+   * URL to check) and then by check id. A changed definition is a new key, so it restarts all waits.
    */
   readonly #awaited = new WeakMap<FleetRow, Map<string, AwaitedAgents>>();
   /**
-   * The targets (hosts or URLs to check) that have lost agents for which there is no replacement. Each entry holds the
-   * former number of agents, and the time until which the lost agents still count toward the majority. Without this
-   * wait, restarting two of three agents would let the third decide the status alone. `hasFailedLink` says whether
-   * an agent was lost with its link.
+   * The targets (hosts or URLs to check) that have lost agents for which there is no replacement. Each entry
+   * holds the former number of agents, and the time until which the lost agents still count toward the
+   * majority. Without this wait, restarting two of three agents would let the third decide the status alone.
+   * `hasFailedLink` says whether an agent was lost with its link.
    */
   readonly #lost = new Map<
     string,
@@ -82,8 +82,8 @@ export class TargetStatuses {
   }
 
   /**
-   * Compares the agents' results with the catalog, and appends the necessary catalog changes to `updates`. `rows` must
-   * contain the definitions of all targets (hosts or URLs without an agent) and cron jobs.
+   * Compares the agents' results with the catalog, and appends the necessary catalog changes to `updates`.
+   * `rows` must contain the definitions of all targets (hosts or URLs without an agent) and cron jobs.
    */
   *compare(rows: readonly FleetRow[], nowMs: number, updates: TargetUpdate[]): Work<void> {
     for (const [name, { untilMs }] of this.#lost) if (untilMs <= nowMs) this.#lost.delete(name);
@@ -101,9 +101,9 @@ export class TargetStatuses {
   }
 
   /**
-   * Call this just before a target (a host or URL to check) loses agents that cannot be replaced. For the next
-   * `restartMs`, its majority is still computed from the old number of agents, in case the lost agents are only
-   * restarting.
+   * Call this just before a target (a host or URL to check) loses agents that cannot be replaced. For the
+   * next `restartMs`, its majority is still computed from the old number of agents, in case the lost agents
+   * are only restarting.
    */
   noteLoss(name: string, nowMs: number): void {
     const { catalog } = this.#leader.state();
@@ -156,7 +156,8 @@ export class TargetStatuses {
       const definition = target?.checks.find((each) => each.definition.id === id)?.definition;
       this.#noteAwaited(row, check, definition, nowMs);
       const { status, isChecked, isWaiting, ...majority } = this.#majority(row, id, current);
-      // If half of the agents see a failure, treat that as a tie, whether the other agents disagree or have no result.
+      // If half of the agents see a failure, treat that as a tie, whether the other agents disagree or have
+      // no result.
       const isTie = majority.isTie || majority.isHalfWorse;
       const limitMs = intervalsMax * (definition?.intervalMs || cronIntervalMs);
       const isLongTie = isTie && lastedMs(`tie ${name}/${id}`) >= limitMs;
@@ -188,7 +189,10 @@ export class TargetStatuses {
       update({ check: disagreement.id, status: '', output: '' }, null);
   }
 
-  /** Updates how long the leader has waited for a usable result from each agent that is assigned to this check. */
+  /**
+   * Updates how long the leader has waited for a usable result from each agent that is assigned to this
+   * check.
+   */
   #noteAwaited(
     row: FleetRow,
     { id, status }: CheckRow,
@@ -199,9 +203,9 @@ export class TargetStatuses {
     const results = this.#results(row, id);
     const usable = results.filter((result) => isUsable(result, status)).length;
     const expected = Math.max(1, agents.length, this.#lost.get(row.name)?.agents ?? 0);
-    // Stop timing the wait for missing results when all results are usable, or when the check is stale and has no
-    // usable result at all. In the second case waiting cannot hide a failure, and agents that start reporting again
-    // should get the full waiting time.
+    // Stop timing the wait for missing results when all results are usable, or when the check is stale and
+    // has no usable result at all. In the second case waiting cannot hide a failure, and agents that start
+    // reporting again should get the full waiting time.
     if (usable === expected || (usable === 0 && status === 'stale')) {
       this.#awaited.get(row)?.delete(id);
       return;
@@ -213,10 +217,10 @@ export class TargetStatuses {
   }
 
   /**
-   * Returns the output to store for a check whose status has not changed. Normally that is the output of the last
-   * status change, because otherwise every new response time would cause a Raft write. The output is replaced only if
-   * it has become wrong: the check's definition has changed, or the output of a failing check lists statuses that the
-   * agents no longer report.
+   * Returns the output to store for a check whose status has not changed. Normally that is the output of the
+   * last status change, because otherwise every new response time would cause a Raft write. The output is
+   * replaced only if it has become wrong: the check's definition has changed, or the output of a failing
+   * check lists statuses that the agents no longer report.
    */
   #newerOutput(row: FleetRow, { id, status, output, modifyIndex }: CheckRow): string {
     const isOfOldDefinition = modifyIndex <= row.revision;
@@ -250,8 +254,9 @@ export class TargetStatuses {
   }
 
   /**
-   * Adds or removes a warning that an agent has the same node name as this cron job or target (a host or URL that other
-   * agents check). The servers refuse such an agent, and without the warning only that agent's log would show it.
+   * Adds or removes a warning that an agent has the same node name as this cron job or target (a host or URL
+   * that other agents check). The servers refuse such an agent, and without the warning only that agent's log
+   * would show it.
    */
   #compareName({ name, revision }: FleetRow, updates: TargetUpdate[]): void {
     const { enrollment, gossip, state } = this.#leader;
@@ -284,9 +289,10 @@ export class TargetStatuses {
   }
 
   /**
-   * Returns how long to wait if the target has only remote agents, and none has reported to this leader yet; otherwise 0. Their link may be
-   * down, and the target must not become stale before their site fails. The wait needs a limit, because an agent that asks for its work but
-   * never reports is expected again and again.
+   * Returns how long to wait if the target has only remote agents, and none has reported to this leader yet;
+   * otherwise 0. Their link may be down, and the target must not become stale before their site fails. The
+   * wait needs a limit, because an agent that asks for its work but never reports is expected again and
+   * again.
    */
   #remoteWaitMs(row: FleetRow): number {
     const { catalog } = this.#leader.state();
@@ -295,7 +301,10 @@ export class TargetStatuses {
     return Math.max(0, ...agents.map((node) => reportTimeoutMs(catalog.node(node))));
   }
 
-  /** Whether all agents of the target have failed with their link. They have been silent for long, and no agent can take over. */
+  /**
+   * Whether all agents of the target have failed with their link. They have been silent for long, and no
+   * agent can take over.
+   */
   #isCutOff(row: FleetRow): boolean {
     const { catalog } = this.#leader.state();
     const agents = this.#agents(row);
@@ -317,11 +326,12 @@ export class TargetStatuses {
     const loss = this.#lost.get(row.name);
     const lost = (loss?.agents ?? 0) - reported.length;
     if (lost <= 0 || majority.status === current) return majority;
-    // When a link returns, a healthy target must not stay stale for hosts that may never return, because it would be notified.
+    // When a link returns, a healthy target must not stay stale for hosts that may never return, because it
+    // would be notified.
     if (loss?.hasFailedLink && current === 'stale' && majority.status === 'passing') return majority;
-    // Compute the status again as if the agents that were just lost had not voted yet, so that the remaining agents
-    // cannot decide alone. Keep the original `isTie`, so that a tie among the remaining agents is timed from when it
-    // began.
+    // Compute the status again as if the agents that were just lost had not voted yet, so that the remaining
+    // agents cannot decide alone. Keep the original `isTie`, so that a tie among the remaining agents is
+    // timed from when it began.
     const { status, isHalfWorse } = majorityOf(current, [...reported, ...Array<undefined>(lost)]);
     return { ...majority, status, isHalfWorse, isWaiting: majority.isWaiting || status === current };
   }

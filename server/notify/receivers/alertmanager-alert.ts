@@ -5,27 +5,31 @@ import type { Alert, Notification } from '../notification.ts';
 import { phaseOf } from './common/phase.ts';
 
 /**
- * Time after which Alertmanager resolves an alert by itself if rollcall has not posted the alert again. The time is
- * long so that alerts stay open while the servers have no quorum and cannot post.
+ * Time after which Alertmanager resolves an alert by itself if rollcall has not posted the alert again. The
+ * time is long so that alerts stay open while the servers have no quorum and cannot post.
  */
 const expiryMs = 1_800_000;
 /**
- * Lifetime of the alert about a lost quorum. It is a whole day because this alert is posted only once and never
- * refreshed.
+ * Lifetime of the alert about a lost quorum. It is a whole day because this alert is posted only once and
+ * never refreshed.
  */
 const quorumExpiryMs = 86_400_000;
 
 export type Labels = Readonly<Record<string, string>>;
 
 /**
- * An alert as it is posted to Alertmanager. Every post must contain all fields, because it replaces the previous post.
+ * An alert as it is posted to Alertmanager. Every post must contain all fields, because it replaces the
+ * previous post.
  */
 export interface PostableAlert {
   readonly labels: Labels;
   readonly annotations: Labels;
   readonly startsAt: string;
   readonly endsAt: string;
-  /** Link to the web page about the alert. The URL must be absolute, or Alertmanager rejects the whole request. */
+  /**
+   * Link to the web page about the alert. The URL must be absolute, or Alertmanager rejects the whole
+   * request.
+   */
   readonly generatorURL?: string;
 }
 
@@ -35,8 +39,8 @@ export type KnownAlert = Pick<PostableAlert, 'labels' | 'startsAt'> & {
 };
 
 /**
- * Converts a notification to Alertmanager alerts, one for each node or check that it lists. If the notification is
- * about more nodes or checks than it lists, one extra alert represents the rest.
+ * Converts a notification to Alertmanager alerts, one for each node or check that it lists. If the
+ * notification is about more nodes or checks than it lists, one extra alert represents the rest.
  */
 export function alertsOf(
   notification: Notification,
@@ -91,7 +95,8 @@ function postable(
   { labels, description, sinceWallMs, resolvedWallMs }: Draft,
 ): PostableAlert {
   const annotations = { summary: title, description, acknowledge: ackUrl, incident };
-  // The agent's clock may be ahead of this server's, and Alertmanager rejects an alert that ends before it starts.
+  // The agent's clock may be ahead of this server's, and Alertmanager rejects an alert that ends before it
+  // starts.
   const startWallMs = Math.min(sinceWallMs, nowWallMs);
   const expiresWallMs = nowWallMs + (kind === 'quorum_lost' ? quorumExpiryMs : expiryMs);
   const endWallMs =
@@ -106,12 +111,12 @@ function postable(
 }
 
 /**
- * Returns the alerts to post for `alert`, given the `known` alerts that Alertmanager already holds for the same
- * problem:
- * - If `alert` is resolved and Alertmanager holds an alert that started later, nothing is posted. Alertmanager keeps
- *   one alert per set of labels, so the post would resolve the newer alert.
- * - If the severity has changed, the alert with the old severity is posted as resolved. The severity is a label, so
- *   Alertmanager treats the two as different alerts.
+ * Returns the alerts to post for `alert`, given the `known` alerts that Alertmanager already holds for the
+ * same problem:
+ * - If `alert` is resolved and Alertmanager holds an alert that started later, nothing is posted.
+ *   Alertmanager keeps one alert per set of labels, so the post would resolve the newer alert.
+ * - If the severity has changed, the alert with the old severity is posted as resolved. The severity is a
+ *   label, so Alertmanager treats the two as different alerts.
  */
 export function withKnown(
   alert: PostableAlert,
@@ -132,8 +137,8 @@ export function withKnown(
 }
 
 /**
- * Makes label names valid for Alertmanager. Given an invalid name, Alertmanager 0.25 stores only the other alerts of
- * the request and returns an error.
+ * Makes label names valid for Alertmanager. Given an invalid name, Alertmanager 0.25 stores only the other
+ * alerts of the request and returns an error.
  */
 function withValidNames(labels: Labels): Labels {
   return Object.fromEntries(

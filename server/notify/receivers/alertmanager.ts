@@ -1,7 +1,7 @@
 /**
- * Sends notifications to Alertmanager's API v2. Alertmanager keeps alerts only in memory, and the instances of an
- * Alertmanager cluster do not share them. So rollcall posts every alert to every instance, and posts it again every
- * minute, even for a while after the alert is resolved.
+ * Sends notifications to Alertmanager's API v2. Alertmanager keeps alerts only in memory, and the instances
+ * of an Alertmanager cluster do not share them. So rollcall posts every alert to every instance, and posts it
+ * again every minute, even for a while after the alert is resolved.
  */
 import { NetworkError } from '../../../proto/runtime/check-host.ts';
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
@@ -13,8 +13,9 @@ import type { MakeReceiver } from './host.ts';
 
 const refreshMs = 60_000;
 /**
- * How long rollcall keeps posting a resolved alert; Prometheus uses the same time. Alertmanager forwards the resolution
- * only after its `group_interval`. If it restarts before then, the resolution would be lost without these repeats.
+ * How long rollcall keeps posting a resolved alert; Prometheus uses the same time. Alertmanager forwards the
+ * resolution only after its `group_interval`. If it restarts before then, the resolution would be lost
+ * without these repeats.
  */
 const refreshResolvedMs = 900_000;
 
@@ -34,8 +35,8 @@ export const alertmanager: MakeReceiver<'alertmanager'> = (config, ports) => ({
 });
 
 /**
- * Merges the delivery results of all Alertmanager instances. Delivery to one instance counts as success, because the
- * alert is posted to all instances again every minute anyway.
+ * Merges the delivery results of all Alertmanager instances. Delivery to one instance counts as success,
+ * because the alert is posted to all instances again every minute anyway.
  */
 function combined(results: readonly DeliveryResult[], urls: readonly string[]): DeliveryResult {
   const failures = results.flatMap((result, index) =>
@@ -74,8 +75,8 @@ async function sendToPeer(
 }
 
 /**
- * Asks Alertmanager for its alerts about the same problem, with any severity. Errors are ignored here, because the POST
- * that follows will run into the same error and report it.
+ * Asks Alertmanager for its alerts about the same problem, with any severity. Errors are ignored here,
+ * because the POST that follows will run into the same error and report it.
  */
 async function findKnown(
   alert: PostableAlert,

@@ -20,8 +20,8 @@ const relayPort = 25;
 /** SMTP reply code for a message that exceeds the server's size limit. */
 const tooLarge = 552;
 /**
- * Maximum length of the subject. A long word in a header cannot be folded, and Exim 4.96 does not forward a mail that
- * has a line of more than 998 bytes.
+ * Maximum length of the subject. A long word in a header cannot be folded, and Exim 4.96 does not forward a
+ * mail that has a line of more than 998 bytes.
  */
 const subjectCharsMax = 250;
 const refusalCharsMax = 500;
@@ -68,8 +68,8 @@ async function sendMail(
   const mode = config.tls ?? defaultTls(server.port, config);
   const tls = tlsSettingsOf(config);
   const secureContext = await ports.secureContext(tls);
-  // Open a new connection for each mail. Exim 4.96 delivers only ten mails per connection immediately, and leaves the
-  // rest for its next queue run.
+  // Open a new connection for each mail. Exim 4.96 delivers only ten mails per connection immediately, and
+  // leaves the rest for its next queue run.
   const connection = await ports.connect(server, signal);
   const close = () => connection.destroy();
   signal.addEventListener('abort', close, { once: true });
@@ -81,13 +81,13 @@ async function sendMail(
       secure: mode === 'implicit',
       requireTLS: mode === 'starttls',
       ignoreTLS: mode === 'off',
-      // With `tls: optional`, continue unencrypted if STARTTLS fails. Postfix, for example, offers STARTTLS even when
-      // it cannot read its private key, and then refuses the command.
+      // With `tls: optional`, continue unencrypted if STARTTLS fails. Postfix, for example, offers STARTTLS
+      // even when it cannot read its private key, and then refuses the command.
       opportunisticTLS: mode === 'optional',
       tls: {
         secureContext,
-        // If TLS is optional and no CA file is set, accept any certificate, which is still better than no encryption.
-        // Many local relays use a self-signed certificate.
+        // If TLS is optional and no CA file is set, accept any certificate, which is still better than no
+        // encryption. Many local relays use a self-signed certificate.
         rejectUnauthorized: !tls.skipVerify && (mode !== 'optional' || tls.caFile !== ''),
         ...(tls.serverName === '' ? {} : { servername: tls.serverName }),
       },
@@ -125,8 +125,8 @@ function composeMail(
     envelope: { from: config.from, to: [...recipients] },
     subject: truncated(title, subjectCharsMax),
     ...mailBody(notification),
-    // A retry uses the same Message-ID, so that mailboxes can drop the duplicate.
-    // After a restore the number can repeat, unlike the end of the key. Mail programs hide a message whose id they know.
+    // A retry uses the same Message-ID, so that mailboxes can drop the duplicate. After a restore the number
+    // can repeat, unlike the end of the key. Mail programs hide a message whose id they know.
     messageId: number === 1 ? first : messageId(config, notification, notification.key.split('/').at(-1)!),
     ...(number > 1 ? { inReplyTo: first, references: first } : {}),
     ...(severity === 'critical' && kind !== 'resolved' ? { priority: 'high' } : {}),
@@ -145,15 +145,18 @@ function domainOf(mailbox: string): string {
   return domainToASCII(domain) || domain;
 }
 
-/** Returns a mail address without its display name and with a normalized domain, so that addresses can be compared. */
+/**
+ * Returns a mail address without its display name and with a normalized domain, so that addresses can be
+ * compared.
+ */
 function addressOf(mailbox: string): string {
   const user = mailbox.slice(mailbox.lastIndexOf('<') + 1, mailbox.lastIndexOf('@')).trim();
   return `${user}@${domainOf(mailbox)}`;
 }
 
 /**
- * Returns the host name to send in EHLO. Strict relays refuse a name without a dot, and also refuse `[127.0.0.1]`,
- * which Nodemailer would send in place of such a name.
+ * Returns the host name to send in EHLO. Strict relays refuse a name without a dot, and also refuse
+ * `[127.0.0.1]`, which Nodemailer would send in place of such a name.
  */
 function helloName(hostname: string, { from }: Config): string {
   const name = hostname.replace(/[^A-Za-z0-9.-]/g, '-');
@@ -161,9 +164,9 @@ function helloName(hostname: string, { from }: Config): string {
 }
 
 /**
- * Returns the delivery result for a mail whose recipients the mail server has refused, all or in part. The mail is
- * retried if a refusal was temporary (4xx), or if no recipient has received it. Otherwise the mail counts as delivered,
- * with a warning.
+ * Returns the delivery result for a mail whose recipients the mail server has refused, all or in part. The
+ * mail is retried if a refusal was temporary (4xx), or if no recipient has received it. Otherwise the mail
+ * counts as delivered, with a warning.
  */
 function refusalResult(
   refusals: readonly NodemailerError[],
@@ -178,8 +181,8 @@ function refusalResult(
 }
 
 /**
- * Maps an SMTP or connection error to a delivery result. Only an error about the mail's content is final, because an
- * operator can correct a wrong password or recipient.
+ * Maps an SMTP or connection error to a delivery result. Only an error about the mail's content is final,
+ * because an operator can correct a wrong password or recipient.
  */
 function failure(error: NodemailerError, ports: ReceiverContext): DeliveryResult {
   const { message, response, responseCode = 0, command, code = '', originalCode = code } = error;

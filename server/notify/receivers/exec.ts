@@ -8,12 +8,15 @@ import type { MakeReceiver } from './host.ts';
 
 const killAfterMs = 2_000;
 /**
- * Maximum number of bytes that are read from the program's output. Error messages show far less, but a secret in the
- * output can only be recognized and hidden if it was read completely.
+ * Maximum number of bytes that are read from the program's output. Error messages show far less, but a secret
+ * in the output can only be recognized and hidden if it was read completely.
  */
 const outputBytesMax = 65_536;
 const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
-/** The only environment variables that the program inherits from the agent. Other variables may contain secrets. */
+/**
+ * The only environment variables that the program inherits from the agent. Other variables may contain
+ * secrets.
+ */
 const inheritedVariables = ['PATH', 'HOME', 'USER', 'LOGNAME', 'LANG', 'TZ', 'TMPDIR'];
 
 export const exec: MakeReceiver<'exec'> = (config, ports) => ({
@@ -59,7 +62,10 @@ function environment(all: Readonly<Record<string, string | undefined>>): Record<
   return env;
 }
 
-/** Returns the main fields of the notification as environment variables, for scripts that do not parse the JSON. */
+/**
+ * Returns the main fields of the notification as environment variables, for scripts that do not parse the
+ * JSON.
+ */
 function variables(notification: Notification): Record<string, string> {
   const [first] = notification.alerts;
   const values = {

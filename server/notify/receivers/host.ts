@@ -1,4 +1,7 @@
-/** The interfaces through which notification receivers use the network, the clock and the processes of this machine. */
+/**
+ * The interfaces through which notification receivers use the network, the clock and the processes of this
+ * machine.
+ */
 import type { Socket } from 'node:net';
 import type { SecureContext } from 'node:tls';
 import type { Clock, Endpoint, Spawner } from '../../../proto/runtime/host.ts';
@@ -44,23 +47,28 @@ export interface ReceiverHost {
   readonly spawner: Spawner;
   /** Opens a TCP connection. Rejects when the AbortSignal is aborted. */
   connect(target: Endpoint, signal: AbortSignal): Promise<Socket>;
-  /** Creates the TLS context for SMTP, so that mail trusts the same certificate authorities as HTTP requests do. */
+  /**
+   * Creates the TLS context for SMTP, so that mail trusts the same certificate authorities as HTTP requests
+   * do.
+   */
   secureContext(tls: TlsSettings): Promise<SecureContext>;
-  /** Environment variables of the agent. The programs of `exec` receivers inherit only PATH and a few others. */
+  /**
+   * Environment variables of the agent. The programs of `exec` receivers inherit only PATH and a few others.
+   */
   readonly environment: Readonly<Record<string, string | undefined>>;
 }
 
 export interface ReceiverContext extends ReceiverHost {
   /**
-   * Hides secrets in text that came from the remote side. Apply it before shortening the text, because a secret that
-   * was cut off may not be recognized.
+   * Hides secrets in text that came from the remote side. Apply it before shortening the text, because a
+   * secret that was cut off may not be recognized.
    */
   readonly redact: Redact;
 }
 
 /**
- * Creates the context for one receiver or heartbeat URL. The context's `redact` function hides the secrets that are
- * known now, and also those that a later configuration reload adds.
+ * Creates the context for one receiver or heartbeat URL. The context's `redact` function hides the secrets
+ * that are known now, and also those that a later configuration reload adds.
  */
 export function receiverContext(destination: Destination, host: ReceiverHost): ReceiverContext {
   const proxies = Object.entries(host.environment).filter(([name]) => /^https?_proxy$/i.test(name));
@@ -73,7 +81,10 @@ export function receiverContext(destination: Destination, host: ReceiverHost): R
   return { ...host, redact: (text, cuts) => redactor([...atStart, ...host.secrets()])(text, cuts) };
 }
 
-/** Creates a receiver of one type. `index.ts` then adds the receiver's name, and removes secrets from its results. */
+/**
+ * Creates a receiver of one type. `index.ts` then adds the receiver's name, and removes secrets from its
+ * results.
+ */
 export type MakeReceiver<Type extends ReceiverType> = (
   config: ReceiverOf<Type>,
   ports: ReceiverContext,

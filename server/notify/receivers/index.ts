@@ -28,8 +28,8 @@ const makers: { readonly [Type in ReceiverType]: MakeReceiver<Type> } = {
 };
 
 /**
- * Creates a receiver from a validated `config`. The results that the receiver returns never contain secrets from the
- * configuration.
+ * Creates a receiver from a validated `config`. The results that the receiver returns never contain secrets
+ * from the configuration.
  */
 export function makeReceiver(config: ReceiverConfig, host: ReceiverHost): Receiver {
   const make = makers[config.type] as MakeReceiver<ReceiverType>;

@@ -1,6 +1,6 @@
 /**
- * Publishes notifications to an ntfy topic. It uses ntfy's JSON format, because the header-based format allows no line
- * breaks.
+ * Publishes notifications to an ntfy topic. It uses ntfy's JSON format, because the header-based format
+ * allows no line breaks.
  */
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';
@@ -14,7 +14,9 @@ import type { MakeReceiver } from './host.ts';
 const messageBytesMax = 4_000;
 const titleCharsMax = 250;
 
-/** The ntfy priority (1 to 5) for each severity. Priority 5 overrides the phone's "do not disturb" setting. */
+/**
+ * The ntfy priority (1 to 5) for each severity. Priority 5 overrides the phone's "do not disturb" setting.
+ */
 const priorities = { critical: 5, warning: 4, info: 3 } as const;
 /** Names of emojis that ntfy shows before the title. */
 const tags = {
@@ -64,8 +66,8 @@ function acknowledge(url: string) {
 
 function interpret(answer: Answer, result: DeliveryResult): DeliveryResult {
   const { event, code } = fieldsOf(answer);
-  // Check that the response really comes from ntfy, because a proxy or another server at this address may also respond
-  // with status 200.
+  // Check that the response really comes from ntfy, because a proxy or another server at this address may
+  // also respond with status 200.
   if (result.kind === 'delivered') return event === 'message' ? result : unconfirmed(answer, 'from ntfy');
   if (code === codes.tooManyWrongTokens) return { kind: 'retry', reason: result.reason, unauthorized: true };
   if (code !== codes.invalidTopic && code !== codes.reservedTopic) return result;

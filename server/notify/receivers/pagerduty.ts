@@ -1,6 +1,6 @@
 /**
- * Sends notifications to PagerDuty's Events API v2. Each rollcall incident becomes one PagerDuty alert, which keeps the
- * same `dedup_key` from start to end.
+ * Sends notifications to PagerDuty's Events API v2. Each rollcall incident becomes one PagerDuty alert, which
+ * keeps the same `dedup_key` from start to end.
  */
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
 import type { Notification } from '../notification.ts';
@@ -19,8 +19,8 @@ const actions = { firing: 'trigger', acknowledged: 'acknowledge', resolved: 'res
 
 export const pagerduty: MakeReceiver<'pagerduty'> = (config, ports) => ({
   async send(notification, signal) {
-    // A `partly_resolved` notification is sent as a PagerDuty trigger event, whose text describes the alert that stays
-    // open. So send the problems that are still failing (`open`), not those that have recovered.
+    // A `partly_resolved` notification is sent as a PagerDuty trigger event, whose text describes the alert
+    // that stays open. So send the problems that are still failing (`open`), not those that have recovered.
     const { kind, open } = notification;
     if (kind === 'partly_resolved' && open === undefined)
       return { kind: 'delivered', detail: 'nothing to send: the alert stays open' };

@@ -5,7 +5,10 @@ import { type ReceiverHost, receiverContext } from './host.ts';
 const timeoutMs = 10_000;
 const redirectsMax = 3;
 
-/** Sends a GET request and follows redirects. Rejects if the answer is not 2xx, with a message that has no secrets. */
+/**
+ * Sends a GET request and follows redirects. Rejects if the answer is not 2xx, with a message that has no
+ * secrets.
+ */
 export async function ping(url: string, host: ReceiverHost): Promise<void> {
   const { redact } = receiverContext({ url }, host);
   const status = await finalStatus(url, host, redirectsMax).catch((error) => {

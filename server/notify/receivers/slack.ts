@@ -53,7 +53,8 @@ function compose({ url, channel, username }: ReceiverOf<'slack'>, notification: 
 }
 
 /**
- * Escapes text for Slack, so that check output cannot turn into a link, or into a mention that alerts a whole channel.
+ * Escapes text for Slack, so that check output cannot turn into a link, or into a mention that alerts a whole
+ * channel.
  */
 function escaped(text: string): string {
   return text
@@ -69,8 +70,8 @@ function fitted(text: string, charsMax: number): string {
 }
 
 /**
- * Checks that a successful response contains a confirmation. Slack responds with `ok`, Teams' connectors with `1`,
- * Rocket.Chat with `success`, and older versions of Zulip with `result`.
+ * Checks that a successful response contains a confirmation. Slack responds with `ok`, Teams' connectors with
+ * `1`, Rocket.Chat with `success`, and older versions of Zulip with `result`.
  */
 function interpret(answer: Answer, result: DeliveryResult): DeliveryResult {
   if (result.kind !== 'delivered' || /^(?:ok|1|)$/i.test(answer.body.trim())) return result;
@@ -78,7 +79,7 @@ function interpret(answer: Answer, result: DeliveryResult): DeliveryResult {
   if (fields.ok === true || fields.success === true || fields.result === 'success') return result;
   const failure = unconfirmed(answer, '"ok"');
   if (failure.kind === 'retry' || isPage(answer)) return failure;
-  // Count an unknown response as delivered, because many programs accept Slack's format and each confirms in its own
-  // way.
+  // Count an unknown response as delivered, because many programs accept Slack's format and each confirms in
+  // its own way.
   return { kind: 'delivered', detail: failure.reason, warning: failure.reason };
 }

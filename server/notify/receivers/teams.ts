@@ -8,9 +8,9 @@ import { phaseOf } from './common/phase.ts';
 import type { MakeReceiver } from './host.ts';
 
 /**
- * Maximum size of the card's text. It is far below Teams' limit of 28 KB, because Teams measures a card as larger than
- * the bytes that were sent. An oversized card also fails unnoticed, after the workflow has already accepted the
- * request.
+ * Maximum size of the card's text. It is far below Teams' limit of 28 KB, because Teams measures a card as
+ * larger than the bytes that were sent. An oversized card also fails unnoticed, after the workflow has
+ * already accepted the request.
  */
 const textBytesMax = 4_000;
 const titleCharsMax = 250;
@@ -63,7 +63,10 @@ function cardOf(notification: Notification) {
   };
 }
 
-/** Builds one line of the card as a RichTextBlock, because a TextBlock would interpret check output as Markdown. */
+/**
+ * Builds one line of the card as a RichTextBlock, because a TextBlock would interpret check output as
+ * Markdown.
+ */
 function plainLine(text: string, style: Readonly<Record<string, string>> = {}) {
   return { type: 'RichTextBlock', spacing: 'None', inlines: [{ type: 'TextRun', text, ...style }] };
 }

@@ -1,6 +1,6 @@
 /**
- * Sends notifications with `sendMessage` of Telegram's Bot API. Messages are plain text, so that check output cannot
- * cause a markup error.
+ * Sends notifications with `sendMessage` of Telegram's Bot API. Messages are plain text, so that check output
+ * cannot cause a markup error.
  */
 
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
@@ -52,7 +52,8 @@ function interpret(answer: Answer, result: DeliveryResult): DeliveryResult {
   }
   if (typeof newId === 'number')
     return { kind: 'retry', reason: `the group has a new id; set chat_id: ${newId}` };
-  // Telegram also responds with 400 to errors that an operator can correct, such as a wrong chat id. Retry those.
+  // Telegram also responds with 400 to errors that an operator can correct, such as a wrong chat id. Retry
+  // those.
   const isAboutChat = answer.status === 400 && /chat|thread|topic|rights|peer/i.test(String(description));
   return isAboutChat ? { kind: 'retry', reason } : result;
 }

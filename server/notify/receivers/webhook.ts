@@ -1,6 +1,6 @@
 /**
- * Posts notifications to a URL. If a secret is configured, requests are signed according to the Standard Webhooks
- * specification, for which most languages have a library (https://www.standardwebhooks.com).
+ * Posts notifications to a URL. If a secret is configured, requests are signed according to the Standard
+ * Webhooks specification, for which most languages have a library (https://www.standardwebhooks.com).
  */
 import { createHmac } from 'node:crypto';
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';

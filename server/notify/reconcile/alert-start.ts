@@ -1,12 +1,16 @@
 /**
- * Decides from when the duration in a notification counts. Failures that are less than a minute apart are one problem. But if a
- * receiver has heard of the recovery in between, the next notification is about the new failure alone.
+ * Decides from when the duration in a notification counts. Failures that are less than a minute apart are one
+ * problem. But if a receiver has heard of the recovery in between, the next notification is about the new
+ * failure alone.
  */
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { Member } from '../../state/fsm/tables/notify.ts';
 import type { Pass } from './pass.ts';
 
-/** Returns the times for a new member of an incident. `known` is the receiver's open member for the same node, check or service. */
+/**
+ * Returns the times for a new member of an incident. `known` is the receiver's open member for the same node,
+ * check or service.
+ */
 export function alertStart(
   { before, now }: Pass,
   receiver: string,

@@ -1,6 +1,6 @@
 /**
- * Decides which new problems are sent together in one notification, which the code calls a batch. Also decides how long
- * a batch waits for further problems. Times are cluster time in milliseconds.
+ * Decides which new problems are sent together in one notification, which the code calls a batch. Also
+ * decides how long a batch waits for further problems. Times are cluster time in milliseconds.
  */
 
 import { groupBy } from '../../../proto/runtime/group-by.ts';
@@ -26,14 +26,14 @@ import { recordCost, type Steps } from './steps.ts';
 import type { ReceiverInput } from './types.ts';
 
 /**
- * Maximum number of problems in one incident. The limit exists because an incident is saved as a whole and must fit
- * into one Raft command.
+ * Maximum number of problems in one incident. The limit exists because an incident is saved as a whole and
+ * must fit into one Raft command.
  */
 export const membersMax = 2_000;
 
 /**
- * Groups the receiver's new problems into batches, each of which becomes one notification. Returns the batches that
- * should be sent now. No two batches belong to the same incident.
+ * Groups the receiver's new problems into batches, each of which becomes one notification. Returns the
+ * batches that should be sent now. No two batches belong to the same incident.
  */
 export function* batchesOf(pass: Pass, receiver: ReceiverInput, queue: NewsQueue): Steps<Batch[]> {
   const hasNews = queue.lanes.size > 0;
@@ -46,9 +46,9 @@ export function* batchesOf(pass: Pass, receiver: ReceiverInput, queue: NewsQueue
   const isFresh = ({ news }: Batch) => news.every(({ known }) => known === undefined);
   const updates = ready.filter((batch) => !isFresh(batch));
   const fresh = ready.filter(isFresh);
-  // If the receiver's queue would overflow, combine the new problems into one incident. This is not needed for
-  // receivers that people read, such as a chat, because their queue is replaced with one summary when it grows too
-  // long.
+  // If the receiver's queue would overflow, combine the new problems into one incident. This is not needed
+  // for receivers that people read, such as a chat, because their queue is replaced with one summary when it
+  // grows too long.
   if (!receiver.isForPeople && receiver.outbox.count + fresh.length > receiver.waitingMax) {
     if (receiver.outbox.isWaiting(combinedLane)) return [];
     return merged([...updates, ...fresh.map((batch) => combine(combined, batch.news, ''))]);
@@ -59,15 +59,15 @@ export function* batchesOf(pass: Pass, receiver: ReceiverInput, queue: NewsQueue
   const mass = limitMassFailures(pass, queue, combined, byReturn.get(false) ?? []);
   const outages = hasNews ? [] : newOutages(pass, receiver).map((scope) => combine(combined, [], scope));
   const due = [...updates, ...mass.due, ...returned, ...outages];
-  // Every update of an incident includes the failures that wait to join it. Otherwise the update would report too few
-  // failures, and would restart their wait.
+  // Every update of an incident includes the failures that wait to join it. Otherwise the update would report
+  // too few failures, and would restart their wait.
   const updated = new Set(due.map(incidentKeyOf));
   return merged([...due, ...mass.waiting.filter((batch) => updated.has(incidentKeyOf(batch)))]);
 }
 
 /**
- * Groups the waiting failures as their routes say, and returns the batches whose `group_wait` or `group_interval` is
- * over. A lane that is not ready costs only its new failures.
+ * Groups the waiting failures as their routes say, and returns the batches whose `group_wait` or
+ * `group_interval` is over. A lane that is not ready costs only its new failures.
  */
 function* readyBatches(pass: Pass, receiver: ReceiverInput, queue: NewsQueue): Steps<Batch[]> {
   const ready: Batch[] = [];
@@ -105,7 +105,9 @@ function joinable(pass: Pass, { name, staysAcknowledged }: ReceiverInput, lane: 
   return pass.before.incidents.inLane(name, lane).filter(canJoin);
 }
 
-/** Returns the batch of one failure. `joinable` is the incident to which new failures of the lane are added. */
+/**
+ * Returns the batch of one failure. `joinable` is the incident to which new failures of the lane are added.
+ */
 function batchByRoute(receiver: ReceiverInput, joinable: Incident | undefined, news: News): Batch {
   const { recipient, known, lane } = news;
   if (known?.incident.lane === lane) {
@@ -143,8 +145,8 @@ function groupReadyClusterMs(pass: Pass, { kind, incident, news }: Batch): numbe
     if (kind === 'single') return atClusterMs;
     if (incident === undefined) return atClusterMs + route.groupWaitMs;
     if (kind !== 'group') return Math.max(atClusterMs, incident.notifiedClusterMs + simultaneousMs);
-    // Do not let a receiver believe for a whole `group_interval` that a critical problem, or its group, is only a warning,
-    // or that there is no outage.
+    // Do not let a receiver believe for a whole `group_interval` that a critical problem, or its group, is
+    // only a warning, or that there is no outage.
     const isUrgent = severity === 'critical' && (!summary!.hasCritical || hasStartedOutage(pass, each));
     if (isWorse(each) || isUrgent) return atClusterMs + Math.min(route.groupWaitMs, route.groupIntervalMs);
     // Add the problem to the open incident of its group once `group_interval` has passed. Count from the
@@ -155,8 +157,8 @@ function groupReadyClusterMs(pass: Pass, { kind, incident, news }: Batch): numbe
 }
 
 /**
- * Finds the outages that began in the last minute and that the receiver has not been told about. Returns their scopes,
- * such as `datacenter dc1`.
+ * Finds the outages that began in the last minute and that the receiver has not been told about. Returns
+ * their scopes, such as `datacenter dc1`.
  */
 function newOutages(pass: Pass, receiver: ReceiverInput): string[] {
   const { state, now } = pass.input;
@@ -167,8 +169,8 @@ function newOutages(pass: Pass, receiver: ReceiverInput): string[] {
       !incidents.some(({ head }) => !head.hasEnded && head.scope === scope),
   );
   if (unknown.length === 0) return [];
-  // The outage message is not urgent, because the receiver was already told about the individual problems. Wait until
-  // no more problems appear, so that the message reports the final count.
+  // The outage message is not urgent, because the receiver was already told about the individual problems.
+  // Wait until no more problems appear, so that the message reports the final count.
   const isGrowing = !pass.hasReached(now.clusterMs + pass.lastStartWallMs() + simultaneousMs - now.wallMs);
   return isGrowing ? [] : unknown.map(({ scope }) => scope);
 }

@@ -1,6 +1,6 @@
 /**
- * Builds the content of a notification from the failing nodes, checks and services that an incident covers. The code
- * calls these the incident's members.
+ * Builds the content of a notification from the failing nodes, checks and services that an incident covers.
+ * The code calls these the incident's members.
  */
 
 import { groupBy } from '../../../proto/runtime/group-by.ts';
@@ -28,8 +28,8 @@ import type { NewNotice } from './types.ts';
 type Content = Pick<Notice, 'kind' | 'severity' | 'alerts' | 'total' | 'note' | 'context' | 'open'>;
 
 /**
- * Maximum length of a check's output in each kind of incident. The limit is lower for incidents that can cover many
- * problems, so that they stay small when they are saved in Raft.
+ * Maximum length of a check's output in each kind of incident. The limit is lower for incidents that can
+ * cover many problems, so that they stay small when they are saved in Raft.
  */
 const outputLengthMax = { single: 2_000, group: 200, combined: 200 };
 
@@ -80,9 +80,10 @@ export function asListed(member: Member): Member {
 }
 
 /**
- * Chooses the alerts that a notification lists. The title is built from these alerts only, and must also be true of the
- * others. So the list has an example of each check name and status, and the ended alert that was failing longest. A host
- * with many check names gets only a few examples, so that there is room for the other hosts.
+ * Chooses the alerts that a notification lists. The title is built from these alerts only, and must also be
+ * true of the others. So the list has an example of each check name and status, and the ended alert that was
+ * failing longest. A host with many check names gets only a few examples, so that there is room for the other
+ * hosts.
  */
 function listedAlerts(all: readonly Alert[]): Alert[] {
   const isHealthy = ({ status }: Alert) => Number(status === 'passing' || status === 'alive');
@@ -108,15 +109,15 @@ function listedAlerts(all: readonly Alert[]): Alert[] {
 
 export function contentOf(kind: NotificationKind, members: readonly Member[]): Content {
   const alerts = listedAlerts(members.map(({ alert }) => alert));
-  // Use the severity that the receiver was told about rather than the current one, so that the notification about the
-  // end of a problem has the same severity as the one about its start.
+  // Use the severity that the receiver was told about rather than the current one, so that the notification
+  // about the end of a problem has the same severity as the one about its start.
   const isCritical = members.some(({ severity }) => severity === 'critical');
   return { kind, severity: isCritical ? 'critical' : 'warning', alerts, total: members.length };
 }
 
 /**
- * Whether a dependency of the problem is down, and has been for as long as the problem has lasted. The failure of the
- * dependency may have been detected up to 10 s later.
+ * Whether a dependency of the problem is down, and has been for as long as the problem has lasted. The
+ * failure of the dependency may have been detected up to 10 s later.
  */
 function isCausedByParent(pass: Pass, problem: Problem | undefined): boolean {
   const parent = problem && pass.suppression(problem)?.parent;

@@ -42,7 +42,10 @@ export class Deadlines<Item> {
     return due;
   }
 
-  /** Stores the entry at the free position `start`, or as far above or below as the order of the heap requires. */
+  /**
+   * Stores the entry at the free position `start`, or as far above or below as the order of the heap
+   * requires.
+   */
   #place(entry: Entry<Item>, start: number): void {
     const heap = this.#heap;
     let free = start;

@@ -1,6 +1,6 @@
 /**
- * Finds the problems that a receiver must be notified of now: problems that have lasted for the route's delay and that
- * the receiver has not been told about yet. The code calls such a problem "due".
+ * Finds the problems that a receiver must be notified of now: problems that have lasted for the route's delay
+ * and that the receiver has not been told about yet. The code calls such a problem "due".
  */
 
 import { afterParentMs } from '../../../proto/schema/constants.ts';
@@ -16,8 +16,8 @@ import type { Pass } from './pass.ts';
 import type { Due, Progress, ReceiverInput } from './types.ts';
 
 /**
- * Minimum delay before notifying the problem of a check or node that has `depends_on`. The failure of the dependency
- * would suppress the notification, but may be detected some seconds later.
+ * Minimum delay before notifying the problem of a check or node that has `depends_on`. The failure of the
+ * dependency would suppress the notification, but may be detected some seconds later.
  */
 export const beforeParentMs = 10_000;
 
@@ -30,8 +30,8 @@ export interface KnownFailure extends Pick<Membership, 'incident' | 'member'> {
 export interface News {
   readonly problem: Problem;
   /**
-   * Severity to report in the notification. It is worse than `problem.severity` if the problem improved before the
-   * notification was created.
+   * Severity to report in the notification. It is worse than `problem.severity` if the problem improved
+   * before the notification was created.
    */
   readonly severity: Severity;
   readonly recipient: Recipient;
@@ -43,13 +43,15 @@ export interface News {
    * in that incident.
    */
   readonly known?: KnownFailure | undefined;
-  /** The lane of the incident in which the failure will be notified, unless it is combined with many others. */
+  /**
+   * The lane of the incident in which the failure will be notified, unless it is combined with many others.
+   */
   readonly lane: string;
 }
 
 /**
- * The time at which the notification of a problem became due, or will within 3 s, even if the problem is already notified.
- * `mass-failure.ts` counts these times. A node that is alive again has none.
+ * The time at which the notification of a problem became due, or will within 3 s, even if the problem is
+ * already notified. `mass-failure.ts` counts these times. A node that is alive again has none.
  */
 export type DueTime = Pick<News, 'problem' | 'severity' | 'atClusterMs'>;
 
@@ -60,8 +62,8 @@ export interface FoundNews {
 }
 
 /**
- * Computes the problem's current notification state, such as whether it is suppressed or acknowledged. Returns null if
- * the problem has ended and an earlier pass has finished handling it.
+ * Computes the problem's current notification state, such as whether it is suppressed or acknowledged.
+ * Returns null if the problem has ended and an earlier pass has finished handling it.
  */
 export function progressOf(pass: Pass, problem: Problem): Progress | null {
   const before = pass.before.progress.get(problem.id);
@@ -78,8 +80,8 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
   const isAcknowledged = pass.acknowledgedBy(problem) !== null;
   const isReleased =
     suppressedBy === null && (earlier !== null || (before?.isAcknowledged && !isAcknowledged));
-  // Only a link can have been the parent of a failed host without `depends_on`. Such a host has already had its
-  // `remote.failed_after` to return.
+  // Only a link can have been the parent of a failed host without `depends_on`. Such a host has already had
+  // its `remote.failed_after` to return.
   const hasWaited = problem.status === 'failed' && !hasParent(pass.input.state.catalog, problem);
   const graceMs = earlier === 'parent' && !hasWaited ? afterParentMs : 0;
   return {
@@ -94,7 +96,10 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
   };
 }
 
-/** Leaves out the metadata that no route reads, because Raft would otherwise get all metadata of a node once for each of its checks. */
+/**
+ * Leaves out the metadata that no route reads, because Raft would otherwise get all metadata of a node once
+ * for each of its checks.
+ */
 function withRoutedMeta({ input }: Pass, problem: Problem): Problem {
   const all = Object.entries(problem.meta);
   const read = all.filter(([name]) =>
@@ -108,7 +113,10 @@ function isUnseen({ seenOffset }: Pass, { severityOffset }: Problem): boolean {
   return severityOffset > seenOffset;
 }
 
-/** Returns the receivers that a route selects for these problems of one key, or that know of the key already, by name. */
+/**
+ * Returns the receivers that a route selects for these problems of one key, or that know of the key already,
+ * by name.
+ */
 export function receiversOf(
   pass: Pass,
   problems: readonly Problem[],
@@ -128,8 +136,9 @@ function severitiesOf({ severity, criticalSinceWallMs }: Problem): Severity[] {
 }
 
 /**
- * Finds the failure of one node, check or service that the receiver must be told about now. `problems` are its problems
- * that have a `Progress`, oldest first, and `all` are the receiver's open incidents that contain it.
+ * Finds the failure of one node, check or service that the receiver must be told about now. `problems` are
+ * its problems that have a `Progress`, oldest first, and `all` are the receiver's open incidents that contain
+ * it.
  */
 export function findNews(
   pass: Pass,
@@ -147,8 +156,8 @@ export function findNews(
     if (problem.ended?.status !== 'alive' && pass.hasReached(atClusterMs - defaultDelayMs))
       times.push({ problem, severity, atClusterMs });
     if (!pass.hasReached(atClusterMs)) continue;
-    // If a check fails repeatedly while the notification about its first failure is still waiting, drop the later
-    // failures that have already ended. Otherwise they would pile up without limit.
+    // If a check fails repeatedly while the notification about its first failure is still waiting, drop the
+    // later failures that have already ended. Otherwise they would pile up without limit.
     if (news?.severity === severity && problem.ended !== null && news.atClusterMs < atClusterMs) continue;
     const progress = pass.progress(problem.id)!;
     pass.changedProgress.set(problem.id, { ...progress, due: [...progress.due, due] });
@@ -233,9 +242,9 @@ function knows(pass: Pass, problem: Problem, severity: Severity, known: KnownFai
 }
 
 /**
- * Returns the cluster time at which the receiver should be notified of the problem with this severity. Returns `never`
- * (infinity) if waiting alone will not lead to a notification, for example while the problem is silenced or
- * acknowledged.
+ * Returns the cluster time at which the receiver should be notified of the problem with this severity.
+ * Returns `never` (infinity) if waiting alone will not lead to a notification, for example while the problem
+ * is silenced or acknowledged.
  */
 export function readyClusterMsOf(pass: Pass, problem: Problem, receiver: string, severity: Severity): number {
   const recipient = pass.recipient(problem, receiver, severity);
@@ -243,20 +252,22 @@ export function readyClusterMsOf(pass: Pass, problem: Problem, receiver: string,
   if (recipient === undefined || progress?.suppressedBy !== null) return never;
   if (pass.acknowledgedBy(problem) !== null || notifiedCause(pass, problem, recipient) !== undefined)
     return never;
-  // Do not notify the problem of a whole service while it is paused, that is, while the service's instances are gone or
-  // in maintenance. If something is still wrong with an instance, that instance has a problem of its own.
+  // Do not notify the problem of a whole service while it is paused, that is, while the service's instances
+  // are gone or in maintenance. If something is still wrong with an instance, that instance has a problem of
+  // its own.
   if (problem.kind === 'service' && problem.paused !== '') return never;
   const { route, escalatesAfterMs } = recipient;
   const isCurrent = problem.ended === null && severity === problem.severity;
-  // Do not escalate a failure that ended before it was notified, because nobody had a chance to acknowledge it.
+  // Do not escalate a failure that ended before it was notified, because nobody had a chance to acknowledge
+  // it.
   if (escalatesAfterMs > 0 && !isCurrent && !wasDue(pass, problem, receiver)) return never;
   const leftMs = Math.max(
     delayLeftMs(pass, problem, recipient, severity) + (isCurrent ? 0 : route.groupWaitMs),
     stoppingLeftMs(pass, problem, recipient),
   );
   const lastedClusterMs = leftMs > 0 && problem.paused !== '' ? never : pass.now.clusterMs + leftMs;
-  // Also escalate once the escalation time has passed since the route's direct receivers were notified. This way an
-  // incident that stays open escalates even if it consists of many short failures.
+  // Also escalate once the escalation time has passed since the route's direct receivers were notified. This
+  // way an incident that stays open escalates even if it consists of many short failures.
   const openedClusterMs = earliest(
     escalatesAfterMs > 0 ? pass.memberships(problem) : [],
     ({ incident, member }) =>
@@ -287,8 +298,8 @@ function wasDue({ before }: Pass, { id }: Problem, receiver: string): boolean {
 }
 
 /**
- * Returns how much longer the problem must last until the route's `delay` is over. Time spent as a warning counts
- * toward the delay only if the route also matches warnings.
+ * Returns how much longer the problem must last until the route's `delay` is over. Time spent as a warning
+ * counts toward the delay only if the route also matches warnings.
  */
 function delayLeftMs(pass: Pass, problem: Problem, recipient: Recipient, severity: Severity): number {
   const { route, delayMs, escalatesAfterMs } = recipient;
@@ -300,7 +311,9 @@ function delayLeftMs(pass: Pass, problem: Problem, recipient: Recipient, severit
   return Math.max(failingLeftMs, criticalMinMs - criticalMs);
 }
 
-/** Returns how long the problem must last before it is clear that nothing in its `depends_on` has failed too. */
+/**
+ * Returns how long the problem must last before it is clear that nothing in its `depends_on` has failed too.
+ */
 export function parentWaitMs({ input }: Pass, problem: Problem): number {
   const isFailing = problem.ended === null && problem.paused === '';
   return isFailing && hasParent(input.state.catalog, problem) ? beforeParentMs : 0;
@@ -323,11 +336,12 @@ export function notifiedCause(pass: Pass, problem: Problem, recipient: Recipient
     if (isOver || pass.memberships(cause).some(({ incident }) => incident.receiver === recipient.receiver))
       return true;
     if (cause.ended !== null || cause.paused !== '' || pass.suppression(cause) !== null) return false;
-    // If the check or node that causes the service's problem has been failing for only a few seconds, an instance may
-    // merely be stopping. Hold the service's notification back until that is clear.
+    // If the check or node that causes the service's problem has been failing for only a few seconds, an
+    // instance may merely be stopping. Hold the service's notification back until that is clear.
     if (!pass.hasReached(pass.now.clusterMs + defaultDelayMs - cause.failingMs)) return true;
-    // Skip the service's notification only if the failed check or node will itself be notified soon. Otherwise a series
-    // of check failures, each too short to be notified, would keep the service from ever being notified.
+    // Skip the service's notification only if the failed check or node will itself be notified soon.
+    // Otherwise a series of check failures, each too short to be notified, would keep the service from ever
+    // being notified.
     const ownLeftMs = Math.max(0, delayLeftMs(pass, problem, recipient, 'critical'));
     const causeLeftMs = delayLeftMs(pass, cause, other, cause.severity);
     return (
@@ -338,8 +352,9 @@ export function notifiedCause(pass: Pass, problem: Problem, recipient: Recipient
 }
 
 /**
- * Returns the check or node failure that finally took the service down, and the failures after it. Earlier failures are
- * left out, because the service was still up then, so their notifications did not tell the receiver that it went down.
+ * Returns the check or node failure that finally took the service down, and the failures after it. Earlier
+ * failures are left out, because the service was still up then, so their notifications did not tell the
+ * receiver that it went down.
  */
 function decisiveCauses(pass: Pass, problem: Problem): Problem[] {
   const causes = pass.causes(problem);

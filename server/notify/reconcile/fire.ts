@@ -40,7 +40,8 @@ export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Inciden
     scope: batch.scope,
     members,
   };
-  // Nodes that are back already need no notification that they are down. The one about their recovery says it all.
+  // Nodes that are back already need no notification that they are down. The one about their recovery says it
+  // all.
   if (
     batch.lane === returnedLane &&
     !receiver.needsStart &&
@@ -68,8 +69,8 @@ export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Inciden
 }
 
 /**
- * Returns the members for as much of `news` as fits into an incident that has the members `present`. The other failures stay in the
- * receiver's queue, and open another incident in the next pass.
+ * Returns the members for as much of `news` as fits into an incident that has the members `present`. The
+ * other failures stay in the receiver's queue, and open another incident in the next pass.
  */
 function fittingMembers(
   pass: Pass,
@@ -98,8 +99,8 @@ function fittingMembers(
 }
 
 /**
- * Sorts critical problems first, and then the rarest check names first. A notification lists only its first alerts, and
- * one full disk must not be hidden among 200 failed nodes.
+ * Sorts critical problems first, and then the rarest check names first. A notification lists only its first
+ * alerts, and one full disk must not be hidden among 200 failed nodes.
  */
 function rareFirst(news: readonly News[]): News[] {
   if (news.length === 1) return [...news];
@@ -187,8 +188,8 @@ function newIncident(
   { kind, lane, scope }: Batch,
   first: Member,
 ): Incident {
-  // Use a hash instead of the names of the group (`lane`) and the outage (`scope`), because the incident id is sent in
-  // HTTP and mail headers, which do not allow all characters.
+  // Use a hash instead of the names of the group (`lane`) and the outage (`scope`), because the incident id
+  // is sent in HTTP and mail headers, which do not allow all characters.
   const digest = hash('sha256', `${lane} ${scope} ${input.previous.sequence}`);
   const id = `${input.logId.slice(0, 8)}-${first.alert.offset}-${digest.slice(0, 8)}`;
   return { id, receiver, kind, lane, scope, hasEnded: false, number: 0, notifiedClusterMs: 0, members: [] };

@@ -1,6 +1,6 @@
 /**
- * Creates the follow-up notifications for problems that a receiver already knows: recoveries, acknowledgements and
- * reminders. Times are cluster time.
+ * Creates the follow-up notifications for problems that a receiver already knows: recoveries,
+ * acknowledgements and reminders. Times are cluster time.
  */
 
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
@@ -30,8 +30,8 @@ import type { ReceiverInput } from './types.ts';
 /** Time without a status change after which a check or node stops counting as flapping. */
 const steadyMs = 300_000;
 /**
- * How long a critical problem must stay a warning before the improvement is notified. Without this wait, a value that
- * hovers around its threshold would cause a notification at every change.
+ * How long a critical problem must stay a warning before the improvement is notified. Without this wait, a
+ * value that hovers around its threshold would cause a notification at every change.
  */
 const improvedMs = 30_000;
 /**
@@ -49,8 +49,8 @@ const recoveryIntervalsMax = 5;
 type Head = Omit<Incident, 'members'>;
 
 /**
- * Brings the stored state of a node, check or service in an open incident (its `current` and `alert` fields) up to date
- * with the current problems. Returns the same object if nothing has changed.
+ * Brings the stored state of a node, check or service in an open incident (its `current` and `alert` fields)
+ * up to date with the current problems. Returns the same object if nothing has changed.
  */
 export function currentMember(pass: Pass, receiver: ReceiverInput, incident: Head, member: Member): Member {
   const current = withCurrentProblem(pass, receiver, incident, member);
@@ -70,7 +70,10 @@ function withoutEndedAcknowledgement(pass: Pass, member: Member): Member {
   return { ...member, key: '', problem: '', current: null, flapping: 'no', alert };
 }
 
-/** Whether a warning has left the group `incident`, because the receiver got it as critical in another incident. */
+/**
+ * Whether a warning has left the group `incident`, because the receiver got it as critical in another
+ * incident.
+ */
 function hasMoved(pass: Pass, incident: Head, member: Member, problem: Problem): boolean {
   if (incident.kind !== 'group' || member.severity !== 'warning' || problem.severity !== 'critical')
     return false;
@@ -94,12 +97,13 @@ function withCurrentProblem(
   const { clusterMs, wallMs } = pass.now;
   const own = pass.problem(member.problem);
   const newest = pass.newest(member.key);
-  // A check or node may fail again before its recovery was notified. If the incident covers a group, or the check or
+  // A check or node may fail again before its recovery was notified. If the incident covers a group, or the
+  // check or
   // node is flapping, treat the new failure as a continuation of the old one.
   const continues = own === undefined || kind !== 'single' || member.flapping !== 'no';
   const problem = continues && newest?.ended === null && !newest.isStarting ? newest : own;
-  // An open problem counts as ended for this receiver if no route selects its new severity. For example, the problem is
-  // now a warning and the receiver gets only critical problems.
+  // An open problem counts as ended for this receiver if no route selects its new severity. For example, the
+  // problem is now a warning and the receiver gets only critical problems.
   const isSelected = (open: Problem) =>
     open.severity === member.severity ||
     pass.recipients(open).some((recipient) => recipient.receiver === receiver);
@@ -118,7 +122,8 @@ function withCurrentProblem(
   const resolvedWallMs =
     current === null ? Math.max(problem?.ended?.atWallMs ?? wallMs, member.alert.sinceWallMs) : null;
   // Correct the start time in the alert when a host returns, because its agent may report that the host went
-  // away earlier than the servers had noticed. For a reopened problem, that correction has reduced its healthy time.
+  // away earlier than the servers had noticed. For a reopened problem, that correction has reduced its
+  // healthy time.
   const unnoticedMs = Math.max(0, -healthyMs);
   const realStartWallMs =
     status === 'alive' && earlierHealthyMs >= 0 ? problem!.sinceWallMs : Number.POSITIVE_INFINITY;
@@ -143,16 +148,17 @@ function withCurrentProblem(
     current,
     changedClusterMs: current === member.current ? member.changedClusterMs : clusterMs,
     flapping: isSteady ? 'no' : member.flapping,
-    // A program must close the warning that has moved. A person would take that message, which a chat shows in green
-    // right after the critical one, for a recovery. The critical incident reports the real end. The member loses its
-    // link to the check, so that the next warning of that check is notified as a new one.
+    // A program must close the warning that has moved. A person would take that message, which a chat shows
+    // in green right after the critical one, for a recovery. The critical incident reports the real end. The
+    // member loses its link to the check, so that the next warning of that check is notified as a new one.
     ...(isMoved && isForPeople && { notifiesEnd: false, key: '', problem: '' }),
   };
 }
 
 /**
- * Returns for how many milliseconds a member of an incident was healthy before `problem` began. That is more than zero
- * only if the member had other problems before. `previous` is the problem that the member has referred to until now.
+ * Returns for how many milliseconds a member of an incident was healthy before `problem` began. That is more
+ * than zero only if the member had other problems before. `previous` is the problem that the member has
+ * referred to until now.
  */
 function healthyMsBefore(
   problem: Problem | undefined,
@@ -177,8 +183,8 @@ function currentOutput({ ended, output, status }: Problem): string {
 }
 
 /**
- * Returns the problem that an entry of an incident refers to. Call it only for an entry that is still failing, because
- * only then does the problem always exist.
+ * Returns the problem that an entry of an incident refers to. Call it only for an entry that is still
+ * failing, because only then does the problem always exist.
  */
 function problemOf(pass: Pass, member: Member): Problem {
   return pass.problem(member.problem)!;
@@ -226,8 +232,8 @@ function failingOf({ members }: Incident): Member[] {
 }
 
 /**
- * Creates at most one follow-up notification for the incident. Returns the updated incident, or null if the incident
- * can be deleted.
+ * Creates at most one follow-up notification for the incident. Returns the updated incident, or null if the
+ * incident can be deleted.
  */
 export function followUp(pass: Pass, receiver: ReceiverInput, holder: IndexedIncident): Incident | null {
   const { incident, summary } = holder;
@@ -236,8 +242,8 @@ export function followUp(pass: Pass, receiver: ReceiverInput, holder: IndexedInc
     if (!isWaiting) refresh(pass, receiver, incident);
     return pass.hasReached(incident.notifiedClusterMs + receiver.refreshResolvedMs) ? null : incident;
   }
-  // Create no further notification for an incident that combines many problems while its previous notification is still
-  // queued. This keeps the queue short when the receiver is down.
+  // Create no further notification for an incident that combines many problems while its previous
+  // notification is still queued. This keeps the queue short when the receiver is down.
   if (isWaiting && incident.kind === 'combined') return incident;
   if (summary.recovered === incident.members.length) return resolve(pass, receiver, incident);
   const next = acknowledge(pass, holder);
@@ -272,8 +278,8 @@ function resolve(pass: Pass, receiver: ReceiverInput, incident: Incident): Incid
 }
 
 /**
- * Sends `partly_resolved` when some nodes or checks of an incident have recovered while others still fail. Without this
- * notification, one host that stays down would hide the recovery of all other hosts.
+ * Sends `partly_resolved` when some nodes or checks of an incident have recovered while others still fail.
+ * Without this notification, one host that stays down would hide the recovery of all other hosts.
  */
 function resolvePartly(pass: Pass, holder: IndexedIncident): Incident | null {
   const { incident, summary } = holder;
@@ -300,8 +306,8 @@ function resolvePartly(pass: Pass, holder: IndexedIncident): Incident | null {
 }
 
 /**
- * Tells the receiver that someone has acknowledged the incident. Sends nothing while any failure in the incident is
- * neither acknowledged nor suppressed.
+ * Tells the receiver that someone has acknowledged the incident. Sends nothing while any failure in the
+ * incident is neither acknowledged nor suppressed.
  */
 function acknowledge(pass: Pass, holder: IndexedIncident): Incident | null {
   const { incident, summary } = holder;
@@ -309,7 +315,8 @@ function acknowledge(pass: Pass, holder: IndexedIncident): Incident | null {
   const added = new Set(membersWith(holder, (each) => each.hasNewAcknowledgement));
   const [first] = added;
   const note = pass.acknowledgedBy(problemOf(pass, first!));
-  // The state machine can forget an acknowledgement between two steps of a pass. The next pass then updates the summary.
+  // The state machine can forget an acknowledgement between two steps of a pass. The next pass then updates
+  // the summary.
   if (note === null) return null;
   const members = incident.members.map((member) =>
     added.has(member) ? { ...member, severity: member.current!, isAcknowledged: true } : member,
@@ -327,7 +334,10 @@ function needsAttention(pass: Pass, member: Member): boolean {
   return pass.suppression(problem) === null && pass.acknowledgedBy(problem) === null;
 }
 
-/** Returns from when on the last notification counts as untrue for a failing member; `never` if it is still true. */
+/**
+ * Returns from when on the last notification counts as untrue for a failing member; `never` if it is still
+ * true.
+ */
 function outdatedClusterMsOf(pass: Pass, incident: Head, member: Member): number {
   const { severity, current, flapping, changedClusterMs } = member;
   const hasImproved = severity === 'critical' && current === 'warning';
@@ -340,8 +350,8 @@ function outdatedClusterMsOf(pass: Pass, incident: Head, member: Member): number
 }
 
 /**
- * Sends a correction when the last notification has become untrue: a critical problem is now only a warning, or a
- * flapping check now fails continuously.
+ * Sends a correction when the last notification has become untrue: a critical problem is now only a warning,
+ * or a flapping check now fails continuously.
  */
 function correct(pass: Pass, holder: IndexedIncident): Incident | null {
   const { incident, summary } = holder;
@@ -386,8 +396,8 @@ function repeat(pass: Pass, { incident, summary }: IndexedIncident): Incident | 
 }
 
 /**
- * Repeats the incident's current notification for a receiver that needs periodic repeats (Alertmanager). The repeat is
- * created every `refreshMs` after the newest notification, and also in a new leader's first pass.
+ * Repeats the incident's current notification for a receiver that needs periodic repeats (Alertmanager). The
+ * repeat is created every `refreshMs` after the newest notification, and also in a new leader's first pass.
  */
 function refresh(pass: Pass, { refreshMs }: ReceiverInput, incident: Incident): void {
   if (refreshMs === null) return;

@@ -11,7 +11,10 @@ export class IndexedIncident {
   summaries: SummaryTree;
   /** The places of the members. An incident that has ended has none. */
   memberships: readonly Membership[] = [];
-  /** Rises with the time at which problems were last added to an incident. Incidents are handled in this order. */
+  /**
+   * Rises with the time at which problems were last added to an incident. Incidents are handled in this
+   * order.
+   */
   order = 0;
 
   constructor(incident: Incident) {
@@ -29,7 +32,9 @@ export class IndexedIncident {
     this.#changed = null;
   }
 
-  /** The incident without its members. Unlike `incident`, this never leads to a copy of the list of members. */
+  /**
+   * The incident without its members. Unlike `incident`, this never leads to a copy of the list of members.
+   */
   get head(): Omit<Incident, 'members'> {
     return this.#incident;
   }
@@ -85,9 +90,9 @@ export class IncidentIndex {
   }
 
   /**
-   * Returns the places of a node, check or service in the open incidents of all receivers. There can be two for one
-   * receiver, if a problem was first notified on its own and later as part of an outage. The place that
-   * was notified first comes first.
+   * Returns the places of a node, check or service in the open incidents of all receivers. There can be two
+   * for one receiver, if a problem was first notified on its own and later as part of an outage. The place
+   * that was notified first comes first.
    */
   memberships(key: string): Membership[] {
     const all = [...this.#byKey.get(key)];
@@ -99,7 +104,10 @@ export class IncidentIndex {
     );
   }
 
-  /** Replaces the member of `membership`. The caller must have passed the member to `IndexedIncident.setMember`. */
+  /**
+   * Replaces the member of `membership`. The caller must have passed the member to
+   * `IndexedIncident.setMember`.
+   */
   setMember(membership: Membership, member: Member): void {
     if (member.key !== membership.member.key) {
       this.#byKey.delete(membership.member.key, membership);
@@ -109,8 +117,8 @@ export class IncidentIndex {
   }
 
   /**
-   * Stores a new incident, or a new version of an incident. Calls `onChange` with the key of each member that was added,
-   * changed or removed. The other members keep their summaries.
+   * Stores a new incident, or a new version of an incident. Calls `onChange` with the key of each member that
+   * was added, changed or removed. The other members keep their summaries.
    */
   put(incident: Incident, movesToEnd: boolean, onChange: (key: string) => void): IndexedIncident {
     const holder = this.get(incident) ?? new IndexedIncident(incident);

@@ -1,6 +1,7 @@
 /**
- * Finds the problems that a change can affect. While a pass evaluates a key (the problems of one node, check or service),
- * it notes the inputs that it reads. A later pass evaluates that key again only if one of these inputs has changed.
+ * Finds the problems that a change can affect. While a pass evaluates a key (the problems of one node, check
+ * or service), it notes the inputs that it reads. A later pass evaluates that key again only if one of these
+ * inputs has changed.
  */
 import { isSite } from '../../../proto/schema/catalog.ts';
 import type { RouteConfig } from '../../../proto/schema/notify/settings.ts';
@@ -18,8 +19,8 @@ import { type KnownProblems, subjectOf } from './known-problems.ts';
 import { MultiMap } from './multi-map.ts';
 
 /**
- * Returns the name of an input. Besides the kinds of `Inputs`, there are `key` for the problems and members with another
- * key, `failedStarts` for those of a service, and `hours` for the route with that number.
+ * Returns the name of an input. Besides the kinds of `Inputs`, there are `key` for the problems and members
+ * with another key, `failedStarts` for those of a service, and `hours` for the route with that number.
  */
 export function inputOf(
   kind: keyof Inputs | 'key' | 'failedStarts' | 'hours',
@@ -93,7 +94,8 @@ export class SilenceTracker {
     this.untilWallMs = earliest(statuses, (each) => each.activeUntilWallMs ?? each.nextWallMs ?? never);
     if (isFirstCall || changed.length === 0) return [];
     const keys: string[] = [];
-    // Whether a failed parent suppresses a problem depends on the silences that the host of the parent has added.
+    // Whether a failed parent suppresses a problem depends on the silences that the host of the parent has
+    // added.
     const affectsParents = [...active, ...changed].some(({ host }) => host !== undefined);
     for (const stored of problems.values()) {
       const subject = silenceSubjectOf(state, namedOf(subjectOf(stored)));

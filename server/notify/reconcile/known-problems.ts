@@ -1,6 +1,7 @@
 /**
- * The problems that notifications can be about, by id and by key. Warnings about the rollcall servers themselves are left
- * out. `server/leader/self-monitoring` sends those separately, because they must arrive even if this notification code hangs.
+ * The problems that notifications can be about, by id and by key. Warnings about the rollcall servers
+ * themselves are left out. `server/leader/self-monitoring` sends those separately, because they must arrive
+ * even if this notification code hangs.
  */
 import type { RouteConfig, Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
@@ -27,8 +28,8 @@ export class KnownProblems {
   readonly #instances = new Map<string, { version: string; subjects: readonly Subject[] }>();
   readonly #byKey = new Map<string, readonly StoredProblem[]>();
   /**
-   * Failed starts by service name: the problems of checks that were deregistered while they were still in their start
-   * period (the grace time of a new check).
+   * Failed starts by service name: the problems of checks that were deregistered while they were still in
+   * their start period (the grace time of a new check).
    */
   readonly failedStarts = new MultiMap<StoredProblem>();
   /** The problems of nodes. */
@@ -65,7 +66,10 @@ export class KnownProblems {
     this.#unlist(stored);
   }
 
-  /** Returns the result of `recipientsOf`, which is remembered until the names or labels of the problem change. */
+  /**
+   * Returns the result of `recipientsOf`, which is remembered until the names or labels of the problem
+   * change.
+   */
   recipients(routes: readonly RouteConfig[], problem: Problem, severity: Severity): readonly Recipient[] {
     const entry = this.#byId.get(problem.id);
     if (entry === undefined) return recipientsOf(routes, problem, severity);
@@ -74,8 +78,8 @@ export class KnownProblems {
   }
 
   /**
-   * Returns the registered instances of a service that match different routes. The result is remembered, so that a change of health
-   * does not compare thousands of instances with the routes again.
+   * Returns the registered instances of a service that match different routes. The result is remembered, so
+   * that a change of health does not compare thousands of instances with the routes again.
    */
   routedInstances(
     routes: readonly RouteConfig[],
@@ -120,7 +124,9 @@ export function isFailedStart(stored: StoredProblem): boolean {
   return subjectOf(stored).check !== '' && (isRow(stored) ? isStarting(stored) : stored.isStarting);
 }
 
-/** Sorts problems by their first event. One event can begin the problems of a check and of several services. */
+/**
+ * Sorts problems by their first event. One event can begin the problems of a check and of several services.
+ */
 export function oldestFirst(a: StoredProblem, b: StoredProblem): number {
   return a.offset - b.offset || a.causes.length - b.causes.length || (a.id < b.id ? -1 : 1);
 }

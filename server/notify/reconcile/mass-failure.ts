@@ -1,11 +1,13 @@
 /**
- * Keeps the number of notifications small when many hosts fail and the servers learn of them one by one. For each
- * receiver, the rule counts the hosts that have had a failure of the same kind (see `kindOf`) in the last two minutes, or
- * whose failure is older and still unsent, as after a time without a leader or with an overloaded one:
+ * Keeps the number of notifications small when many hosts fail and the servers learn of them one by one. For
+ * each receiver, the rule counts the hosts that have had a failure of the same kind (see `kindOf`) in the
+ * last two minutes, or whose failure is older and still unsent, as after a time without a leader or with an
+ * overloaded one:
  *
  * - The failures of the first two hosts are sent at once.
  * - From the third host on (half of `outage.min`), failures wait up to 10 s for further failures.
- * - From the fifth host on (`outage.min`), or in an outage, the failures that have waited join one combined incident.
+ * - From the fifth host on (`outage.min`), or in an outage, the failures that have waited join one combined
+ *   incident.
  *
  * Times are cluster time in milliseconds.
  */
@@ -23,8 +25,8 @@ import type { Pass } from './pass.ts';
 
 export const combinedLane = '*';
 /**
- * How long a failure is counted, and how long after its last new failure a combined incident accepts more. A later mass
- * failure opens a new incident, so that people are paged again.
+ * How long a failure is counted, and how long after its last new failure a combined incident accepts more. A
+ * later mass failure opens a new incident, so that people are paged again.
  */
 export const recentMs = 120_000;
 /** How long a failure waits for further failures, including up to 3 s of its route's `delay`. */
@@ -37,9 +39,9 @@ const promptUpdatesMax = 10;
 export const simultaneousMs = 5_000;
 
 /**
- * Applies the rule to `batches`, which have only failures that are new to the receiver. Returns the batches to send now
- * as `due`, and those that wait to join a combined incident as `waiting`. `combined` are the receiver's combined
- * incidents that accept more failures.
+ * Applies the rule to `batches`, which have only failures that are new to the receiver. Returns the batches
+ * to send now as `due`, and those that wait to join a combined incident as `waiting`. `combined` are the
+ * receiver's combined incidents that accept more failures.
  */
 export function limitMassFailures(
   pass: Pass,
@@ -79,8 +81,9 @@ function mainNewsOf({ news }: Batch): News {
 }
 
 /**
- * Returns until when `news` waits for further failures. Checks stop waiting when none has failed for 5 s. Nodes do not,
- * because the more hosts are dead, the fewer are left to probe them, so gossip finds them many seconds apart.
+ * Returns until when `news` waits for further failures. Checks stop waiting when none has failed for 5 s.
+ * Nodes do not, because the more hosts are dead, the fewer are left to probe them, so gossip finds them many
+ * seconds apart.
  */
 function holdEndClusterMs(news: readonly News[]): number {
   const quietClusterMs = simultaneousMs - earliest(news, ({ atClusterMs }) => -atClusterMs);
@@ -94,9 +97,9 @@ function holdEndClusterMs(news: readonly News[]): number {
 }
 
 /**
- * Groups the batches by kind, and counts the hosts with a recent failure of each kind. Checks that fail on fewer than
- * `outage.min` hosts each are counted together if they fail simultaneously, because one database can break 50 services
- * whose checks all have different names. The `kind` of that group is only its severity.
+ * Groups the batches by kind, and counts the hosts with a recent failure of each kind. Checks that fail on
+ * fewer than `outage.min` hosts each are counted together if they fail simultaneously, because one database
+ * can break 50 services whose checks all have different names. The `kind` of that group is only its severity.
  */
 function byKind(
   pass: Pass,
@@ -130,15 +133,16 @@ function byKind(
       (time) => Math.abs(time.atClusterMs - firstClusterMs) < simultaneousMs && countedAs(time) === kind,
     );
     const nodes = new Set(simultaneous.map(({ problem }) => problem.node));
-    // All whole services count as one more host, unless their hosts are counted already. One host must not count twice.
+    // All whole services count as one more host, unless their hosts are counted already. One host must not
+    // count twice.
     if (simultaneous.every(({ problem }) => nodes.has(hostOfProblem(problem)))) nodes.delete('');
     return { kind, alike, hosts: nodes.size };
   });
 }
 
 /**
- * Whether the receiver knows from `incident` that failures of this kind are widespread, so that more of them can wait
- * for the next update. A full disk therefore never waits for an update about dead hosts.
+ * Whether the receiver knows from `incident` that failures of this kind are widespread, so that more of them
+ * can wait for the next update. A full disk therefore never waits for an update about dead hosts.
  */
 function isWidespreadIn(pass: Pass, { members, scope, number }: Incident, kind: string): boolean {
   const member = members.find(({ current, problem }) => {
@@ -148,14 +152,18 @@ function isWidespreadIn(pass: Pass, { members, scope, number }: Incident, kind: 
   return member !== undefined && (member.alert.check === '' || scope !== '' || number >= promptUpdatesMax);
 }
 
-/** Returns when an incident is updated with further failures. The news that they are an outage (`scope`) does not wait. */
+/**
+ * Returns when an incident is updated with further failures. The news that they are an outage (`scope`) does
+ * not wait.
+ */
 function updateClusterMs({ head, summary }: IndexedIncident, scope: string): number {
   return head.scope === scope ? summary.addedClusterMs + updateMs : -never;
 }
 
 /**
- * Returns the batch that adds `news` to one of the `combined` incidents, or that opens a new one. `scope` names the
- * outage, or is ''. Critical failures do not join an incident of warnings, for which PagerDuty would not page again.
+ * Returns the batch that adds `news` to one of the `combined` incidents, or that opens a new one. `scope`
+ * names the outage, or is ''. Critical failures do not join an incident of warnings, for which PagerDuty
+ * would not page again.
  */
 export function combine(combined: readonly IndexedIncident[], news: readonly News[], scope: string): Batch {
   const isCritical = scope !== '' || news.some(({ severity }) => severity === 'critical');

@@ -1,20 +1,29 @@
 /**
- * Sums up the members of an incident. Whether the incident needs a notification follows from this summary alone, so a
- * change of one member does not require a look at the other 1,999.
+ * Sums up the members of an incident. Whether the incident needs a notification follows from this summary
+ * alone, so a change of one member does not require a look at the other 1,999.
  */
 import { never } from '../now.ts';
 
 /** Describes one member, or several members together. Times are cluster time in milliseconds. */
 export interface MemberSummary {
-  /** How many members have a recovery that may be notified, and the times of the first and last of these recoveries. */
+  /**
+   * How many members have a recovery that may be notified, and the times of the first and last of these
+   * recoveries.
+   */
   readonly recovered: number;
   readonly firstRecoveryClusterMs: number;
   readonly lastRecoveryClusterMs: number;
-  /** How long to collect recoveries, according to the first member that is still failing; null if none is failing. */
+  /**
+   * How long to collect recoveries, according to the first member that is still failing; null if none is
+   * failing.
+   */
   readonly recoveryIntervalMs: number | null;
   /** Whether a failing member is neither suppressed nor acknowledged. */
   readonly needsAttention: boolean;
-  /** Whether the receiver has been told of an acknowledgement, and whether there is one that it has not been told of. */
+  /**
+   * Whether the receiver has been told of an acknowledgement, and whether there is one that it has not been
+   * told of.
+   */
   readonly hasAcknowledged: boolean;
   readonly hasNewAcknowledgement: boolean;
   /** Whether a member was notified as critical and has not become a warning. */
@@ -63,7 +72,10 @@ function combined(a: MemberSummary, b: MemberSummary): MemberSummary {
 
 /** A segment tree of summaries. After a change of one member among 2,000, the total takes 11 steps. */
 export class SummaryTree {
-  /** Node 1 is the root, and node n has the children 2n and 2n + 1. Null means that a node must be computed again. */
+  /**
+   * Node 1 is the root, and node n has the children 2n and 2n + 1. Null means that a node must be computed
+   * again.
+   */
   readonly #nodes: Array<MemberSummary | null>;
   readonly #firstLeaf: number;
 

@@ -1,6 +1,7 @@
 /**
- * Maps each key to a set of values, in the order in which they were added. Keys without values take no memory. Most keys have one value,
- * which is stored without a `Set`, because a `Set` takes 200 bytes. So a value must not be a `Set` itself.
+ * Maps each key to a set of values, in the order in which they were added. Keys without values take no
+ * memory. Most keys have one value, which is stored without a `Set`, because a `Set` takes 200 bytes. So a
+ * value must not be a `Set` itself.
  */
 export class MultiMap<Value extends string | object> {
   readonly #values = new Map<string, Value | Set<Value>>();

@@ -1,6 +1,6 @@
 /**
- * Keeps the results of `findNews` for one receiver from pass to pass: the failures that wait for their notification, and
- * the times by which mass failures are detected.
+ * Keeps the results of `findNews` for one receiver from pass to pass: the failures that wait for their
+ * notification, and the times by which mass failures are detected.
  */
 import type { Incident } from '../../state/fsm/tables/notify.ts';
 import { never } from '../now.ts';
@@ -18,11 +18,15 @@ export interface Lane {
 /** Failures from the queue that are sent together in one notification. */
 export interface Batch extends Pick<Incident, 'kind' | 'lane' | 'scope'> {
   readonly news: readonly News[];
-  /** The open incident that the batch's problems are added to; undefined if the batch opens a new incident. */
+  /**
+   * The open incident that the batch's problems are added to; undefined if the batch opens a new incident.
+   */
   readonly incident: Incident | undefined;
 }
 
-/** Failures are of the same kind if they are all about nodes, or about checks with the same name and severity. */
+/**
+ * Failures are of the same kind if they are all about nodes, or about checks with the same name and severity.
+ */
 export function kindOf({ problem, severity }: Pick<News, 'problem' | 'severity'>): string {
   return `${severity} ${problem.kind} ${problem.checkName}`;
 }
@@ -49,13 +53,19 @@ export class NewsQueue {
     if (lane.news.size === 0) this.lanes.delete(news.lane);
   }
 
-  /** Makes the next pass look at all failures of a lane, because something has changed that their wait depends on. */
+  /**
+   * Makes the next pass look at all failures of a lane, because something has changed that their wait depends
+   * on.
+   */
   review(name: string): void {
     const lane = this.lanes.get(name);
     if (lane !== undefined) lane.readyClusterMs = -never;
   }
 
-  /** Returns the failures from `fromClusterMs` on, for each kind those of up to `hostsMax` hosts. Forgets the earlier failures. */
+  /**
+   * Returns the failures from `fromClusterMs` on, for each kind those of up to `hostsMax` hosts. Forgets the
+   * earlier failures.
+   */
   recent(fromClusterMs: number, hostsMax: number): DueTime[] {
     const times: DueTime[] = [];
     for (const kind of this.#timesByKind.keys()) {

@@ -1,6 +1,7 @@
 /**
- * Gives the rules their view of one call of `Reconciler.advance` (see `reconcile.ts`), and collects their results. The rules read
- * problems, routes and times through this class, which notes what they have read and until when their result holds.
+ * Gives the rules their view of one call of `Reconciler.advance` (see `reconcile.ts`), and collects their
+ * results. The rules read problems, routes and times through this class, which notes what they have read and
+ * until when their result holds.
  */
 
 import { isSite } from '../../../proto/schema/catalog.ts';
@@ -84,8 +85,8 @@ export class Pass {
   }
 
   /**
-   * Whether the cluster time `atClusterMs` has been reached. If not, the current key, incident or batch is looked at
-   * again no later than that time.
+   * Whether the cluster time `atClusterMs` has been reached. If not, the current key, incident or batch is
+   * looked at again no later than that time.
    */
   hasReached(atClusterMs: number): boolean {
     if (atClusterMs <= this.now.clusterMs) return true;
@@ -98,7 +99,10 @@ export class Pass {
     return stored && this.#current(stored);
   }
 
-  /** Returns for how many milliseconds a problem has had its status without a break; 0 if it has ended or is paused. */
+  /**
+   * Returns for how many milliseconds a problem has had its status without a break; 0 if it has ended or is
+   * paused.
+   */
   unchangedMs(id: string): number {
     const stored = this.before.problems.get(id);
     if (stored?.ended !== null || stored.paused !== '' || !isRow(stored)) return 0;
@@ -110,7 +114,9 @@ export class Pass {
     return this.before.problems.withKey(key).map((stored) => this.#current(stored));
   }
 
-  /** Returns the newest problem of a node, check or service. An open problem takes precedence over ended ones. */
+  /**
+   * Returns the newest problem of a node, check or service. An open problem takes precedence over ended ones.
+   */
   newest(key: string): Problem | undefined {
     const all = this.before.problems.withKey(key);
     const stored = all.find(({ ended }) => ended === null) ?? all.at(-1);
@@ -184,7 +190,10 @@ export class Pass {
     return activeRecipient(this.recipients(problem, severity), receiver, this.now.wallMs);
   }
 
-  /** Returns the places of the problem's node, check or service in open incidents, with the members before this step. */
+  /**
+   * Returns the places of the problem's node, check or service in open incidents, with the members before
+   * this step.
+   */
   memberships({ key }: Problem): readonly Membership[] {
     return this.before.incidents.memberships(key);
   }
@@ -214,7 +223,8 @@ export class Pass {
     }
     const read = this.#dependencies;
     const found = suppressionOf(this.input.state, problem, this.now.wallMs, read);
-    // A failing check updates its problem when its `depends_on` changes, so the other checks of the node do not matter.
+    // A failing check updates its problem when its `depends_on` changes, so the other checks of the node do
+    // not matter.
     const isFailing = problem.ended === null && problem.paused === '';
     read[isFailing ? 'nodeSettings' : 'nodes'].add(problem.node);
     for (const host of this.input.state.catalog.lookups.nodeSite.nodes(problem.node).keys())
@@ -256,8 +266,8 @@ export class Pass {
   }
 
   /**
-   * Returns who has acknowledged the problem, or null. The problem of a whole service also counts as acknowledged when
-   * all the check and node failures that cause it are acknowledged.
+   * Returns who has acknowledged the problem, or null. The problem of a whole service also counts as
+   * acknowledged when all the check and node failures that cause it are acknowledged.
    */
   acknowledgedBy(problem: Problem): string | null {
     const causes = this.causes(problem);

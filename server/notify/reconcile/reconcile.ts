@@ -1,17 +1,18 @@
 /**
- * Compares what each receiver should know, according to the current problems and routes, with what the receiver has been
- * told, and returns the missing notifications. One such comparison is called a pass.
+ * Compares what each receiver should know, according to the current problems and routes, with what the
+ * receiver has been told, and returns the missing notifications. One such comparison is called a pass.
  *
- * The first pass of a `Reconciler` looks at everything, and defines what is right. A later pass must give the same result
- * as the first pass of a new `Reconciler` would, but looks only at what has changed:
+ * The first pass of a `Reconciler` looks at everything, and defines what is right. A later pass must give the
+ * same result as the first pass of a new `Reconciler` would, but looks only at what has changed:
  *
- * 1. It evaluates a key (the problems of one node, check or service) if one of its problems, members or inputs has
- *    changed, or if its deadline has come. See `inputs.ts`.
+ * 1. It evaluates a key (the problems of one node, check or service) if one of its problems, members or
+ *    inputs has changed, or if its deadline has come. See `inputs.ts`.
  * 2. It notifies the failures that have waited long enough. See `batches.ts`.
- * 3. It follows up on an incident if one of its members was evaluated, or if its deadline has come. See `follow-up.ts`.
+ * 3. It follows up on an incident if one of its members was evaluated, or if its deadline has come. See
+ *    `follow-up.ts`.
  *
- * A large pass takes several steps (see `steps.ts`). It takes in changes of the problems only until all keys are
- * evaluated. A change that arrives while the notifications are created is left to the next pass.
+ * A large pass takes several steps (see `steps.ts`). It takes in changes of the problems only until all keys
+ * are evaluated. A change that arrives while the notifications are created is left to the next pass.
  */
 
 import { groupBy } from '../../../proto/runtime/group-by.ts';
@@ -49,8 +50,8 @@ import type {
 
 const minuteMs = 60_000;
 /**
- * Interval between passes while a receiver has undelivered notifications. Some notifications are created only after the
- * previous one was delivered.
+ * Interval between passes while a receiver has undelivered notifications. Some notifications are created only
+ * after the previous one was delivered.
  */
 const sendingMs = 1_000;
 
@@ -60,7 +61,10 @@ interface Receiver extends ReceiverInput {
   readonly queue: NewsQueue;
 }
 
-/** The last step of a pass evaluates the keys that changed during the pass, if they are at most this many steps' worth. */
+/**
+ * The last step of a pass evaluates the keys that changed during the pass, if they are at most this many
+ * steps' worth.
+ */
 const lateStepsMax = 3;
 
 export class Reconciler {
@@ -68,7 +72,10 @@ export class Reconciler {
   readonly #problems = new KnownProblems();
   readonly #incidents = new IncidentIndex();
   readonly #progress = new Map<string, Progress>();
-  /** The flap detection states, in the order of their last change. That is also the order in which they expire. */
+  /**
+   * The flap detection states, in the order of their last change. That is also the order in which they
+   * expire.
+   */
   readonly #flap = new Map<string, Flap>();
   /** What each key has added to the queues of the receivers. */
   readonly #found = new Map<string, ReadonlyArray<readonly [NewsQueue, FoundNews]>>();
@@ -81,13 +88,18 @@ export class Reconciler {
   readonly #incidentDeadlines = new Deadlines<IndexedIncident>();
   /** The keys that the current pass still has to evaluate, or the next pass if none is running. */
   #keys = new Set<string>();
-  /** The keys that have changed since the current pass began. The last step of the pass evaluates all of them. */
+  /**
+   * The keys that have changed since the current pass began. The last step of the pass evaluates all of them.
+   */
   readonly #lateKeys = new Set<string>();
   /** Number of late keys that the current pass last moved to further steps. */
   #postponedKeys = Infinity;
   /** The keys whose records the current pass has changed. These records are inputs of the next pass. */
   #nextKeys = new Set<string>();
-  /** For the keys that earlier steps of the current pass have evaluated, the offset of the newest event at that time. */
+  /**
+   * For the keys that earlier steps of the current pass have evaluated, the offset of the newest event at
+   * that time.
+   */
   readonly #seenOffsets = new Map<string, number>();
   #toFollowUp = new Set<IndexedIncident>();
   /** The incidents whose follow-up waits until the outbox has sent the notifications of their lane. */
@@ -101,7 +113,10 @@ export class Reconciler {
     this.#hours = new HoursTracker(config.routes);
   }
 
-  /** Continues from what the receivers were told, and from the problems as they are in the first of these steps. */
+  /**
+   * Continues from what the receivers were told, and from the problems as they are in the first of these
+   * steps.
+   */
   *load(state: Readonly<State>, notified: Notified): Steps {
     const rows = [...allRows(state)];
     const budget = new StepBudget();
@@ -124,8 +139,8 @@ export class Reconciler {
   }
 
   /**
-   * Returns a `Reconciler` that continues from the same records, but looks at everything in its next step. It is needed
-   * when the changes since the last step are unknown.
+   * Returns a `Reconciler` that continues from the same records, but looks at everything in its next step. It
+   * is needed when the changes since the last step are unknown.
    */
   anew(setup: Setup): Reconciler {
     const next = new Reconciler(setup);
@@ -143,8 +158,9 @@ export class Reconciler {
   }
 
   /**
-   * Makes the next pass look at all open problems, incidents and waiting failures, whether or not a change was reported for
-   * them. Unlike `anew`, this keeps the indexes and skips the finished problems. Call it only between two passes.
+   * Makes the next pass look at all open problems, incidents and waiting failures, whether or not a change
+   * was reported for them. Unlike `anew`, this keeps the indexes and skips the finished problems. Call it
+   * only between two passes.
    */
   reviewAll(state: Readonly<State>): void {
     const review = (stored: StoredProblem) => {
@@ -171,9 +187,9 @@ export class Reconciler {
   }
 
   /**
-   * Begins or continues a pass. `changes` is what has changed since the last call. Returns the result of the pass, or
-   * null if keys are left for another call. Changes during a pass add a bounded number of calls. The caller must run all
-   * returned steps before the next call.
+   * Begins or continues a pass. `changes` is what has changed since the last call. Returns the result of the
+   * pass, or null if keys are left for another call. Changes during a pass add a bounded number of calls. The
+   * caller must run all returned steps before the next call.
    */
   *advance(input: ReconcileInput, changes: ProblemChanges, costMax = costPerStep): Steps<Reconciled | null> {
     const known = {
@@ -186,9 +202,11 @@ export class Reconciler {
     this.#findChangedKeys(input, changes, this.isInPass ? this.#lateKeys : this.#keys);
     const keys = this.#takeKeys(input, costMax);
     const isLastCall = this.#keys.size === 0;
-    // Read this now, because an outbox can become empty between two steps, after its incidents were looked at.
+    // Read this now, because an outbox can become empty between two steps, after its incidents were looked
+    // at.
     const isSending = input.receivers.some(({ outbox }) => outbox.count > 0);
-    // This first work of a step never waits, so the keys are evaluated with the state that `changes` describes.
+    // This first work of a step never waits, so the keys are evaluated with the state that `changes`
+    // describes.
     yield* pass.budget.spend(keys.length);
     const members = keys.flatMap((key) => this.#evaluate(pass, key));
     for (const [{ holder }] of members) this.#toFollowUp.add(holder);
@@ -252,7 +270,10 @@ export class Reconciler {
     this.#outagesIndex = outagesIndex;
   }
 
-  /** Handles a problem that the state machine no longer has. Its copy takes its place while a notification is outstanding. */
+  /**
+   * Handles a problem that the state machine no longer has. Its copy takes its place while a notification is
+   * outstanding.
+   */
   #onDeleted(id: string): void {
     const stored = this.#problems.get(id);
     const copy = this.#progress.get(id)?.ended;
@@ -295,7 +316,8 @@ export class Reconciler {
     if (this.#lateKeys.size === 0) return keys;
     let lateCost = 0;
     for (const key of this.#lateKeys) lateCost += costOfKey(key);
-    // Many late keys get further steps. Their number must halve each time, so that constant changes cannot prolong the pass.
+    // Many late keys get further steps. Their number must halve each time, so that constant changes cannot
+    // prolong the pass.
     if (lateCost > lateStepsMax * costMax && this.#lateKeys.size <= this.#postponedKeys / 2) {
       this.#postponedKeys = this.#lateKeys.size;
       this.#keys = new Set(this.#lateKeys);
@@ -307,7 +329,10 @@ export class Reconciler {
     return all;
   }
 
-  /** Whether all problems of the key have ended and left nothing behind. In a large cluster, nearly all keys are like that. */
+  /**
+   * Whether all problems of the key have ended and left nothing behind. In a large cluster, nearly all keys
+   * are like that.
+   */
   #isFinished(key: string, seenOffset: number): boolean {
     const isFinished = ({ id, ended, severityOffset }: StoredProblem) =>
       ended !== null && severityOffset <= seenOffset && !this.#progress.has(id);
@@ -317,7 +342,10 @@ export class Reconciler {
     return true;
   }
 
-  /** Brings the progress, the members and the news of one key up to date. Returns the key's members in their new state. */
+  /**
+   * Brings the progress, the members and the news of one key up to date. Returns the key's members in their
+   * new state.
+   */
   #evaluate(pass: Pass, key: string): Array<[Membership, Member]> {
     pass.begin(this.#seenOffsets.get(key));
     const problems = pass.problemsWithKey(key).filter((problem) => {
@@ -385,8 +413,9 @@ export class Reconciler {
       for (const incident of fired) {
         handled.add(this.#incidents.get(incident));
         changes.push({ kind: 'fired', incident });
-        // Drop an ended incident if a new incident about the same check or group (`lane`) has just been notified.
-        // Otherwise the periodic repeat of the old `resolved` notification could resolve the new alert in Alertmanager.
+        // Drop an ended incident if a new incident about the same check or group (`lane`) has just been
+        // notified. Otherwise the periodic repeat of the old `resolved` notification could resolve the new
+        // alert in Alertmanager.
         for (const holder of this.#incidents.inLane(receiver.name, incident.lane)) {
           if (!holder.head.hasEnded || handled.has(holder)) continue;
           handled.add(holder);
@@ -452,7 +481,8 @@ export class Reconciler {
     const before = this.#updates.incident.get(name)?.before ?? old?.incident ?? null;
     const mark = (key: string) => this.#mark(key, this.#nextKeys);
     this.#receivers.get(incident.receiver)!.queue.review(incident.lane);
-    // An acknowledgement is no news for subscribers, and must not open an alert from before a loss of history again.
+    // An acknowledgement is no news for subscribers, and must not open an alert from before a loss of history
+    // again.
     const isNews = kind !== 'changed' || incident.members[0]?.severity !== old?.incident.members[0]?.severity;
     if (incident.receiver === eventLogReceiver && isNews)
       this.#updates.announcements.push([
@@ -474,8 +504,8 @@ export class Reconciler {
   #storeProgress(id: string, progress: Progress, seenOffset: number): void {
     const before = this.#progress.get(id);
     const { ended, due, announced } = progress;
-    // Keep the record of a failure that began after the last pass until the next pass. If this pass is saved only in part, the next
-    // leader would otherwise announce that failure again.
+    // Keep the record of a failure that began after the last pass until the next pass. If this pass is saved
+    // only in part, the next leader would otherwise announce that failure again.
     const isFinished =
       ended !== null &&
       due.every(({ isNotified }) => isNotified) &&
@@ -506,8 +536,8 @@ export class Reconciler {
 
   /** Returns the cluster time at which the next pass must run even if the state does not change. */
   #dueClusterMs({ now, notices }: Pass, isSending: boolean): number {
-    // After a notification, run again at once. The problem may have ended already, in which case its `resolved`
-    // notification must follow.
+    // After a notification, run again at once. The problem may have ended already, in which case its
+    // `resolved` notification must follow.
     if (notices.length > 0) return now.clusterMs;
     return Math.min(
       this.#keyDeadlines.nextClusterMs,
@@ -531,8 +561,9 @@ const waitFields = ['hasCritical', 'hasAcknowledged'] as const;
 const noInputs: ReadonlySet<string> = new Set();
 
 /**
- * Whether the first progress of a problem says no more than that a critical failure has begun and was announced. The rules conclude from such a
- * record what they have concluded without it, so the next pass need not evaluate its key again. Most failures begin like that.
+ * Whether the first progress of a problem says no more than that a critical failure has begun and was
+ * announced. The rules conclude from such a record what they have concluded without it, so the next pass need
+ * not evaluate its key again. Most failures begin like that.
  */
 function isPlainStart(stored: StoredProblem, progress: Progress, seenOffset: number): boolean {
   const { severity, suppressedBy, due, announced } = progress;

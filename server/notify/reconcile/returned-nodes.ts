@@ -1,6 +1,6 @@
 /**
- * Collects the nodes that were back before their failure was notified. After a power cut of the whole cluster, each agent
- * reports its own absence when it is back. Times are cluster time in milliseconds.
+ * Collects the nodes that were back before their failure was notified. After a power cut of the whole
+ * cluster, each agent reports its own absence when it is back. Times are cluster time in milliseconds.
  */
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { earliest } from '../now.ts';
@@ -11,9 +11,10 @@ import type { Pass } from './pass.ts';
 /** The lane of incidents about several such nodes. */
 export const returnedLane = '*returned';
 /**
- * How long to collect nodes that were back before their failure was notified. A node that went down alone waits
- * `aloneMs` for a second one. Other nodes wait until no further node has returned for `quietMs`, because hosts need
- * different times to boot, but no longer than `maxMs`. The wait ends when all hosts of the cluster have returned.
+ * How long to collect nodes that were back before their failure was notified. A node that went down alone
+ * waits `aloneMs` for a second one. Other nodes wait until no further node has returned for `quietMs`,
+ * because hosts need different times to boot, but no longer than `maxMs`. The wait ends when all hosts of the
+ * cluster have returned.
  */
 const returnWait = { aloneMs: 10_000, quietMs: 30_000, maxMs: 120_000 };
 
@@ -29,8 +30,8 @@ export function hasReturned(pass: Pass, { incident, news }: Batch): boolean {
 }
 
 /**
- * Returns what to send now of the batches about nodes that are back already: nothing, each batch by itself, or one batch
- * with all nodes. Waiting does no harm, because nobody has to act.
+ * Returns what to send now of the batches about nodes that are back already: nothing, each batch by itself,
+ * or one batch with all nodes. Waiting does no harm, because nobody has to act.
  */
 export function collectReturned(pass: Pass, batches: readonly Batch[]): readonly Batch[] {
   const news = batches.flatMap((batch) => batch.news);
@@ -51,8 +52,8 @@ export function collectReturned(pass: Pass, batches: readonly Batch[]): readonly
 }
 
 /**
- * Counts the other nodes that went down at about the same time as the node of `problem`, including nodes that are
- * notified already. A host that boots later than the others still belongs to their power cut.
+ * Counts the other nodes that went down at about the same time as the node of `problem`, including nodes that
+ * are notified already. A host that boots later than the others still belongs to their power cut.
  */
 function countFailedWith({ before }: Pass, { node, sinceWallMs }: Problem): number {
   return [...before.problems.ofNodes].filter(

@@ -1,16 +1,21 @@
 /**
- * Splits long work into steps, so that Raft can run in between. The work is written as a generator, and each call of the
- * generator's `next` runs one step.
+ * Splits long work into steps, so that Raft can run in between. The work is written as a generator, and each
+ * call of the generator's `next` runs one step.
  */
 
 export type Steps<Result = void> = Generator<void, Result, void>;
 
-/** The cost of one step. Evaluating one key or creating one notification costs 1, which is about 50 µs of CPU. */
+/**
+ * The cost of one step. Evaluating one key or creating one notification costs 1, which is about 50 µs of CPU.
+ */
 export const costPerStep = 200;
 /** The cost of sorting, indexing or storing one problem or record. */
 export const recordCost = 0.2;
 
-/** The cost of evaluating a key. A whole service, whose key begins with `/`, also reads its instances and causes. */
+/**
+ * The cost of evaluating a key. A whole service, whose key begins with `/`, also reads its instances and
+ * causes.
+ */
 export function costOfKey(key: string): number {
   return key.startsWith('/') ? 3 : 1;
 }

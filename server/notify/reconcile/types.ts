@@ -12,8 +12,8 @@ import type { Suppression } from '../suppression/suppression.ts';
 import type { IndexedIncident } from './incident-index.ts';
 
 /**
- * The properties of a receiver that a pass needs. `refreshMs`, `refreshResolvedMs` and `ungrouped` are explained
- * in the `Receiver` interface.
+ * The properties of a receiver that a pass needs. `refreshMs`, `refreshResolvedMs` and `ungrouped` are
+ * explained in the `Receiver` interface.
  */
 export interface ReceiverTraits {
   readonly name: string;
@@ -23,7 +23,9 @@ export interface ReceiverTraits {
   readonly refreshMs: number | null;
   readonly refreshResolvedMs: number;
   readonly ungrouped: boolean;
-  /** Whether people read this receiver's messages (chat, mail, ntfy). A long queue of them becomes a summary. */
+  /**
+   * Whether people read this receiver's messages (chat, mail, ntfy). A long queue of them becomes a summary.
+   */
   readonly isForPeople: boolean;
   /** Whether the receiver never pages again for an incident once it was acknowledged (PagerDuty). */
   readonly staysAcknowledged?: boolean;
@@ -44,7 +46,10 @@ export interface ReconcileInput {
   readonly config: Pick<NotifyConfig, 'routes' | 'outage'>;
   readonly receivers: readonly ReceiverInput[];
   readonly logId: string;
-  /** Whether the agent of the problem has synced with this leader. See `suppression/lost-history.ts`. Default: no agent has. */
+  /**
+   * Whether the agent of the problem has synced with this leader. See `suppression/lost-history.ts`. Default:
+   * no agent has.
+   */
   readonly isConfirmed?: ((problem: Problem) => boolean) | undefined;
   readonly now: Now;
   /**
@@ -67,16 +72,16 @@ export interface Due {
    */
   readonly severityOffset: number;
   /**
-   * Cluster time at which the notification became due. It is -1 if no notification was needed, because the receiver had
-   * already been told that this check or node is failing.
+   * Cluster time at which the notification became due. It is -1 if no notification was needed, because the
+   * receiver had already been told that this check or node is failing.
    */
   readonly atClusterMs: number;
   readonly isNotified: boolean;
 }
 
 /**
- * The notification state of one problem. It is kept until the problem has ended and no notification about it is
- * outstanding.
+ * The notification state of one problem. It is kept until the problem has ended and no notification about it
+ * is outstanding.
  */
 export interface Progress {
   /** Severity of the problem at the last pass; null if the problem had ended. */
@@ -84,17 +89,20 @@ export interface Progress {
   readonly suppressedBy: Suppression['kind'] | null;
   readonly isAcknowledged: boolean;
   /**
-   * Earliest cluster time at which the problem may be notified after its suppression or acknowledgement has ended; null
-   * if no suppression or acknowledgement of this problem has ended.
+   * Earliest cluster time at which the problem may be notified after its suppression or acknowledgement has
+   * ended; null if no suppression or acknowledgement of this problem has ended.
    */
   readonly releasedClusterMs: number | null;
   /**
-   * The failed parent (from `depends_on`) that suppresses or has suppressed the problem, such as `node router-1`; '' if
-   * there is none.
+   * The failed parent (from `depends_on`) that suppresses or has suppressed the problem, such as
+   * `node router-1`; '' if there is none.
    */
   readonly parent: string;
   readonly due: readonly Due[];
-  /** What the `problem.*` events last said, with the offset of the newest event when that was decided. Null before the first event. */
+  /**
+   * What the `problem.*` events last said, with the offset of the newest event when that was decided. Null
+   * before the first event.
+   */
   readonly announced: {
     readonly status: Announcement['To'];
     readonly suppressed: string;
@@ -104,8 +112,8 @@ export interface Progress {
     readonly offset: number;
   } | null;
   /**
-   * A copy of the problem once it has ended; null before. The copy is needed because the server drops ended problems
-   * after a while, possibly before this notification is created.
+   * A copy of the problem once it has ended; null before. The copy is needed because the server drops ended
+   * problems after a while, possibly before this notification is created.
    */
   readonly ended: Problem | null;
 }
@@ -117,8 +125,9 @@ export interface Notified {
   /** The notification state of each problem, by problem id. */
   readonly progress: ReadonlyMap<string, Progress>;
   /**
-   * The flap detection state, keyed by `RECEIVER/KEY`, where KEY identifies the node, check or service. Flapping is
-   * detected separately for each receiver, counting only the status changes that are routed to that receiver.
+   * The flap detection state, keyed by `RECEIVER/KEY`, where KEY identifies the node, check or service.
+   * Flapping is detected separately for each receiver, counting only the status changes that are routed to
+   * that receiver.
    */
   readonly flap: ReadonlyMap<string, Flap>;
 }
@@ -133,7 +142,9 @@ export function notifiedOf(records: SavedRecords): Notified {
 
 export type NewNotice = Omit<Notice, 'sequence'>;
 
-/** The entries of `Notified` that a pass has changed. Null stands for an entry that does not exist (any more). */
+/**
+ * The entries of `Notified` that a pass has changed. Null stands for an entry that does not exist (any more).
+ */
 export interface RecordUpdates {
   readonly incident: Map<
     string,

@@ -1,8 +1,8 @@
 /**
- * Chooses which server sends the notifications for each receiver, and tracks which receivers are failing. The leader
- * sends first. When the same error occurs twice in a row, or after three failures, the next server takes over. This
- * class never retries by itself and only routes each attempt to a server, so idempotency keys and the order of
- * notifications are unaffected.
+ * Chooses which server sends the notifications for each receiver, and tracks which receivers are failing. The
+ * leader sends first. When the same error occurs twice in a row, or after three failures, the next server
+ * takes over. This class never retries by itself and only routes each attempt to a server, so idempotency
+ * keys and the order of notifications are unaffected.
  */
 import { isExpected } from '../../../proto/errors.ts';
 import type { ServerId } from '../../../proto/raft/raft.ts';
@@ -16,11 +16,17 @@ import type { NotifyPorts } from '../notify-task.ts';
 import { PartialDeliveries } from './partial-deliveries.ts';
 import { relayMsMax } from './relay.ts';
 
-/** The state of the attempts to reach one receiver since its last success. Times come from the monotonic clock. */
+/**
+ * The state of the attempts to reach one receiver since its last success. Times come from the monotonic
+ * clock.
+ */
 export interface ReceiverHealth {
   /** The server that makes the next attempt. */
   sender: ServerId;
-  /** Start time of the first attempt after the last successful delivery; null if there has been no such attempt. */
+  /**
+   * Start time of the first attempt after the last successful delivery; null if there has been no such
+   * attempt.
+   */
   sinceMs: number | null;
   /** When the most recent attempt ended. */
   lastMs: number;
@@ -88,8 +94,8 @@ export class Delivery {
       const result = await (sender === id
         ? local.send(notification, signal)
         : this.#relay(sender, config, notification, signal));
-      // Keep the same sender if a mail was deferred for some recipients, because greylisting expects the retry to come
-      // from the same IP address.
+      // Keep the same sender if a mail was deferred for some recipients, because greylisting expects the
+      // retry to come from the same IP address.
       const isPartial = result.kind === 'retry' && result.accepted !== undefined;
       if (result.kind === 'delivered' || isPartial) this.#reset(config.name, sender);
       else this.#noteFailure(health, sender, result);
@@ -120,14 +126,14 @@ export class Delivery {
     sender: ServerId,
     result: NonNullable<ReceiverHealth['lastFailure']>,
   ): void {
-    // If the same error occurs twice in a row, the next server takes over at once. After a different error this server
-    // may try again, because it may be getting further than the previous attempt did.
+    // If the same error occurs twice in a row, the next server takes over at once. After a different error
+    // this server may try again, because it may be getting further than the previous attempt did.
     const isRepeated = result.reason === health.lastFailure?.reason;
     health.failedSenders.add(sender);
     health.lastFailure = result;
     health.lastMs = this.#leader.clock.nowMs();
-    // A rejection or a `Retry-After` proves that this server can reach the receiver, so another server would not do
-    // better.
+    // A rejection or a `Retry-After` proves that this server can reach the receiver, so another server would
+    // not do better.
     const isReached = result.kind === 'rejected' || result.afterMs !== undefined;
     if (isReached || health.sender !== sender) return;
     health.failures += 1;
@@ -152,8 +158,8 @@ export class Delivery {
       return await rpc(sender).call('notify.relay', params, { timeoutMs, signal });
     } catch (error) {
       if (!isExpected(error) && !signal.aborted) throw error;
-      // Wait for the full timeout. The other server may still be sending, and the next notification must not overtake
-      // this one.
+      // Wait for the full timeout. The other server may still be sending, and the next notification must not
+      // overtake this one.
       await sleep(clock, Math.max(0, startMs + timeoutMs - clock.nowMs()), signal);
       return {
         kind: 'retry',

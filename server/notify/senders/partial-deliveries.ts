@@ -1,7 +1,7 @@
 /**
- * Remembers which recipients already have a mail when the mail server has temporarily refused its other recipients. The
- * next attempt skips the recipients that have the mail, whichever rollcall server makes that attempt. The list is kept
- * only in memory, so those recipients receive a duplicate after a change of leader.
+ * Remembers which recipients already have a mail when the mail server has temporarily refused its other
+ * recipients. The next attempt skips the recipients that have the mail, whichever rollcall server makes that
+ * attempt. The list is kept only in memory, so those recipients receive a duplicate after a change of leader.
  */
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';
@@ -16,9 +16,9 @@ const entriesMax = 1_000;
 export class PartialDeliveries {
   readonly #clock: Pick<Clock, 'nowMs'>;
   /**
-   * The mail addresses that have already received a notification, by its idempotency key, oldest entry first. An entry
-   * is kept even after its notification was given up, because `rollcall notify failed --retry` may send the
-   * notification again.
+   * The mail addresses that have already received a notification, by its idempotency key, oldest entry first.
+   * An entry is kept even after its notification was given up, because `rollcall notify failed --retry` may
+   * send the notification again.
    */
   readonly #entries = new Map<string, { readonly accepted: readonly string[]; readonly sinceMs: number }>();
 
@@ -27,8 +27,8 @@ export class PartialDeliveries {
   }
 
   /**
-   * Makes one attempt with `send`, leaving out the recipients that already have the mail. Returns `rejected` if the
-   * mail server is still deferring the remaining recipients after `retryMinutes`.
+   * Makes one attempt with `send`, leaving out the recipients that already have the mail. Returns `rejected`
+   * if the mail server is still deferring the remaining recipients after `retryMinutes`.
    */
   async attempt(
     notification: Notification,

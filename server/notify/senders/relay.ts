@@ -1,6 +1,6 @@
 /**
- * Lets a follower send a notification on behalf of the leader. The follower uses its own configuration of the receiver,
- * so no credentials travel between servers.
+ * Lets a follower send a notification on behalf of the leader. The follower uses its own configuration of the
+ * receiver, so no credentials travel between servers.
  */
 
 import type { ServerId } from '../../../proto/raft/raft.ts';
@@ -25,8 +25,8 @@ interface RelayRequest {
 }
 
 /**
- * Returns the maximum duration of a follower's attempt. It is twice the receiver's timeout, because an attempt may
- * consist of two requests.
+ * Returns the maximum duration of a follower's attempt. It is twice the receiver's timeout, because an
+ * attempt may consist of two requests.
  */
 export function relayMsMax(config: ReceiverConfig): number {
   return 2 * timeoutMsOf(config);
@@ -40,8 +40,8 @@ export async function relay(
   const config = notify.config()?.receivers.find(({ name }) => name === notification.receiver);
   if (config === undefined) return { kind: 'retry', reason: `${server} does not have this receiver` };
   const receiver = await notify.makeReceiver(config);
-  // Refuse a request that arrives late or comes from a former leader, because another server may have sent newer
-  // notifications in the meantime.
+  // Refuse a request that arrives late or comes from a former leader, because another server may have sent
+  // newer notifications in the meantime.
   const isCurrent = raftNode.softState.leader === caller.nodeId && clock.nowMs() <= startByMs;
   if (!isCurrent) return { kind: 'retry', reason: `the request to send it reached ${server} too late` };
   const ended = new AbortController();

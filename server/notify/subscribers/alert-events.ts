@@ -1,6 +1,7 @@
 /**
- * Decides when `alert.opened`, `alert.changed` and `alert.resolved` are written. These events have no rules of their own: the event log is
- * one more receiver, with the default routes, and each of its incidents is one alert.
+ * Decides when `alert.opened`, `alert.changed` and `alert.resolved` are written. These events have no rules
+ * of their own: the event log is one more receiver, with the default routes, and each of its incidents is one
+ * alert.
  */
 import { isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
 import { affectsDiscovery } from '../../../proto/schema/check-labels.ts';
@@ -32,8 +33,8 @@ export function alertAnnouncement(pass: Pass, { id, members }: Incident, isEnd: 
 }
 
 /**
- * Returns the services that lose an instance through the failure of a host or of a host's check. These services get no alert of their own,
- * so a subscriber that filters by service needs the alert of the host.
+ * Returns the services that lose an instance through the failure of a host or of a host's check. These
+ * services get no alert of their own, so a subscriber that filters by service needs the alert of the host.
  */
 function servicesTakenDown(
   { catalog, absentNodes }: Readonly<State>,

@@ -24,7 +24,10 @@ export function announcementOf(
   return { name, subject: namesOf(problem), To, Output: outputOf(problem, problem), Suppressed, ObservedAt };
 }
 
-/** Announces the end of a failure. Its stated length counts from `sinceWallMs` (Unix milliseconds), without `healthyMs`. */
+/**
+ * Announces the end of a failure. Its stated length counts from `sinceWallMs` (Unix milliseconds), without
+ * `healthyMs`.
+ */
 export function endOf(
   { input, now }: Pass,
   name: string,
@@ -59,8 +62,8 @@ export function endWithoutProblem(
 /** Returns a text such as `maintenance: new disk` or `parent: node router-1`. */
 export function suppressedText({ node }: Problem, { kind, reason, dependency }: Suppression): string {
   if (dependency === undefined) return `${kind}: ${reason}`;
-  // Name the entry of `depends_on` and not the root cause behind it, which the reader of the event may not be allowed to see. A token
-  // for a whole service may not even read what its instances depend on.
+  // Name the entry of `depends_on` and not the root cause behind it, which the reader of the event may not be
+  // allowed to see. A token for a whole service may not even read what its instances depend on.
   return `parent: ${node === '' ? 'something that its instances depend on' : dependencyText(dependency, node)}`;
 }
 
@@ -72,13 +75,17 @@ function dependencyText({ node, service, check }: Dependency, ownNode: string): 
 /** Maximum number of characters that an event takes from the output of a check. */
 const detailLengthMax = 400;
 
-/** Returns the title of a notification and the first line of the output, such as `blog: home is critical. HTTP 503`. */
+/**
+ * Returns the title of a notification and the first line of the output, such as
+ * `blog: home is critical. HTTP 503`.
+ */
 function outputOf(
   problem: Problem,
   { status, output }: Pick<Problem, 'status' | 'output'>,
   downMs = 0,
 ): string {
-  // The other lines are long, and for a whole service they name nodes that the reader may not be allowed to see.
+  // The other lines are long, and for a whole service they name nodes that the reader may not be allowed to
+  // see.
   const [detail = ''] = output.trim().split('\n', 1);
   // Some warnings of the servers are about the whole cluster and have no node.
   const names = problem.kind === 'server' && problem.node === '' ? { ...problem, node: 'servers' } : problem;
@@ -89,7 +96,8 @@ function outputOf(
 
 /** The fields that say what a problem is about. */
 function namesOf({ id, kind, node, service, serviceName, check, sinceWallMs, tags, labels }: Problem) {
-  // A whole service has the tags and labels of one of its instances, which a token for the service alone may not read.
+  // A whole service has the tags and labels of one of its instances, which a token for the service alone may
+  // not read.
   const Evidence: ProblemEvidence = {
     ID: id,
     Kind: kind,

@@ -1,9 +1,9 @@
 /**
- * Decides when `problem.opened`, `problem.changed` and `problem.resolved` are written. Whether a problem is suppressed comes from the same
- * `Progress` that decides the notifications.
+ * Decides when `problem.opened`, `problem.changed` and `problem.resolved` are written. Whether a problem is
+ * suppressed comes from the same `Progress` that decides the notifications.
  *
- * A problem that has begun to count does so until it ends. So a subscriber never hears of a recovery only because a failing check was
- * restarted.
+ * A problem that has begun to count does so until it ends. So a subscriber never hears of a recovery only
+ * because a failing check was restarted.
  */
 
 import { stoppingMs } from '../../../proto/schema/constants.ts';
@@ -14,7 +14,10 @@ import type { Progress, RecordUpdates } from '../reconcile/types.ts';
 import { isBeforeLoss } from '../suppression/lost-history.ts';
 import { announcementOf, endOf, suppressedText } from './event-content.ts';
 
-/** Adds what subscribers do not know about the problem yet to `announcements`, and returns the progress that says so. */
+/**
+ * Adds what subscribers do not know about the problem yet to `announcements`, and returns the progress that
+ * says so.
+ */
 export function announceProblem(
   pass: Pass,
   problem: Problem,
@@ -43,7 +46,8 @@ export function announceProblem(
     open.suppressed === suppressed &&
     open.serviceName === serviceName &&
     !isOutdated;
-  // A failure or its critical phase can begin and end between two passes, for example while there is no leader.
+  // A failure or its critical phase can begin and end between two passes, for example while there is no
+  // leader.
   const wasCritical =
     severity === 'warning' &&
     problem.criticalSinceWallMs !== null &&
@@ -70,8 +74,8 @@ export function announceProblem(
 }
 
 /**
- * Returns the `Suppressed` text for the problem, or null while a suppression outlasts its reason. For example, a host behind a router
- * has 30 s to recover after the router.
+ * Returns the `Suppressed` text for the problem, or null while a suppression outlasts its reason. For
+ * example, a host behind a router has 30 s to recover after the router.
  */
 function currentSuppressedText(pass: Pass, problem: Problem, progress: Progress): string | null {
   const suppression = pass.suppression(problem);
@@ -85,15 +89,17 @@ export function counts(pass: Pass, problem: Problem): boolean {
   if (problem.isStarting || pass.suppression(problem)?.kind === 'start_period') return false;
   const leftMs = mayFailInDeployment(problem) ? stoppingMs - (problem.failingMs - problem.earlierMs) : 0;
   if (problem.ended === null && problem.paused === '') return pass.hasReached(pass.now.clusterMs + leftMs);
-  // The times of a whole service are those at which the servers learned of its changes. After an election, a service that is
-  // no longer failing may therefore seem to have failed for much longer than it did. Its checks have the real times.
+  // The times of a whole service are those at which the servers learned of its changes. After an election, a
+  // service that is no longer failing may therefore seem to have failed for much longer than it did. Its
+  // checks have the real times.
   return leftMs <= 0 && problem.kind !== 'service';
 }
 
 /**
- * Whether a normal deployment can make this check or service fail for a moment outside a start period. Nomad stops an instance just before
- * it deregisters the instance, and marks its instances with the metadata key `external-source`, as is the convention in Consul. A whole
- * service can lack instances for a moment, because the agents of an old and a new instance report independently of each other.
+ * Whether a normal deployment can make this check or service fail for a moment outside a start period. Nomad
+ * stops an instance just before it deregisters the instance, and marks its instances with the metadata key
+ * `external-source`, as is the convention in Consul. A whole service can lack instances for a moment, because
+ * the agents of an old and a new instance report independently of each other.
  */
 function mayFailInDeployment({ node, service, meta }: Problem): boolean {
   return node === '' || (service !== '' && meta['external-source'] !== undefined);

@@ -1,7 +1,7 @@
 /**
- * Detects an outage: a large share of the nodes in a datacenter, or of the nodes that run services with one tag, fails
- * within a short time. rollcall treats an outage as one problem instead of hundreds. It is notified once, and nothing
- * is deregistered automatically while it lasts.
+ * Detects an outage: a large share of the nodes in a datacenter, or of the nodes that run services with one
+ * tag, fails within a short time. rollcall treats an outage as one problem instead of hundreds. It is
+ * notified once, and nothing is deregistered automatically while it lasts.
  */
 
 import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
@@ -27,14 +27,16 @@ export interface OutageSettings {
 export const outageDefaults: OutageSettings = { share: 0.3, min: 5, withinMs: 60_000 };
 
 /**
- * An outage ends when the number of failing nodes drops below this fraction of the number needed to start it. For
- * example, if 30 failing nodes start an outage, it ends when fewer than 15 are failing. After a day (`outageMsMax`) it
- * ends anyway, since the failures are then the normal state.
+ * An outage ends when the number of failing nodes drops below this fraction of the number needed to start it.
+ * For example, if 30 failing nodes start an outage, it ends when fewer than 15 are failing. After a day
+ * (`outageMsMax`) it ends anyway, since the failures are then the normal state.
  */
 const endShare = 0.5;
 const outageMsMax = 24 * 3_600_000;
 
-/** The total number of nodes, and the names of the failing nodes, in one datacenter or with one service tag. */
+/**
+ * The total number of nodes, and the names of the failing nodes, in one datacenter or with one service tag.
+ */
 interface Members {
   readonly total: number;
   readonly failing: Set<string>;
@@ -51,11 +53,12 @@ export interface OutageReport {
 type Input = Pick<State, 'catalog' | 'nodeExits' | 'outages' | 'clock'>;
 
 /**
- * Determines which outages begin and end now. To save work, it reads only the nodes that have a failure, and counts all
- * nodes of a datacenter or tag only if enough of them fail. It yields often, so that other work can run in between.
+ * Determines which outages begin and end now. To save work, it reads only the nodes that have a failure, and
+ * counts all nodes of a datacenter or tag only if enough of them fail. It yields often, so that other work
+ * can run in between.
  *
- * With `onlyNodes`, it reads only the failures of these nodes and ends no outage. Pass `recentlyFailed` of the previous
- * report, together with the nodes that have failed since.
+ * With `onlyNodes`, it reads only the failures of these nodes and ends no outage. Pass `recentlyFailed` of
+ * the previous report, together with the nodes that have failed since.
  */
 export function* surveyOutages(
   input: Input,
@@ -82,7 +85,8 @@ export function* surveyOutages(
   const found = new Map<OutageScope, Members>();
   for (const [scope, failing] of failingByScope) {
     if (failing.size < settings.min && !outages.has(scope)) continue;
-    // 100 failing nodes are less than 30 % as soon as 334 nodes are counted, so the others need not be counted.
+    // 100 failing nodes are less than 30 % as soon as 334 nodes are counted, so the others need not be
+    // counted.
     const isTooMany = (total: number) => !outages.has(scope) && failing.size < settings.share * total;
     const total = yield* countNodes(catalog, scope, isTooMany);
     if (!isTooMany(total)) found.set(scope, { total, failing });
@@ -147,7 +151,10 @@ function failingScopes(input: Input, node: NodeRow, fromWallMs: number): OutageS
 /** How many nodes `countNodes` reads before it yields. */
 const nodesPerStep = 64;
 
-/** Counts the nodes in a datacenter or with a tag, except nodes that have left. Stops early when `shouldStop` says so. */
+/**
+ * Counts the nodes in a datacenter or with a tag, except nodes that have left. Stops early when `shouldStop`
+ * says so.
+ */
 function* countNodes(
   catalog: Catalog,
   scope: OutageScope,
@@ -173,9 +180,9 @@ function* countNodes(
 const never = Number.NEGATIVE_INFINITY;
 
 /**
- * Returns the time of the latest failure on this node, in Unix milliseconds. The map has one entry for the node's
- * datacenter, which covers all its checks, and one for each service tag, which covers the services with that tag. The
- * time is `never` if nothing there is failing.
+ * Returns the time of the latest failure on this node, in Unix milliseconds. The map has one entry for the
+ * node's datacenter, which covers all its checks, and one for each service tag, which covers the services
+ * with that tag. The time is `never` if nothing there is failing.
  */
 function failuresOf(input: Input, node: NodeRow): ReadonlyMap<OutageScope, number> {
   const { catalog } = input;
@@ -226,7 +233,8 @@ export function outageOf(
 ): Outage | null {
   const node = outages.size === 0 ? undefined : catalog.node(alert.node);
   if (node === undefined || node.failedWith !== undefined) return null;
-  // A failed node affects the tags of all its services. A failed check affects only the tags of its own service.
+  // A failed node affects the tags of all its services. A failed check affects only the tags of its own
+  // service.
   const services = catalog
     .servicesOf(node.name)
     .filter(({ id }) => (alert.check === '' ? true : id === alert.service));

@@ -1,6 +1,6 @@
 /**
- * Finds out why a problem must not be notified right now. A suppressed problem still writes its events to the event
- * log, and a receiver that was told about a failure is still told about its end.
+ * Finds out why a problem must not be notified right now. A suppressed problem still writes its events to the
+ * event log, and a receiver that was told about a failure is still told about its end.
  */
 
 import { isSite } from '../../../proto/schema/catalog.ts';
@@ -26,13 +26,16 @@ import { hostSubjects } from '../site-subjects.ts';
 
 export interface Suppression {
   readonly kind: 'silence' | 'maintenance' | 'start_period' | 'parent' | 'unconfirmed';
-  /** Explanation for display, such as `router-1 is down`. It claims no cause, because the problem may be the older one. */
+  /**
+   * Explanation for display, such as `router-1 is down`. It claims no cause, because the problem may be the
+   * older one.
+   */
   readonly reason: string;
   /** When the silence ends, in Unix milliseconds. Set only for the kind `silence`. */
   readonly untilWallMs?: number;
   /**
-   * The failed dependency (from `depends_on`) that is the root cause, and whether a silence or maintenance applies to
-   * that dependency. Set only for the kind `parent`.
+   * The failed dependency (from `depends_on`) that is the root cause, and whether a silence or maintenance
+   * applies to that dependency. Set only for the kind `parent`.
    */
   readonly parent?: {
     readonly name: string;
@@ -45,17 +48,18 @@ export interface Suppression {
 }
 
 /**
- * The maintenance of a host holds back a problem of another node only until that problem has been failing for this long. The age of the
- * maintenance would be no limit, because root on the host can start maintenance again at any time.
+ * The maintenance of a host holds back a problem of another node only until that problem has been failing for
+ * this long. The age of the maintenance would be no limit, because root on the host can start maintenance
+ * again at any time.
  */
 export const parentMaintenanceMsMax = hostSilenceLimits.durationMs;
 
 const starting: Suppression = { kind: 'start_period', reason: 'it or its agent has just started' };
 
 /**
- * Returns the reason why the problem must not be notified: a silence, maintenance, a failed dependency, or the start
- * period (grace time) of a new check. Returns null if there is no such reason. `nowWallMs` is in Unix milliseconds.
- * Adds the nodes and services that it reads because of `depends_on` to `inputs`.
+ * Returns the reason why the problem must not be notified: a silence, maintenance, a failed dependency, or
+ * the start period (grace time) of a new check. Returns null if there is no such reason. `nowWallMs` is in
+ * Unix milliseconds. Adds the nodes and services that it reads because of `depends_on` to `inputs`.
  */
 export function suppressionOf(
   state: Readonly<State>,
@@ -70,14 +74,19 @@ export function suppressionOf(
   return found ?? silenceOfSite(state, problem, nowWallMs) ?? (problem.isStarting ? starting : null);
 }
 
-/** A site is notified in place of its hosts, so it is silenced if all of them are silenced or in maintenance. */
+/**
+ * A site is notified in place of its hosts, so it is silenced if all of them are silenced or in maintenance.
+ */
 function silenceOfSite(state: Readonly<State>, problem: Problem, nowWallMs: number): Suppression | null {
   if (!isSite(state.catalog.node(problem.node))) return null;
   const all = hostSubjects(state, problem.node).map((host) => plannedOf(state, namedOf(host), nowWallMs));
   return all.includes(null) ? null : (all[0] ?? null);
 }
 
-/** A whole service is silenced only if all its failed instances are. Otherwise one instance could silence it with a tag or label. */
+/**
+ * A whole service is silenced only if all its failed instances are. Otherwise one instance could silence it
+ * with a tag or label.
+ */
 function silenceOfService(
   state: Readonly<State>,
   problem: Problem,
@@ -96,8 +105,9 @@ function silenceOfService(
 }
 
 /**
- * Whether the silence of a host would hide failed instances on other hosts, if the service were suppressed together with its `causes`. A
- * problem lists only its first causes, so one host with many failing checks can fill that list.
+ * Whether the silence of a host would hide failed instances on other hosts, if the service were suppressed
+ * together with its `causes`. A problem lists only its first causes, so one host with many failing checks can
+ * fill that list.
  */
 export function hidesOtherHosts(
   state: Readonly<State>,
@@ -113,8 +123,8 @@ export function hidesOtherHosts(
 }
 
 /**
- * Returns the silence, maintenance or failed dependency that would suppress notifications about a node or check, or
- * null. The node or check need not be failing. If it is, `failingMs` says for how long.
+ * Returns the silence, maintenance or failed dependency that would suppress notifications about a node or
+ * check, or null. The node or check need not be failing. If it is, `failingMs` says for how long.
  */
 export function suppressedBy(
   state: Readonly<State>,
@@ -132,7 +142,10 @@ export function suppressedBy(
 
 const serversLinkName = "the servers' link to the remote agents";
 
-/** Returns the site, or the link of the servers, that explains the failure of a remote host or of something that needs that host. */
+/**
+ * Returns the site, or the link of the servers, that explains the failure of a remote host or of something
+ * that needs that host.
+ */
 function linkOf(
   state: Readonly<State>,
   subject: Named,
@@ -154,8 +167,9 @@ function linkOf(
 }
 
 /**
- * Returns the name of the person who acknowledged the problem, either directly or through an incident that contains it.
- * Returns null if nobody has. An acknowledgement ends when the problem becomes critical. It also ends when the check or
+ * Returns the name of the person who acknowledged the problem, either directly or through an incident that
+ * contains it. Returns null if nobody has. An acknowledgement ends when the problem becomes critical. It also
+ * ends when the check or
  * node recovers and fails again, unless it is known to be flapping, and when history is lost.
  */
 export function acknowledgedBy(
@@ -169,7 +183,8 @@ export function acknowledgedBy(
     ({ member }) =>
       member.flapping !== 'no' &&
       member.isAcknowledged &&
-      // Acknowledging a flapping check covers its further short failures, but not a later failure that persists.
+      // Acknowledging a flapping check covers its further short failures, but not a later failure that
+      // persists.
       !isLasting(member) &&
       (member.severity === 'critical' || problem.severity === 'warning'),
   );
@@ -200,7 +215,8 @@ function dependencyOf(
   failingMs: number,
   inputs?: Inputs,
 ): Suppression | null {
-  // Nobody is told about a failure that its host has silenced. As a cause, that failure would hide the failures of other hosts too.
+  // Nobody is told about a failure that its host has silenced. As a cause, that failure would hide the
+  // failures of other hosts too.
   const hasHostSilence = (failure: Failure) =>
     silencedHosts(state).has(failure.node) &&
     !failure.isMaintenance &&
@@ -222,8 +238,8 @@ function dependencyOf(
   const named = namedFailure(state, cause);
   const name = check === '' ? `node ${node}` : `check ${check} on ${node}`;
   const failure = check === '' ? `${node} is down` : `${name} is ${row?.status ?? 'critical'}`;
-  // Maintenance cannot be turned off on an agent that is not running, so tell the operator how to remove a node that
-  // will not come back.
+  // Maintenance cannot be turned off on an agent that is not running, so tell the operator how to remove a
+  // node that will not come back.
   const advice = state.absentNodes.has(node)
     ? `, which is down; if it will not return, run \`rollcall force-leave ${node}\``
     : '';

@@ -1,6 +1,6 @@
 /**
- * Builds the text for the `${context}` placeholder of notification templates. The text names the cause of the problems,
- * or what is still failing.
+ * Builds the text for the `${context}` placeholder of notification templates. The text names the cause of the
+ * problems, or what is still failing.
  */
 
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
@@ -34,8 +34,8 @@ interface Causes {
 /** A notification mentions the age of the check output if the output is at least this old. */
 const oldOutputMs = 30_000;
 /**
- * A notification names the metadata that the failing nodes have in common only if at least this many nodes are failing.
- * Fewer nodes often have something in common by chance.
+ * A notification names the metadata that the failing nodes have in common only if at least this many nodes
+ * are failing. Fewer nodes often have something in common by chance.
  */
 const commonNodesMin = 3;
 const commonShare = 0.8;
@@ -52,11 +52,12 @@ export function causeLines({ failures, meta }: Causes): string[] {
 }
 
 /**
- * Chooses the failed dependencies that a notification names as the cause, such as a database that the failing checks depend
- * on. Returns [] unless these dependencies together affect at least 80 % of the failing nodes, for example 4 of 5.
+ * Chooses the failed dependencies that a notification names as the cause, such as a database that the failing
+ * checks depend on. Returns [] unless these dependencies together affect at least 80 % of the failing nodes,
+ * for example 4 of 5.
  *
- * If several nodes fail, a dependency that affects only one node is ignored: one agent that restarts does not explain why
- * a check fails on six hosts.
+ * If several nodes fail, a dependency that affects only one node is ignored: one agent that restarts does not
+ * explain why a check fails on six hosts.
  */
 function explainingParents(
   failures: readonly Dependent[],
@@ -76,7 +77,10 @@ const pausedLines = {
   pending: 'The check has no new result yet',
 };
 
-/** Returns the additional context lines for a notification about a single problem. `wallMs` is in Unix milliseconds. */
+/**
+ * Returns the additional context lines for a notification about a single problem. `wallMs` is in Unix
+ * milliseconds.
+ */
 export function problemLines(state: Readonly<State>, problem: Problem, wallMs: number): string[] {
   const { catalog, problems } = state;
   const lines = stoppedParents(state, problem).map(
@@ -88,8 +92,8 @@ export function problemLines(state: Readonly<State>, problem: Problem, wallMs: n
   else if (problem.paused === 'pending' && problem.kind === 'node') lines.push('The site answers again');
   else if (problem.paused !== '') lines.push(pausedLines[problem.paused]);
   if (problem.kind === 'check' && problem.service === '') {
-    // Name the services that this node check takes down, because they get no notification of their own and would not be
-    // mentioned anywhere else. A service that was down before has another cause.
+    // Name the services that this node check takes down, because they get no notification of their own and
+    // would not be mentioned anywhere else. A service that was down before has another cause.
     const names = [...new Set(catalog.servicesOf(problem.node).map(({ name }) => name))].filter((name) => {
       const service = problems.get('')?.get(name);
       return (
@@ -115,8 +119,8 @@ export function problemLines(state: Readonly<State>, problem: Problem, wallMs: n
 }
 
 /**
- * Returns the metadata, as `name=value`, that nearly all of the given nodes share and that few other nodes have. Such
- * metadata, for example a rack, may point to the cause.
+ * Returns the metadata, as `name=value`, that nearly all of the given nodes share and that few other nodes
+ * have. Such metadata, for example a rack, may point to the cause.
  */
 export function commonMeta(catalog: Catalog, nodes: ReadonlySet<string>): string[] {
   if (nodes.size < commonNodesMin) return [];

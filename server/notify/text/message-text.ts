@@ -25,8 +25,8 @@ const memberOutputCharsMax = 100;
 /** Returns the one-line headline, which begins with what has failed: `web-1: Disk is critical`. */
 export function summaryOf(content: Headline): string {
   const { alerts, kind, note } = content;
-  // The sending server may merely be cut off from a majority that still works, so these titles state only what this
-  // server sees.
+  // The sending server may merely be cut off from a majority that still works, so these titles state only
+  // what this server sees.
   const sender = note ? `Server ${note}` : 'A server';
   if (kind === 'quorum_lost') return `${sender} cannot reach a working quorum: failures may not be notified`;
   if (kind === 'quorum_back') return `${sender} reaches a working quorum again`;
@@ -56,8 +56,9 @@ function remarkOf({ kind, alerts, note = '' }: Headline): string {
 }
 
 /**
- * Describes one alert or a group in a sentence. Examples for groups: `web-1, web-2, web-3 and 11 more: Disk is critical`,
- * `web-1: 14 checks are failing`, and `web-3 has failed, and there are 6 more problems`.
+ * Describes one alert or a group in a sentence. Examples for groups:
+ * `web-1, web-2, web-3 and 11 more: Disk is critical`, `web-1: 14 checks are failing`, and
+ * `web-3 has failed, and there are 6 more problems`.
  */
 function sentenceOf({ kind, alerts, total, note }: Headline): string {
   const names = alerts.map(namesOf);
@@ -68,7 +69,8 @@ function sentenceOf({ kind, alerts, total, note }: Headline): string {
   if (names[0] === undefined) return `${total} problems`;
   if (total === 1) return `${problemSubject(names[0])} ${phrase}${after}`;
   if (otherPhrases.length === 0 && otherParts.length === 0 && owners.length === alerts.length) {
-    // Only these alerts are known to be one for each host, unlike those of targets, cron jobs or service instances.
+    // Only these alerts are known to be one for each host, unlike those of targets, cron jobs or service
+    // instances.
     const isOnHosts =
       kind === 'outage' && note?.startsWith('datacenter ') && alerts.every(({ service }) => service === '');
     if (isOnHosts && part !== '') return `${part} ${phrase} on ${total} hosts`;
@@ -79,8 +81,9 @@ function sentenceOf({ kind, alerts, total, note }: Headline): string {
   const down = alerts.filter((alert) => isAboutNode(alert) && !hasEnded(alert));
   const hosts = down.filter(({ status }) => status === down[0]!.status);
   if (hosts.length > 0 && new Set(hosts.map(({ node }) => node)).size === hosts.length) {
-    // A large notification includes only some of its alerts, so more hosts may have failed than `hosts` shows. The title then
-    // names only the first hosts, because a count such as "and 7 more hosts" could be too low.
+    // A large notification includes only some of its alerts, so more hosts may have failed than `hosts`
+    // shows. The title then names only the first hosts, because a count such as "and 7 more hosts" could be
+    // too low.
     if (alerts.length < total && hosts.length > titleNamesMax) {
       const named = hosts.slice(0, titleNamesMax).map(({ node }) => node);
       return `${named.join(', ')} and other hosts ${plural(phraseOf(hosts[0]!, kind))}, ${total} problems in all`;
@@ -137,7 +140,8 @@ function phraseOf(alert: Alert, kind: NotificationKind): string {
   const { status } = alert;
   if (kind === 'steady') return 'is steady again';
   if (kind === 'repeat') return withAdverb(statusPhrase(status === 'failed' ? 'down' : status), 'still');
-  // A problem also ends for a receiver when its severity changes and the receiver's route does not match the new severity.
+  // A problem also ends for a receiver when its severity changes and the receiver's route does not match the
+  // new severity.
   const isStillBad = hasEnded(alert) && ['warning', 'critical', 'stale'].includes(status);
   return isStillBad ? withAdverb(statusPhrase(status), 'now') : statusPhrase(status);
 }
@@ -154,8 +158,8 @@ function plural(phrase: string): string {
 }
 
 /**
- * Says for how long ended alerts were failing: ` after 8 s`, or ` after up to 8 s` if the members of a group may
- * differ. Returns '' if an alert is still open or the time is not known.
+ * Says for how long ended alerts were failing: ` after 8 s`, or ` after up to 8 s` if the members of a group
+ * may differ. Returns '' if an alert is still open or the time is not known.
  */
 function afterText(alerts: readonly Alert[], total: number): string {
   if (!alerts.every(hasEnded) || isLengthUnknown(alerts) || isDurationUncertain(alerts)) return '';
@@ -164,8 +168,9 @@ function afterText(alerts: readonly Alert[], total: number): string {
 }
 
 /**
- * Formats the time span of the alerts: `Since 03:12 UTC (12 min)` or `From 03:12 to 03:24 UTC (12 min)`. If the
- * alerts were healthy for a part of that span, the text says so. Returns '' if there are no alerts, or if the clock may be wrong.
+ * Formats the time span of the alerts: `Since 03:12 UTC (12 min)` or `From 03:12 to 03:24 UTC (12 min)`. If
+ * the alerts were healthy for a part of that span, the text says so. Returns '' if there are no alerts, or if
+ * the clock may be wrong.
  */
 export function timeOf({ alerts, kind }: Content, atWallMs: number): string {
   if (alerts.length === 0 || kind === 'quorum_back' || isDurationUncertain(alerts)) return '';
@@ -194,7 +199,10 @@ export function downMsOf({ sinceWallMs, resolvedWallMs, healthyMs = 0 }: Alert, 
   return Math.max(0, (resolvedWallMs ?? atWallMs) - sinceWallMs - healthyMs);
 }
 
-/** Formats the longest time for which one of the alerts was failing. Returns '' if there are no alerts, or if the clock may be wrong. */
+/**
+ * Formats the longest time for which one of the alerts was failing. Returns '' if there are no alerts, or if
+ * the clock may be wrong.
+ */
 export function durationOf(alerts: readonly Alert[], atWallMs: number): string {
   if (alerts.length === 0 || isDurationUncertain(alerts)) return '';
   return durationText(Math.max(...alerts.map((alert) => downMsOf(alert, atWallMs))));
@@ -231,8 +239,8 @@ function clockTime(ms: number, atWallMs: number): string {
 }
 
 /**
- * Returns the first line of the output. For a cron job, that line only says that the job has failed, so the last line of
- * the job's log is added.
+ * Returns the first line of the output. For a cron job, that line only says that the job has failed, so the
+ * last line of the job's log is added.
  */
 function outputLine({ check, output }: Content['alerts'][number]): string {
   const [first = '', ...others] = output.trim().split('\n');

@@ -1,6 +1,6 @@
 /**
- * Builds the notification that is sent to a receiver from its stored form (`Notice`), by applying the templates. Every
- * attempt produces the same notification, even on another leader.
+ * Builds the notification that is sent to a receiver from its stored form (`Notice`), by applying the
+ * templates. Every attempt produces the same notification, even on another leader.
  */
 import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
 import { ackUrl } from '../ack-links.ts';
@@ -30,8 +30,8 @@ export function notificationOf(
   });
   return {
     ...content,
-    // Render the texts from the full list of alerts, because a summary stores more alerts than it lists and its title
-    // must describe all of them.
+    // Render the texts from the full list of alerts, because a summary stores more alerts than it lists and
+    // its title must describe all of them.
     ...texts({ ...content, alerts }),
     key: `${logId}/${receiver}/${incident}/${number}${epoch ? `-${epoch}` : ''}`,
     ...(open && { open: { ...open, ...texts({ ...content, ...open, kind: 'firing', context: '' }) } }),
@@ -39,8 +39,8 @@ export function notificationOf(
 }
 
 /**
- * Returns the path of the web page to link to: the page of the node, service or check if there is exactly one alert,
- * and otherwise the list of events.
+ * Returns the path of the web page to link to: the page of the node, service or check if there is exactly one
+ * alert, and otherwise the list of events.
  */
 function pathOf([first, ...more]: readonly Alert[]): string {
   if (first === undefined || more.length > 0) return '/ui/events';

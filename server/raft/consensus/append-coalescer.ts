@@ -1,23 +1,31 @@
 /**
- * Saves the Raft messages that only tell a follower the new commit index. The next append or heartbeat carries that
- * index too, so under load such a message is delayed or not sent at all:
+ * Saves the Raft messages that only tell a follower the new commit index. The next append or heartbeat
+ * carries that index too, so under load such a message is delayed or not sent at all:
  *
  *     a single write                                      sent at once
  *     two writes within 20 ms                             delayed by 5 ms, and dropped if another append follows
  *     steady load, and no reader waits on the follower    not sent
  *
- * Readers are subscribers and blocking queries. A follower without readers thus applies an entry at most one heartbeat
- * later than the leader, as in Consul.
+ * Readers are subscribers and blocking queries. A follower without readers thus applies an entry at most one
+ * heartbeat later than the leader, as in Consul.
  */
 
 import type { RaftMessage, ServerId } from '../../../proto/raft/raft.ts';
 import type { Clock, Timer } from '../../../proto/runtime/host.ts';
 
-/** How long an append without entries is held back: roughly the time until an API client sends its next write. */
+/**
+ * How long an append without entries is held back: roughly the time until an API client sends its next write.
+ */
 const delayMs = 5;
-/** The cluster counts as under load when two append messages with entries are sent to a follower within this time. */
+/**
+ * The cluster counts as under load when two append messages with entries are sent to a follower within this
+ * time.
+ */
 const loadMs = 20;
-/** The load counts as steady after this time in which no pause between two appends was longer than `pauseMsMax`. */
+/**
+ * The load counts as steady after this time in which no pause between two appends was longer than
+ * `pauseMsMax`.
+ */
 const steadyMs = 1_000;
 const pauseMsMax = 250;
 
@@ -51,7 +59,10 @@ export class AppendCoalescer {
     else this.#withReaders.delete(follower);
   }
 
-  /** Makes the load count as not steady, so that all followers are sent each commit index for the next `steadyMs`. */
+  /**
+   * Makes the load count as not steady, so that all followers are sent each commit index for the next
+   * `steadyMs`.
+   */
   announceCommits(): void {
     const sinceMs = this.#clock.nowMs();
     for (const [to, last] of this.#lastEntries) this.#lastEntries.set(to, { ...last, sinceMs });

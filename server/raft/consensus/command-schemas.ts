@@ -1,4 +1,6 @@
-/** Validates each Raft command before the leader proposes it. See `CommandDefinition.schema` for the rules. */
+/**
+ * Validates each Raft command before the leader proposes it. See `CommandDefinition.schema` for the rules.
+ */
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { aclCommand, catalogCommand } from '../../../proto/schema/command.ts';
@@ -31,18 +33,22 @@ export const commandSchemas: ReadonlyMap<string, z.ZodType> = new Map<string, z.
 ]);
 
 /**
- * Cache of the compiled schemas. Each is compiled on first use, because a server never proposes most kinds of command.
+ * Cache of the compiled schemas. Each is compiled on first use, because a server never proposes most kinds of
+ * command.
  */
 const compiled = new Map<string, z.ZodType>();
 
-/** Returns the command without unknown keys and with long texts shortened, or a BAD_REQUEST error that names the field. */
+/**
+ * Returns the command without unknown keys and with long texts shortened, or a BAD_REQUEST error that names
+ * the field.
+ */
 export function checkCommand(body: CommandBody): CommandBody | ExpectedError {
   const { kind, v } = body;
   if (!compiled.has(kind)) compiled.set(kind, z.compile(commandSchemas.get(kind)!));
   const { data, error } = compiled.get(kind)!.safeParse(body);
-  // Return a `notify.save` command as it was given instead of the parsed copy. Parsing reorders keys, and the next
-  // leader must be able to resend a notification with exactly the same bytes. This is safe because only the leader
-  // itself creates this command.
+  // Return a `notify.save` command as it was given instead of the parsed copy. Parsing reorders keys, and the
+  // next leader must be able to resend a notification with exactly the same bytes. This is safe because only
+  // the leader itself creates this command.
   if (error === undefined)
     return kind === 'notify.save' ? body : (Object.assign({ kind, v }, data) as CommandBody);
   const { path, message } = error.issues[0]!;

@@ -59,8 +59,8 @@ export interface ConsensusPorts
 /** Number of ticks after a restart in which this server grants no votes; see `RaftOptions.noVoteTicks`. */
 const noVoteTicks = 10;
 /**
- * Length of the leader lease in Raft ticks; each heartbeat renews it. It is short because the election after a leader's
- * crash must wait until the lease has expired.
+ * Length of the leader lease in Raft ticks; each heartbeat renews it. It is short because the election after
+ * a leader's crash must wait until the lease has expired.
  */
 const leaseTicks = 2;
 
@@ -76,8 +76,8 @@ export class Consensus {
   readonly indexNotifier: IndexNotifier;
   readonly lastLeader: LastLeader;
   /**
-   * Returns the current wall clock time and cluster time, and since when there has been no leader. Reading the uptime
-   * history needs all three.
+   * Returns the current wall clock time and cluster time, and since when there has been no leader. Reading
+   * the uptime history needs all three.
    */
   readonly now: () => Now;
 
@@ -96,8 +96,8 @@ export class Consensus {
   }
 
   /**
-   * Opens a server's snapshots, Raft log and event log. Rejects with CANNOT_WRITE, DISK_FOREIGN or DISK_DAMAGED, or
-   * with VERSION_TOO_OLD if a newer version has written the files.
+   * Opens a server's snapshots, Raft log and event log. Rejects with CANNOT_WRITE, DISK_FOREIGN or
+   * DISK_DAMAGED, or with VERSION_TOO_OLD if a newer version has written the files.
    */
   static async open(
     identity: ClusterIdentity,
@@ -178,14 +178,17 @@ export class Consensus {
     return new Consensus({ ...parts, indexNotifier, lastLeader, now });
   }
 
-  /** Whether the Raft log is damaged. Such a server can be read, but does not vote until its log has been replaced. */
+  /**
+   * Whether the Raft log is damaged. Such a server can be read, but does not vote until its log has been
+   * replaced.
+   */
   get isDamaged(): boolean {
     return this.storage.damage !== null;
   }
 
   /**
-   * Deletes the Raft log and snapshots of a stopped server that was removed from the Raft configuration. The events stay,
-   * because they are committed. Rejects with CANNOT_WRITE.
+   * Deletes the Raft log and snapshots of a stopped server that was removed from the Raft configuration. The
+   * events stay, because they are committed. Rejects with CANNOT_WRITE.
    */
   static async wipe(disk: Disk, folders: ConsensusFolders): Promise<void> {
     for (const folder of [folders.raft, folders.snapshots]) {

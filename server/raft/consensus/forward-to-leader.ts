@@ -1,7 +1,7 @@
 /**
- * Runs a request on the leader, whichever server received it. The request runs locally if this server is the leader,
- * and is otherwise forwarded at most once. If there is no leader, the server waits and retries, because most elections
- * take less than two seconds.
+ * Runs a request on the leader, whichever server received it. The request runs locally if this server is the
+ * leader, and is otherwise forwarded at most once. If there is no leader, the server waits and retries,
+ * because most elections take less than two seconds.
  */
 import { type ErrorCode, ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { ServerId } from '../../../proto/raft/raft.ts';
@@ -68,8 +68,8 @@ const meaning: Readonly<Record<ErrorCode, 'notWritten' | 'unknown' | 'rejected' 
 };
 
 /**
- * Whether a request is safe to repeat. A `read` changes nothing. An `idempotent` write has the same effect when it runs
- * twice, such as a write with an Idempotency-Key or a batch of an agent's numbered changes.
+ * Whether a request is safe to repeat. A `read` changes nothing. An `idempotent` write has the same effect
+ * when it runs twice, such as a write with an Idempotency-Key or a batch of an agent's numbered changes.
  */
 export type Idempotency = 'read' | 'idempotent' | 'notIdempotent';
 
@@ -93,8 +93,8 @@ export class ForwardToLeader {
   }
 
   /**
-   * Runs the request on the leader. Rejects with NO_LEADER after `holdMs`, with OUTCOME_UNKNOWN, or with the error of
-   * the request itself.
+   * Runs the request on the leader. Rejects with NO_LEADER after `holdMs`, with OUTCOME_UNKNOWN, or with the
+   * error of the request itself.
    */
   async run<T>(request: LeaderRequest<T>): Promise<T> {
     const { clock } = this.#ports;
@@ -104,7 +104,8 @@ export class ForwardToLeader {
       try {
         return await this.#attempt(request, deadlineMs);
       } catch (error) {
-        // Do not retry a forwarded request here, because the server that forwarded it does the waiting and retrying.
+        // Do not retry a forwarded request here, because the server that forwarded it does the waiting and
+        // retrying.
         if (request.wasForwarded || !isExpected(error)) throw error;
         const isUnknown = meaning[error.code] === 'unknown';
         mayBeWritten ||= isUnknown && request.idempotency !== 'read';
@@ -134,8 +135,8 @@ export class ForwardToLeader {
   }
 
   /**
-   * Whether the error means that the leader's disk has failed. Nothing was written then, and a retry can succeed once
-   * the remaining servers have elected a new leader.
+   * Whether the error means that the leader's disk has failed. Nothing was written then, and a retry can
+   * succeed once the remaining servers have elected a new leader.
    */
   #leaderFailed(error: ExpectedError): boolean {
     return error.code === 'CANNOT_WRITE' && this.#ports.consensus()?.raftNode.halted === null;
@@ -156,8 +157,8 @@ export class ForwardToLeader {
 }
 
 /**
- * Returns the error to report to the API client. NOT_LEADER becomes NO_LEADER. If an earlier attempt may have been
- * written, the error is OUTCOME_UNKNOWN, because a rejected retry does not prove otherwise.
+ * Returns the error to report to the API client. NOT_LEADER becomes NO_LEADER. If an earlier attempt may have
+ * been written, the error is OUTCOME_UNKNOWN, because a rejected retry does not prove otherwise.
  */
 function errorForClient(error: ExpectedError, mayBeWritten: boolean): ExpectedError {
   if (meaning[error.code] === 'final') return error;

@@ -1,7 +1,7 @@
 /**
- * Keeps a server whose disk was restored from harming the cluster. Raft assumes that a disk never forgets, so servers
- * also tell each other how far their history goes: with each batch of Raft messages, in the handshake, and on request
- * while there is no leader.
+ * Keeps a server whose disk was restored from harming the cluster. Raft assumes that a disk never forgets, so
+ * servers also tell each other how far their history goes: with each batch of Raft messages, in the
+ * handshake, and on request while there is no leader.
  *
  *     another voter has committed more   ──▶ start no election, and catch up
  *     the histories have diverged        ──▶ ignore the other server; the outdated server stops; subscribers get a gap
@@ -41,7 +41,9 @@ export interface HistoryGuardPorts {
   rpc(server: ServerId): Rpc;
   /** Calls this server, which forwards a call to the leader if necessary. */
   localRpc(): Rpc;
-  /** Called with a DISK_OUTDATED error when this server must stop. It may exit when `reported` has resolved. */
+  /**
+   * Called with a DISK_OUTDATED error when this server must stop. It may exit when `reported` has resolved.
+   */
   onOutdated(error: ExpectedError, reported: Promise<unknown>): void;
 }
 
@@ -51,7 +53,10 @@ const reportMsMax = 1_000;
 const summaryLifeMs = 3_000;
 /** For this long after the start, the server with the longest log has precedence; see `mayCampaign`. */
 const startMs = 5_000;
-/** A server that has had no leader for this long after its start stops if its cluster was recovered without it. */
+/**
+ * A server that has had no leader for this long after its start stops if its cluster was recovered without
+ * it.
+ */
 const replacedAfterMs = 10_000;
 
 export class HistoryGuard {
@@ -135,8 +140,9 @@ export class HistoryGuard {
   }
 
   /**
-   * Whether this server, which has just been elected, may lack committed entries. That is possible if it or another voter has
-   * not caught up since its start, because a restored disk forgets its votes and the entries that it has acknowledged.
+   * Whether this server, which has just been elected, may lack committed entries. That is possible if it or
+   * another voter has not caught up since its start, because a restored disk forgets its votes and the
+   * entries that it has acknowledged.
    */
   mayHaveLostEntries(): boolean {
     return !this.#hasCaughtUp || this.#voters().some(({ hasCaughtUp }) => !hasCaughtUp);
@@ -176,7 +182,8 @@ export class HistoryGuard {
     const own = this.serverSummary();
     if (clusterId === ownId) this.#compare(nodeId, summary, node);
     else if (formerly.includes(ownId) || isRestoredAgain(own, summary)) {
-      // An operator may only be trying out a recovery or a restore, so a server whose cluster has kept working never stops.
+      // An operator may only be trying out a recovery or a restore, so a server whose cluster has kept
+      // working never stops.
       const isLeftOver = !this.#hasHadLeader && clock.nowMs() - this.#startedMs >= replacedAfterMs;
       const wasDown = wasDownAtRestore(own, summary, consensus.fsm.state.leaderless);
       if ((isLeftOver || wasDown) && summary.hasLeader)
@@ -188,8 +195,8 @@ export class HistoryGuard {
   }
 
   /**
-   * Whether this server may start an election. It may not if another voter has committed entries that this server lacks.
-   * Without restored disks, it would lose that election anyway.
+   * Whether this server may start an election. It may not if another voter has committed entries that this
+   * server lacks. Without restored disks, it would lose that election anyway.
    */
   mayCampaign(): boolean {
     const { consensus, clock, singleVoterWaitMs } = this.#ports;
@@ -216,7 +223,9 @@ export class HistoryGuard {
     return this.#voters().map(({ log }) => log!);
   }
 
-  /** Tells the leader about a diverged server, because subscribers and lock holders may have used that server. */
+  /**
+   * Tells the leader about a diverged server, because subscribers and lock holders may have used that server.
+   */
   async #reportLostIndex(): Promise<void> {
     const index = this.#lostIndex;
     if (index > 0 && (await reportLost(this.#ports.localRpc(), index)) && this.#lostIndex === index)
@@ -271,7 +280,9 @@ export class HistoryGuard {
     return false;
   }
 
-  /** Stops this server, and tells the leader, which may be any of `servers`, which entries the cluster lacks. */
+  /**
+   * Stops this server, and tells the leader, which may be any of `servers`, which entries the cluster lacks.
+   */
   #stop(reason: string, servers: readonly ServerId[] = []): void {
     if (this.#isStopped) return;
     this.#isStopped = true;

@@ -1,7 +1,7 @@
 /**
- * Tracks when this server last had a leader, and saves that time to a file. An idle cluster writes nothing to its Raft
- * log, so without the file, a restart of all servers would make the whole time since the last command count as
- * leaderless.
+ * Tracks when this server last had a leader, and saves that time to a file. An idle cluster writes nothing to
+ * its Raft log, so without the file, a restart of all servers would make the whole time since the last
+ * command count as leaderless.
  */
 import type { Clock, Disk } from '../../../proto/runtime/host.ts';
 import { readJson } from '../../../proto/runtime/store/atomic-file.ts';
@@ -18,8 +18,8 @@ const fileBytes = 512;
 
 export interface LeaderMoment {
   /**
-   * When this server last had a leader, in Unix milliseconds and (`clusterMs`) in cluster time. Both are 0 if it never
-   * had a leader.
+   * When this server last had a leader, in Unix milliseconds and (`clusterMs`) in cluster time. Both are 0 if
+   * it never had a leader.
    */
   readonly wallMs: number;
   readonly clusterMs: number;
@@ -42,8 +42,8 @@ export class LastLeader {
   }
 
   /**
-   * Loads the saved time at which this server last had a leader. Never rejects, because a missing file only makes more
-   * time count as unknown in the uptime history.
+   * Loads the saved time at which this server last had a leader. Never rejects, because a missing file only
+   * makes more time count as unknown in the uptime history.
    */
   static async open(disk: Disk, folder: string, logId: string): Promise<LastLeader> {
     const last = new LastLeader(disk, folder, logId);
@@ -57,8 +57,8 @@ export class LastLeader {
   }
 
   /**
-   * Updates and saves the time in the background until `signal` aborts. `now` returns the present moment, or null
-   * while there is no leader.
+   * Updates and saves the time in the background until `signal` aborts. `now` returns the present moment, or
+   * null while there is no leader.
    */
   async follow(clock: Clock, now: () => LeaderMoment | null, signal: AbortSignal): Promise<void> {
     let savedMs = Number.NEGATIVE_INFINITY;
@@ -70,7 +70,8 @@ export class LastLeader {
       ranMs = clock.nowMs();
       const moment = now();
       if (moment === null) return;
-      // Without the offset, the next start would look like a boot, after which absences are logged up to two minutes late.
+      // Without the offset, the next start would look like a boot, after which absences are logged up to two
+      // minutes late.
       if (moment.bootOffset?.bootId !== this.#moment.bootOffset?.bootId) savedMs = Number.NEGATIVE_INFINITY;
       this.#moment = moment;
       // Start no new write while one is pending, so that writes do not pile up on a hanging disk.
@@ -84,8 +85,8 @@ export class LastLeader {
   }
 
   /**
-   * Writes the file without fsync, and ignores errors. An outdated or damaged file only makes more time count as
-   * unknown in the uptime history, and other code reports a failing disk.
+   * Writes the file without fsync, and ignores errors. An outdated or damaged file only makes more time count
+   * as unknown in the uptime history, and other code reports a failing disk.
    */
   async #save(): Promise<void> {
     const text = JSON.stringify(withChecksum({ logId: this.#logId, moment: this.#moment }));

@@ -3,7 +3,10 @@ import type { Clock, Timer } from '../../../proto/runtime/host.ts';
 import type { SoftState } from '../core/ready.ts';
 import type { RaftNode } from './raft-node.ts';
 
-/** Calls `then` once, after no leader has been known for `forMs` without interruption. Returns a function that cancels it. */
+/**
+ * Calls `then` once, after no leader has been known for `forMs` without interruption. Returns a function that
+ * cancels it.
+ */
 export function onLeaderLost(
   source: Pick<RaftNode, 'softState' | 'onSoftState'>,
   clock: Clock,

@@ -12,7 +12,9 @@ export class PendingWrites {
     this.#writes.push({ token, messages: [...messages] });
   }
 
-  /** Holds the messages back until the newest pending write is durable. Returns false if no write is pending. */
+  /**
+   * Holds the messages back until the newest pending write is durable. Returns false if no write is pending.
+   */
   hold(messages: readonly RaftMessage[]): boolean {
     const newest = this.#writes.at(-1);
     newest?.messages.push(...messages);
@@ -20,9 +22,9 @@ export class PendingWrites {
   }
 
   /**
-   * Marks this write and all earlier ones as durable. Returns the messages that can be sent now, one list per write.
-   * Messages of terms before `currentTerm` are dropped: a newer leader may have replaced the entries that they
-   * acknowledge while the write was pending.
+   * Marks this write and all earlier ones as durable. Returns the messages that can be sent now, one list per
+   * write. Messages of terms before `currentTerm` are dropped: a newer leader may have replaced the entries
+   * that they acknowledge while the write was pending.
    */
   end(token: number, currentTerm: number): RaftMessage[][] {
     const count = this.#writes.findLastIndex((write) => write.token <= token) + 1;

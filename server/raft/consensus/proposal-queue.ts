@@ -1,10 +1,11 @@
 /**
- * The proposed commands that are waiting to be appended to the Raft log or applied. While a disk write is pending, new
- * commands are collected for the next write, so a slow disk leads to larger writes rather than a longer queue.
+ * The proposed commands that are waiting to be appended to the Raft log or applied. While a disk write is
+ * pending, new commands are collected for the next write, so a slow disk leads to larger writes rather than a
+ * longer queue.
  *
- * A proposal ends in one of three ways: it is applied; it is rejected without being written (not the leader, queue
- * full); or it fails with OUTCOME_UNKNOWN because this server lost its leadership and the next leader may still commit
- * it.
+ * A proposal ends in one of three ways: it is applied; it is rejected without being written (not the leader,
+ * queue full); or it fails with OUTCOME_UNKNOWN because this server lost its leadership and the next leader
+ * may still commit it.
  */
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Entry, ServerId } from '../../../proto/raft/raft.ts';
@@ -13,7 +14,10 @@ import type { CommandResult } from '../../state/fsm/outcome.ts';
 
 /** Maximum number of commands that are queued or not yet applied. Further commands are rejected with BUSY. */
 export const proposalsMax = 20_000;
-/** Maximum size of an encoded command. The largest command is a `rollcall apply` with thousands of definitions. */
+/**
+ * Maximum size of an encoded command. The largest command is a `rollcall apply` with thousands of
+ * definitions.
+ */
 export const commandBytesMax = 8 * 1024 * 1024;
 
 interface QueuedProposal {
@@ -41,8 +45,8 @@ export class ProposalQueue {
   }
 
   /**
-   * Queues a command, and resolves with its result once it is applied. Rejects with BUSY if the queue is full, or with
-   * TOO_LARGE if the command exceeds `bytesMax`. `level` is the command level of the cluster.
+   * Queues a command, and resolves with its result once it is applied. Rejects with BUSY if the queue is
+   * full, or with TOO_LARGE if the command exceeds `bytesMax`. `level` is the command level of the cluster.
    */
   add(command: Command, bytesMax: number = commandBytesMax, level = 1): Promise<CommandResult> {
     if (this.#queue.length + this.#appended.size >= proposalsMax) {
@@ -84,8 +88,8 @@ export class ProposalQueue {
   }
 
   /**
-   * Rejects all proposals because this server is no longer the leader. Appended commands get OUTCOME_UNKNOWN, since the
-   * next leader may or may not commit them.
+   * Rejects all proposals because this server is no longer the leader. Appended commands get OUTCOME_UNKNOWN,
+   * since the next leader may or may not commit them.
    */
   leadershipLost(leader: ServerId | null): void {
     this.#reject(refusalOf('notLeader', leader), new ExpectedError('OUTCOME_UNKNOWN'));

@@ -1,6 +1,7 @@
 /**
- * Runs the Raft core (etcd: `raftNode`): passes in messages, ticks, proposals and completed writes, and after each input
- * handles the core's batches in a fixed order: **send, write, send what waited for the write, apply.**
+ * Runs the Raft core (etcd: `raftNode`): passes in messages, ticks, proposals and completed writes, and after
+ * each input handles the core's batches in a fixed order: **send, write, send what waited for the write,
+ * apply.**
  *
  * Several writes can be pending at once. Messages that depend on a write are sent when it is durable.
  */
@@ -53,9 +54,14 @@ export interface RaftNodePorts {
   mayCampaign?(): boolean;
   /** Runs the function at the end of this turn of the event loop. */
   defer(run: () => void): void;
-  /** Returns why this command must not be appended, or null if it may be. By default every command is allowed. */
+  /**
+   * Returns why this command must not be appended, or null if it may be. By default every command is allowed.
+   */
   refusalOf?(command: Command): ExpectedError | null;
-  /** Called once when this server cannot continue: its disk failed, a command needs a newer version, or an entry threw. */
+  /**
+   * Called once when this server cannot continue: its disk failed, a command needs a newer version, or an
+   * entry threw.
+   */
   onHalt(error: Error): void;
   /** Called for each applied entry, for metrics and tests. */
   onApplied?(entry: Entry, applied: Applied): void;
@@ -65,13 +71,14 @@ export interface RaftNodeLimits {
   /** Length of a tick in milliseconds. Default 100, which means an election timeout of 1 to 2 s. */
   readonly tickMs: number;
   /**
-   * After applying this many entries, the server lets the event loop run before it applies more. Default 1,000. Usually
-   * `applyMsMax` is reached first.
+   * After applying this many entries, the server lets the event loop run before it applies more. Default
+   * 1,000. Usually `applyMsMax` is reached first.
    */
   readonly appliedPerTurnMax: number;
   /**
-   * Once this many commands are queued, they are appended to the Raft log at once instead of at the end of the event
-   * loop's turn. Followers can then write them while this server reads further requests. Default 128.
+   * Once this many commands are queued, they are appended to the Raft log at once instead of at the end of
+   * the event loop's turn. Followers can then write them while this server reads further requests.
+   * Default 128.
    */
   readonly earlyBatch: number;
 }
@@ -79,16 +86,16 @@ export interface RaftNodeLimits {
 const defaults: RaftNodeLimits = { tickMs: 100, appliedPerTurnMax: 1_000, earlyBatch: 128 };
 
 /**
- * While this many disk writes are pending, queued commands are never appended early (see `earlyBatch`). The disk is
- * then the bottleneck, and more, smaller writes would not help.
+ * While this many disk writes are pending, queued commands are never appended early (see `earlyBatch`). The
+ * disk is then the bottleneck, and more, smaller writes would not help.
  */
 const pendingWritesMax = 16;
 
 /**
- * After applying entries for this long, the server lets the event loop run before it applies more. The limit is a time
- * because entries differ: a change of one check takes 0.05 ms, and the failure of a host with ten checks 0.5 ms.
- * The limit is much longer than a time slice of a snapshot or of the notifications. With equal slices, those tasks took
- * most of the thread under load, and events were seconds late.
+ * After applying entries for this long, the server lets the event loop run before it applies more. The limit
+ * is a time because entries differ: a change of one check takes 0.05 ms, and the failure of a host with ten
+ * checks 0.5 ms. The limit is much longer than a time slice of a snapshot or of the notifications. With equal
+ * slices, those tasks took most of the thread under load, and events were seconds late.
  */
 const applyMsMax = 20;
 
@@ -96,15 +103,16 @@ const applyMsMax = 20;
 const electionTicksMax = 20;
 
 /**
- * How much longer than the election timeout the servers of a large cluster wait for each other: 1 s with 5,000 nodes, and 4 s from 20,000
- * on. The pauses of garbage collection grow with the catalog and the connections, and reached 2 s with 16,000 hosts on a busy machine.
- * A leader whose connection closes is replaced without this wait.
+ * How much longer than the election timeout the servers of a large cluster wait for each other: 1 s with
+ * 5,000 nodes, and 4 s from 20,000 on. The pauses of garbage collection grow with the catalog and the
+ * connections, and reached 2 s with 16,000 hosts on a busy machine. A leader whose connection closes is
+ * replaced without this wait.
  */
 const grace = { msPerNode: 0.2, msMax: 4_000 };
 
 /**
- * The kinds of commands that grant or revoke access. A follower checks each caller against its own state, so it must
- * learn of their commit at once, even if it has no readers.
+ * The kinds of commands that grant or revoke access. A follower checks each caller against its own state, so
+ * it must learn of their commit at once, even if it has no readers.
  */
 const accessCommands = /^(acl\.|enrollment\.|joinToken\.|node\.retire$)/;
 
@@ -219,15 +227,18 @@ export class RaftNode {
   }
 
   /**
-   * The time of the newest applied command of a leader that had logged its election, in Unix milliseconds; 0 if there
-   * is none. A new leader does not count before its `leader.elected`: it may die before it has recorded the period
-   * without a leader, and then the next leader must record all of that period.
+   * The time of the newest applied command of a leader that had logged its election, in Unix milliseconds; 0
+   * if there is none. A new leader does not count before its `leader.elected`: it may die before it has
+   * recorded the period without a leader, and then the next leader must record all of that period.
    */
   get lastLedWallMs(): number {
     return this.#lastLedWallMs;
   }
 
-  /** Returns the present moment on the clocks of the cluster, or null while no leader has logged its election or the leader is silent. */
+  /**
+   * Returns the present moment on the clocks of the cluster, or null while no leader has logged its election
+   * or the leader is silent.
+   */
   leaderMoment(): LeaderMoment | null {
     const { wallClock, clusterMs } = this;
     const { leader, term } = this.#softState;
@@ -236,7 +247,9 @@ export class RaftNode {
     return { wallMs: Math.round(wallClock.ms), clusterMs, bootOffset: wallClock.bootOffset() };
   }
 
-  /** Milliseconds since the last message from a leader, or since the start if there was none; 0 on the leader. */
+  /**
+   * Milliseconds since the last message from a leader, or since the start if there was none; 0 on the leader.
+   */
   get lastContactMs(): number {
     return this.isLeader ? 0 : this.#ports.clock.nowMs() - this.#lastContactMs;
   }
@@ -252,9 +265,10 @@ export class RaftNode {
   }
 
   /**
-   * Registers a subscriber or blocking query that waits for changes on this server. While a follower has such a reader,
-   * the leader tells it of each commit without waiting for the next heartbeat. The leader learns of the reader from
-   * the follower's next acknowledgement. Call the returned function once, when the reader has ended.
+   * Registers a subscriber or blocking query that waits for changes on this server. While a follower has such
+   * a reader, the leader tells it of each commit without waiting for the next heartbeat. The leader learns of
+   * the reader from the follower's next acknowledgement. Call the returned function once, when the reader has
+   * ended.
    */
   addReader(): () => void {
     this.#readers += 1;
@@ -282,9 +296,9 @@ export class RaftNode {
   }
 
   /**
-   * Proposes a command, and resolves with its result once this server has applied it. Rejects with the state machine's
-   * error, or with BAD_REQUEST (see `checkCommand`), NOT_LEADER, BUSY (queue full, or the command needs a finalized
-   * upgrade), TOO_LARGE, CANNOT_WRITE (not written) or OUTCOME_UNKNOWN.
+   * Proposes a command, and resolves with its result once this server has applied it. Rejects with the state
+   * machine's error, or with BAD_REQUEST (see `checkCommand`), NOT_LEADER, BUSY (queue full, or the command
+   * needs a finalized upgrade), TOO_LARGE, CANNOT_WRITE (not written) or OUTCOME_UNKNOWN.
    */
   propose<Body extends CommandBody>(
     body: Body,
@@ -320,20 +334,20 @@ export class RaftNode {
   }
 
   /**
-   * Resolves when this server may answer a read from its state: `default` uses the leader lease, `consistent` a heartbeat
-   * round that starts now. Rejects with NOT_LEADER.
+   * Resolves when this server may answer a read from its state: `default` uses the leader lease, `consistent`
+   * a heartbeat round that starts now. Rejects with NOT_LEADER.
    */
   readBarrier(mode: 'default' | 'consistent'): Promise<void> {
     if (this.#halted !== null) return Promise.reject(this.#halted);
     if (!this.isLeader) return Promise.reject(this.#notLeader());
     return this.#barriers.wait((context) => {
       this.#input((raft) => {
-        // After a pause of this process, a read can arrive before the overdue tick. Do not trust the lease then,
-        // because there may be a new leader.
+        // After a pause of this process, a read can arrive before the overdue tick. Do not trust the lease
+        // then, because there may be a new leader.
         if (this.#ticker.isLate) raft.expireLease();
-        // Do not use the leader lease if this server's ticks are longer than the default. Followers measure the lease
-        // in their own ticks. With a lower `raft_multiplier` their ticks are shorter, so they could elect a new leader
-        // while this server still trusts its lease.
+        // Do not use the leader lease if this server's ticks are longer than the default. Followers measure
+        // the lease in their own ticks. With a lower `raft_multiplier` their ticks are shorter, so they could
+        // elect a new leader while this server still trusts its lease.
         const usesLease = mode === 'default' && this.#limits.tickMs <= defaults.tickMs;
         raft.read(context, usesLease ? 'lease' : 'index');
       });
@@ -349,8 +363,9 @@ export class RaftNode {
   }
 
   transferLeadership(to: ServerId): ReturnType<Raft['transferLeadership']> {
-    // Raft refuses commands during a transfer, and their senders try again. But the `indexes.skip` of a new leader must be the first
-    // command of its term even if the transfer fails, so a leader that has not logged its election yet appends its queue first.
+    // Raft refuses commands during a transfer, and their senders try again. But the `indexes.skip` of a new
+    // leader must be the first command of its term even if the transfer fails, so a leader that has not
+    // logged its election yet appends its queue first.
     if (this.#ports.fsm.state.electedTerm !== this.#softState.term) this.#input(() => this.#appendAll());
     return this.#call((raft) => raft.transferLeadership(to));
   }
@@ -369,7 +384,9 @@ export class RaftNode {
     return isQuorum(raft.status().membership, (voter) => voter === id || !isDisconnected?.(voter));
   }
 
-  /** Starts an election at once if this server is the only voter, instead of waiting for the election timeout. */
+  /**
+   * Starts an election at once if this server is the only voter, instead of waiting for the election timeout.
+   */
   #campaignIfSingleVoter(raft: Raft): void {
     this.#isStarting = false;
     const { membership, leader } = raft.status();
@@ -379,7 +396,8 @@ export class RaftNode {
   }
 
   /**
-   * Calls the Raft core like `#input`, but returns the call's result. If this server has stopped, throws the reason.
+   * Calls the Raft core like `#input`, but returns the call's result. If this server has stopped, throws the
+   * reason.
    */
   #call<T>(call: (raft: Raft) => T): T {
     if (this.#halted !== null) throw this.#halted;
@@ -404,8 +422,8 @@ export class RaftNode {
   }
 
   /**
-   * Handles all pending output of the Raft core. It is not reentrant: output caused while a batch is being handled is
-   * processed after that batch.
+   * Handles all pending output of the Raft core. It is not reentrant: output caused while a batch is being
+   * handled is processed after that batch.
    */
   #drain(): void {
     this.#drainAgain = true;
@@ -492,18 +510,23 @@ export class RaftNode {
     // The Raft core passes on no further entries until it is told that the whole batch is applied.
     const resume = () => {
       raft.applied(index);
-      // A snapshot of the leader may have replaced the state in the meantime. It includes the rest of the batch.
+      // A snapshot of the leader may have replaced the state in the meantime. It includes the rest of the
+      // batch.
       if (fsm.state.index === index) this.#apply(batch.slice(applied.length));
     };
     this.#ports.defer(() => this.#input(resume));
   }
 
-  /** Passes the results of applied entries to the event log, to blocking queries and to the callers that wait for them. */
+  /**
+   * Passes the results of applied entries to the event log, to blocking queries and to the callers that wait
+   * for them.
+   */
   #announce(committed: readonly Entry[], applied: readonly Applied[]): void {
     const { fsm, events, snapshotter } = this.#ports;
     this.#clusterClock.learn(fsm.state.clusterMs);
     if (this.isLeader && fsm.state.electedTerm === this.#softState.term) this.wallClock.lead();
-    // Publish the events before answering API clients, so that a client always finds the event of its own change.
+    // Publish the events before answering API clients, so that a client always finds the event of its own
+    // change.
     this.#publish(applied);
     this.#ports.indexNotifier.notify();
     const firstKept = applied.findLast((each) => each.trimmedTo !== null)?.trimmedTo;
@@ -541,8 +564,8 @@ export class RaftNode {
       this.#proposals.leadershipLost(softState.leader);
     }
     const nowMs = this.#ports.clock.nowMs();
-    // Backdate the last contact by the longest election timeout. A leader without a quorum takes up to that long to
-    // step down, and a newer leader may have existed in that time.
+    // Backdate the last contact by the longest election timeout. A leader without a quorum takes up to that
+    // long to step down, and a newer leader may have existed in that time.
     if (before.role === 'leader')
       this.#lastContactMs = nowMs - (electionTicksMax + this.#graceTicks()) * this.#limits.tickMs;
     if (softState.leader !== null) this.#lastContactMs = nowMs;
@@ -550,8 +573,8 @@ export class RaftNode {
   }
 
   /**
-   * Schedules the queued proposals to be appended at the end of this turn of the event loop. While a disk write is
-   * pending, they wait for it to finish instead.
+   * Schedules the queued proposals to be appended at the end of this turn of the event loop. While a disk
+   * write is pending, they wait for it to finish instead.
    */
   #appendSoon(): void {
     if (this.#appendScheduled || this.#writes.count > 0) return;
@@ -571,8 +594,8 @@ export class RaftNode {
   }
 
   /**
-   * Makes the node ignore messages and ticks from now on. Resolves when no write is pending; rejects if this server
-   * stops.
+   * Makes the node ignore messages and ticks from now on. Resolves when no write is pending; rejects if this
+   * server stops.
    */
   #pause(): Promise<void> {
     return new Promise((resolve, reject) => {

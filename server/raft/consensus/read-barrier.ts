@@ -1,4 +1,7 @@
-/** Reads that wait until the leader has confirmed that it is still leader, and until earlier entries are applied. */
+/**
+ * Reads that wait until the leader has confirmed that it is still leader, and until earlier entries are
+ * applied.
+ */
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { ServerId } from '../../../proto/raft/raft.ts';
 import type { ReadState } from '../core/ready.ts';

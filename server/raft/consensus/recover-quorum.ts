@@ -1,17 +1,19 @@
 /**
  * Recovery from quorum loss: makes one stopped server the only voter of a new cluster.
  *
- * The server keeps its log and appends two entries. It gets a new cluster id, so that lost servers that return later cannot
- * take part. Writes that only the lost servers had are lost. Entries that may or may not have been committed are kept.
+ * The server keeps its log and appends two entries. It gets a new cluster id, so that lost servers that
+ * return later cannot take part. Writes that only the lost servers had are lost. Entries that may or may not
+ * have been committed are kept.
  *
  *     committed entries │ skip offsets │ uncertain entries │ membership with only this server
  *
- * Readers may have seen events that only the lost servers had. Their offsets and the fencing tokens of lost locks
- * must not be used again, so the event log and the indexes continue after a large gap.
+ * Readers may have seen events that only the lost servers had. Their offsets and the fencing tokens of lost
+ * locks must not be used again, so the event log and the indexes continue after a large gap.
  *
  *     write the new log beside raft/ ──▶ note the new cluster and "recovering" in meta.json ──▶ swap the logs ──▶ done
  *
- * A crash before the note changes nothing. After it, the server refuses to start until the recovery has been repeated.
+ * A crash before the note changes nothing. After it, the server refuses to start until the recovery has been
+ * repeated.
  */
 import { assert } from '../../../proto/assert.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
@@ -54,7 +56,10 @@ const skipReason =
 export interface RemainingServers {
   /** New RPC address of this server; '' keeps the old one. */
   readonly address: string;
-  /** The addresses of the servers that will join, by node id. They are learners until they have copied the log. */
+  /**
+   * The addresses of the servers that will join, by node id. They are learners until they have copied the
+   * log.
+   */
   readonly learners: Readonly<Record<ServerId, string>>;
 }
 
@@ -64,8 +69,8 @@ const recoveringKey = 'recovering';
 const identityKey = 'clusterIdentity';
 
 /**
- * Reads the disk of a stopped server. This may write to the disk, so pass a copy. Rejects with BAD_REQUEST if the data
- * directory does not belong to a server.
+ * Reads the disk of a stopped server. This may write to the disk, so pass a copy. Rejects with BAD_REQUEST if
+ * the data directory does not belong to a server.
  */
 export async function inspectDisk(folder: ServerFolder, disk: Disk): Promise<DiskReport> {
   const { identity, storage, snapshots } = await open(folder, disk);
@@ -97,8 +102,9 @@ export async function inspectDisk(folder: ServerFolder, disk: Disk): Promise<Dis
 }
 
 /**
- * Makes this server the only voter of a cluster with a new id. The old log is kept in `oldLogFolder`. Offsets and indexes
- * continue after a number that is computed from `nowWallMs`, the current time in Unix milliseconds.
+ * Makes this server the only voter of a cluster with a new id. The old log is kept in `oldLogFolder`. Offsets
+ * and indexes continue after a number that is computed from `nowWallMs`, the current time in Unix
+ * milliseconds.
  */
 export async function recover(
   folder: ServerFolder,
@@ -162,8 +168,8 @@ async function prepare(
     const uncertain = entries.filter(({ index }) => index > committed);
     const made: Entry[] = [
       ...certain,
-      // The entries that may not be committed (`uncertain`) are moved behind this new entry. They get the new term too,
-      // because terms must not decrease along a Raft log.
+      // The entries that may not be committed (`uncertain`) are moved behind this new entry. They get the new
+      // term too, because terms must not decrease along a Raft log.
       { index: committed + 1, term, kind: 'command', data: skip },
       ...uncertain.map((entry) => ({ ...entry, index: entry.index + 1, term })),
       { index: storage.lastIndex() + 2, term, kind: 'membership', data: encodeMembership(membership) },
@@ -236,9 +242,9 @@ interface Replayed {
 }
 
 /**
- * Applies the whole Raft log to a fresh state machine, and finds the last entry known to be committed. `seenOffset` is
- * the last event on this disk. Only committed entries produce stored events, so the entries up to that event are
- * committed.
+ * Applies the whole Raft log to a fresh state machine, and finds the last entry known to be committed.
+ * `seenOffset` is the last event on this disk. Only committed entries produce stored events, so the entries
+ * up to that event are committed.
  */
 async function replay(
   folder: ServerFolder,
@@ -249,8 +255,8 @@ async function replay(
 ): Promise<Replayed> {
   const skipped = new SkippedEntries(folder);
   const fsm = new Fsm({ ...identity, membership: firstMembership(identity) }, (index) => skipped.has(index));
-  // Count the skipped entries as committed. Only a committed entry can have been skipped, and the recovery must not
-  // change its index.
+  // Count the skipped entries as committed. Only a committed entry can have been skipped, and the recovery
+  // must not change its index.
   const commit = Math.max(storage.hardState.commit, ...skipped.list.map(({ index }) => index));
   if (snapshots.newest !== null) fsm.replace(await loadState(snapshots, snapshots.newest));
   const entries = storage.slice(fsm.state.index + 1, storage.lastIndex() + 1, Number.MAX_SAFE_INTEGER);

@@ -1,9 +1,11 @@
 /**
- * Brings a cluster back after the loss of all servers: writes a backup's snapshot into the empty data directory of a new server, which
- * becomes the only voter. The state is complete before the server first starts, so its first answer already knows all tokens.
+ * Brings a cluster back after the loss of all servers: writes a backup's snapshot into the empty data
+ * directory of a new server, which becomes the only voter. The state is complete before the server first
+ * starts, so its first answer already knows all tokens.
  *
- * The lost servers went on after the backup, and nobody knows how far. So the Raft index, from which fencing tokens come, and the event
- * offsets continue after a large jump. As in `recover-quorum.ts`, the cluster gets a new id, which keeps the old servers out.
+ * The lost servers went on after the backup, and nobody knows how far. So the Raft index, from which fencing
+ * tokens come, and the event offsets continue after a large jump. As in `recover-quorum.ts`, the cluster gets
+ * a new id, which keeps the old servers out.
  */
 import { ExpectedError } from '../../../proto/errors.ts';
 import { anyClusterId } from '../../../proto/rpc/handshake/handshake.ts';
@@ -48,7 +50,10 @@ export const restoringKey = 'restoring';
 const gapReason =
   'the servers were restored from a backup, which has no events and lacks the latest changes: read the catalog again';
 
-/** Returns the names of the servers in a snapshot, including those that have enrolled but were not added to Raft yet. */
+/**
+ * Returns the names of the servers in a snapshot, including those that have enrolled but were not added to
+ * Raft yet.
+ */
 export function serverNamesOf({ enrolledNodes }: Readonly<State>): string[] {
   return [...enrolledNodes.values()].flatMap(({ node, role }) => (role === 'server' ? node : [])).sort();
 }
@@ -66,8 +71,8 @@ export function requireFreeName(saved: Readonly<State>, name: string): void {
 }
 
 /**
- * Makes the server of `folder` the only voter of the saved cluster, and replaces its Raft log. `saved` must not be used afterwards.
- * Rejects with CANNOT_WRITE.
+ * Makes the server of `folder` the only voter of the saved cluster, and replaces its Raft log. `saved` must
+ * not be used afterwards. Rejects with CANNOT_WRITE.
  */
 export async function restoreCluster(
   { folder, disk, random }: { folder: ServerFolder; disk: Disk; random: Random },
@@ -79,8 +84,8 @@ export async function restoreCluster(
     clusterId: makeUuid(random),
     logId: saved.header.logId,
     voters: [{ id: nodeId, address: server.address }],
-    // Client agents may have a cluster id that the backup does not know, from a recovery or restore after the backup. Their
-    // certificates show that they belong to this cluster.
+    // Client agents may have a cluster id that the backup does not know, from a recovery or restore after the
+    // backup. Their certificates show that they belong to this cluster.
     formerly: [saved.header.clusterId, anyClusterId],
     restoredWallMs: server.wallMs,
   };
@@ -121,7 +126,8 @@ function restoredState(identity: ClusterIdentity, saved: State, server: NewServe
     clusterMs: Math.max(saved.clusterMs, saved.recordTime?.clusterMs ?? 0),
     caFingerprint: saved.caFingerprint,
     clock: saved.clock,
-    // Keep what receivers and subscribers were told, so that they hear of the end of the problems in the backup.
+    // Keep what receivers and subscribers were told, so that they hear of the end of the problems in the
+    // backup.
     notify: saved.notify,
     announced: saved.announced,
   };
@@ -143,7 +149,8 @@ function restoredState(identity: ClusterIdentity, saved: State, server: NewServe
   const row = { ...host, accessorIds: makeAccessorIds(random), joinTokenId: '', isReplaceable: false };
   putEnrolledNode(new Change(state, state.index, wallMs), row, datacenter);
   state.revokedNames.delete(host.node);
-  // The new server has no events, so all offsets up to here are one gap. Every subscriber is told of that gap, wherever it continues.
+  // The new server has no events, so all offsets up to here are one gap. Every subscriber is told of that
+  // gap, wherever it continues.
   const gap = { from: 1, to: state.events.last, reason: gapReason, time: new Date(wallMs).toISOString() };
   Object.assign(state.events, { first: 1, gaps: [gap], hours: [] });
   state.lostHistory = { offset: gap.to, clusterMs: state.clusterMs };
@@ -151,8 +158,9 @@ function restoredState(identity: ClusterIdentity, saved: State, server: NewServe
 }
 
 /**
- * Turns the operator token of a lost server into an ordinary token, which is not deleted with the server. People and subscribers may
- * use that token. If the new server has the same secret in its own token file, the new server's token replaces it.
+ * Turns the operator token of a lost server into an ordinary token, which is not deleted with the server.
+ * People and subscribers may use that token. If the new server has the same secret in its own token file, the
+ * new server's token replaces it.
  */
 function keepOperatorToken({ acl, enrolledNodes }: State, node: string, host: EnrollingHost): void {
   const token = acl.tokens.get(enrolledNodes.get(node)?.accessorIds.admin ?? '');

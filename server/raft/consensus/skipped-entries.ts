@@ -3,10 +3,10 @@
  *
  *   the entry throws ──▶ the server notes it in meta.json and exits ──▶ the operator skips it ──▶ the server starts again
  *
- * The decision to skip cannot be a Raft command, because no later entry can be applied. So each server keeps the list
- * of skipped entries in `meta.json`, and sends it with its Raft messages. A server adopts the entries in another
- * server's list unless it has already applied them, and ignores Raft messages while the two lists differ. As a result,
- * all servers in a quorum have skipped the same entries.
+ * The decision to skip cannot be a Raft command, because no later entry can be applied. So each server keeps
+ * the list of skipped entries in `meta.json`, and sends it with its Raft messages. A server adopts the
+ * entries in another server's list unless it has already applied them, and ignores Raft messages while the
+ * two lists differ. As a result, all servers in a quorum have skipped the same entries.
  */
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { RaftMessage, SkippedEntry } from '../../../proto/raft/raft.ts';
@@ -22,7 +22,10 @@ export interface FailedEntry extends SkippedEntry {
   readonly notified: readonly string[];
 }
 
-/** How far a server has come: the index of its last applied entry, and the offset of the last event in its event log. */
+/**
+ * How far a server has come: the index of its last applied entry, and the offset of the last event in its
+ * event log.
+ */
 export interface Position {
   readonly index: number;
   readonly offset: number;
@@ -46,7 +49,10 @@ export class SkippedEntries {
     return this.#list;
   }
 
-  /** The entry at which this server has stopped; null if there is none, or once it has been applied or skipped. */
+  /**
+   * The entry at which this server has stopped; null if there is none, or once it has been applied or
+   * skipped.
+   */
   get failed(): FailedEntry | null {
     return this.#failed;
   }
@@ -64,8 +70,8 @@ export class SkippedEntries {
   }
 
   /**
-   * Saves the failed entry, so that an operator can `skip` it. `lastOffset` is the last event in this server's event
-   * log. Rejects with CANNOT_WRITE.
+   * Saves the failed entry, so that an operator can `skip` it. `lastOffset` is the last event in this
+   * server's event log. Rejects with CANNOT_WRITE.
    */
   noteFailure({ entry, offset, body }: EntryFailure, lastOffset: number): Promise<void> {
     const { index } = entry;
@@ -85,8 +91,8 @@ export class SkippedEntries {
   }
 
   /**
-   * Forgets the failed entry once the server has got past it, for example after an upgrade that fixes the bug. Rejects
-   * with CANNOT_WRITE.
+   * Forgets the failed entry once the server has got past it, for example after an upgrade that fixes the
+   * bug. Rejects with CANNOT_WRITE.
    */
   forgetFailure(): Promise<void> {
     this.#failed = null;
@@ -94,8 +100,9 @@ export class SkippedEntries {
   }
 
   /**
-   * Marks the failed entry as skipped, on an operator's request while the server is stopped. Repeating the call is
-   * harmless. Rejects with BAD_REQUEST unless the server has stopped at this entry and it can be skipped.
+   * Marks the failed entry as skipped, on an operator's request while the server is stopped. Repeating the
+   * call is harmless. Rejects with BAD_REQUEST unless the server has stopped at this entry and it can be
+   * skipped.
    */
   async skip(index: number): Promise<void> {
     if (this.has(index)) return;
@@ -121,9 +128,9 @@ export class SkippedEntries {
   }
 
   /**
-   * Whether this message may be passed to Raft, which requires that both servers skip the same entries. Adopts the
-   * sender's skipped entries if this server has applied none of them. Messages are ignored until the new list is saved,
-   * and Raft sends them again. `onFault` is called if saving fails.
+   * Whether this message may be passed to Raft, which requires that both servers skip the same entries.
+   * Adopts the sender's skipped entries if this server has applied none of them. Messages are ignored until
+   * the new list is saved, and Raft sends them again. `onFault` is called if saving fails.
    */
   admit(
     message: RaftMessage,
@@ -133,8 +140,8 @@ export class SkippedEntries {
   ): boolean {
     const theirs = message.skipped ?? [];
     const missing = theirs.filter(({ index }) => !this.has(index));
-    // Also compare the event offset. After a restart, the event log can show that an entry was applied before the state
-    // machine has replayed that far.
+    // Also compare the event offset. After a restart, the event log can show that an entry was applied before
+    // the state machine has replayed that far.
     const applied = missing.find(({ index, offset }) => position.index >= index || position.offset > offset);
     if (applied === undefined && missing.length > 0) {
       for (const { index } of missing)
@@ -153,8 +160,8 @@ export class SkippedEntries {
   }
 
   /**
-   * Saves the skipped entries and the failed entry to `meta.json`. Writes run one at a time, because each replaces the
-   * whole file.
+   * Saves the skipped entries and the failed entry to `meta.json`. Writes run one at a time, because each
+   * replaces the whole file.
    */
   #save(): Promise<void> {
     this.#pendingSaves += 1;

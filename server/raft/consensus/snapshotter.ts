@@ -1,7 +1,8 @@
 /**
  * Takes snapshots when the log has grown, and fetches one from the leader when this server is too far behind.
  *
- * A snapshot is stored only after all earlier events are durable. Otherwise a server that starts from it could lack events.
+ * A snapshot is stored only after all earlier events are durable. Otherwise a server that starts from it
+ * could lack events.
  */
 
 import { assert } from '../../../proto/assert.ts';
@@ -30,9 +31,15 @@ export interface SnapshotterPorts {
 }
 
 export interface SnapshotLimits {
-  /** Number of entries after which a new snapshot is taken. Default 16,384. The limit grows when the state is large. */
+  /**
+   * Number of entries after which a new snapshot is taken. Default 16,384. The limit grows when the state is
+   * large.
+   */
   readonly entriesMax: number;
-  /** Bytes of entries after which a new snapshot is taken. Default 64 MiB. The limit grows when the state is large. */
+  /**
+   * Bytes of entries after which a new snapshot is taken. Default 64 MiB. The limit grows when the state is
+   * large.
+   */
   readonly bytesMax: number;
 }
 
@@ -49,9 +56,9 @@ export interface SnapshotHost {
 const defaults: SnapshotLimits = { entriesMax: 16_384, bytesMax: 64 * 1024 * 1024 };
 
 /**
- * The limits that trigger a snapshot (`entriesMax` and `bytesMax`) grow in proportion once the last snapshot is larger
- * than these sizes in bytes. For example, after a snapshot of 32 MiB, `entriesMax` doubles. This keeps the cost of
- * snapshots per write from growing with the state.
+ * The limits that trigger a snapshot (`entriesMax` and `bytesMax`) grow in proportion once the last snapshot
+ * is larger than these sizes in bytes. For example, after a snapshot of 32 MiB, `entriesMax` doubles. This
+ * keeps the cost of snapshots per write from growing with the state.
  */
 const scalesFrom = { entriesMax: 16 * 1024 * 1024, bytesMax: 128 * 1024 * 1024 };
 
@@ -173,7 +180,8 @@ export class Snapshotter {
       state = await loadState(this.#ports.snapshots, await this.#pull(from, meta, signal));
       signal.throwIfAborted();
     } catch (error) {
-      // A failed fetch is harmless: nothing on this server has changed, and the leader will offer a snapshot again.
+      // A failed fetch is harmless: nothing on this server has changed, and the leader will offer a snapshot
+      // again.
       const reason = messageOf(signal.aborted ? signal.reason : error);
       logger.warn(`cannot fetch the snapshot at index ${meta.index} from server ${from}: ${reason}`);
       if (!signal.aborted) this.#host?.failed();
@@ -213,7 +221,10 @@ export class Snapshotter {
   }
 }
 
-/** Reads the state from a stored snapshot. Throws DISK_DAMAGED, or VERSION_TOO_OLD when a newer version has written it. */
+/**
+ * Reads the state from a stored snapshot. Throws DISK_DAMAGED, or VERSION_TOO_OLD when a newer version has
+ * written it.
+ */
 export async function loadState(snapshots: SnapshotStore, snapshot: StoredSnapshot): Promise<State> {
   const builder = new StateBuilder();
   for await (const piece of snapshots.content(snapshot)) builder.addPiece(piece);

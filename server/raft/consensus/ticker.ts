@@ -1,6 +1,7 @@
 /**
- * Generates the ticks for the Raft core. After a pause of the process there is only one late tick, however long the
- * pause was. No messages could be received in that time, so the missing heartbeats must not trigger an election.
+ * Generates the ticks for the Raft core. After a pause of the process there is only one late tick, however
+ * long the pause was. No messages could be received in that time, so the missing heartbeats must not trigger
+ * an election.
  */
 import type { Clock, Timer } from '../../../proto/runtime/host.ts';
 
@@ -30,8 +31,8 @@ export class Ticker {
   }
 
   /**
-   * Whether the process was paused: a tick is overdue by more than its length. Some monotonic clocks stop while the host is
-   * suspended, so a jump of the wall clock counts too.
+   * Whether the process was paused: a tick is overdue by more than its length. Some monotonic clocks stop
+   * while the host is suspended, so a jump of the wall clock counts too.
    */
   get isLate(): boolean {
     const overdueMs = this.#clock.nowMs() - this.#dueMs;

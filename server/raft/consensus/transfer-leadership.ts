@@ -6,14 +6,14 @@ import type { PeerStatus } from '../core/ready.ts';
 import type { RaftNode } from './raft-node.ts';
 
 /**
- * Timeout of a leadership transfer. It covers the transfer itself, which the Raft core abandons after an election
- * timeout, and the election that follows.
+ * Timeout of a leadership transfer. It covers the transfer itself, which the Raft core abandons after an
+ * election timeout, and the election that follows.
  */
 const transferMs = 3_000;
 
 /**
- * Resolves when another server leads. Without `to`, the most up-to-date voter becomes leader. Rejects with NOT_LEADER,
- * NOT_FOUND when `to` is not a voter, or TIMEOUT.
+ * Resolves when another server leads. Without `to`, the most up-to-date voter becomes leader. Rejects with
+ * NOT_LEADER, NOT_FOUND when `to` is not a voter, or TIMEOUT.
  */
 export async function transferLeadership(raftNode: RaftNode, clock: Clock, to: ServerId = ''): Promise<void> {
   const { id, peers } = raftNode.status();

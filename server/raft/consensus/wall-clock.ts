@@ -1,13 +1,15 @@
 /**
  * The wall clock that a server uses instead of that of its host, so that a wrong clock does no harm.
  *
- * - This clock continues from the newest Raft command with the cluster time, so setting the host's clock does not move it.
- * - Each server asks the others for the clocks of their hosts. If the median differs from this clock, the leader writes a
- *   `clock.step`, which moves this clock and all running durations together (`server/state/fsm/tables/clock.ts`). So one wrong
- *   clock among three servers has no effect.
- * - After a stop of all servers, this clock jumps forward without a step, so that the time of the stop counts. The host's
- *   monotonic clock gives the length of the stop. If the host has rebooted, the median of the hosts' clocks gives it,
- *   and NTP may still correct that length (`server/state/fsm/unconfirmed-stop.ts`).
+ * - This clock continues from the newest Raft command with the cluster time, so setting the host's clock does
+ *   not move it.
+ * - Each server asks the others for the clocks of their hosts. If the median differs from this clock, the
+ *   leader writes a `clock.step`, which moves this clock and all running durations together
+ *   (`server/state/fsm/tables/clock.ts`). So one wrong clock among three servers has no effect.
+ * - After a stop of all servers, this clock jumps forward without a step, so that the time of the stop
+ *   counts. The host's monotonic clock gives the length of the stop. If the host has rebooted, the median of
+ *   the hosts' clocks gives it, and NTP may still correct that length
+ *   (`server/state/fsm/unconfirmed-stop.ts`).
  */
 import { isExpected } from '../../../proto/errors.ts';
 import type { ServerId } from '../../../proto/raft/raft.ts';
@@ -41,15 +43,18 @@ export interface WallClockPorts {
   voters(): readonly ServerId[];
 }
 
-/** Time between two questions to a server. After a start, the first answers must arrive before an election can end. */
+/**
+ * Time between two questions to a server. After a start, the first answers must arrive before an election can
+ * end.
+ */
 const askEveryMs = { inSync: 5_000, otherwise: 250 };
 /** An answer that took longer is not exact enough. Its error is at most half of this time. */
 const answerMsMax = 2_000;
 /** A server that has not answered for this long has no say in the median. */
 const forgetMs = 15_000;
 /**
- * The servers do not follow clocks that are earlier than this, such as that of a host that has booted in 1970. Stored
- * times cannot move to before 1970, so such a step would make running durations longer.
+ * The servers do not follow clocks that are earlier than this, such as that of a host that has booted
+ * in 1970. Stored times cannot move to before 1970, so such a step would make running durations longer.
  */
 const earliestWallMs = Date.UTC(2000, 0, 1);
 
@@ -60,7 +65,10 @@ export function withWallClock(host: Clock, wallMs: () => number): Clock {
 
 export class WallClock {
   readonly #ports: WallClockPorts;
-  /** For each other server, the wall clock of its host minus the monotonic clock of this host, and when it answered. */
+  /**
+   * For each other server, the wall clock of its host minus the monotonic clock of this host, and when it
+   * answered.
+   */
   readonly #others = new Map<ServerId, { readonly offsetMs: number; readonly atMs: number }>();
   /** The term of the leader whose cluster time this server has taken over; null after a start. */
   #syncedTerm: number | null = null;
@@ -79,27 +87,37 @@ export class WallClock {
     return Math.abs(hostMs - ms) <= clockToleranceMs ? hostMs : Math.round(ms);
   }
 
-  /** Whether only the wall clocks of the hosts tell this server how much time has passed since the last leader ran. */
+  /**
+   * Whether only the wall clocks of the hosts tell this server how much time has passed since the last leader
+   * ran.
+   */
   get isAfterBoot(): boolean {
     return !this.#isInSync && this.#bootOffset === null && this.#ports.state().electedTerm > 0;
   }
 
-  /** Returns the step that would take this clock to the median of the hosts' clocks, or 0 if none is needed. */
+  /**
+   * Returns the step that would take this clock to the median of the hosts' clocks, or 0 if none is needed.
+   */
   neededStepMs(): number {
     const { ms } = this;
     const medianMs = this.#medianMs();
     if (medianMs === null || medianMs < earliestWallMs) return 0;
     const stepMs = Math.round(medianMs - ms);
-    // Clocks by which the servers started before they stopped are probably wrong, so NTP gets time to set them.
+    // Clocks by which the servers started before they stopped are probably wrong, so NTP gets time to set
+    // them.
     const state = this.#ports.state();
     if (unconfirmedStop(state, ms) !== null && -stepMs > unconfirmedMs(state, ms) + clockToleranceMs)
       return 0;
-    // After a step by just over the tolerance, `ms` could return to the host's clock, and the step would repeat for ever.
+    // After a step by just over the tolerance, `ms` could return to the host's clock, and the step would
+    // repeat for ever.
     const followsHost = Math.abs(this.#ports.clock.wallMs() - ms) < clockToleranceMs / 2;
     return Math.abs(stepMs) > (followsHost ? 2 : 1) * clockToleranceMs ? stepMs : 0;
   }
 
-  /** Returns what to save for `savedOffset`, or null if this server has not known the time since its host has booted. */
+  /**
+   * Returns what to save for `savedOffset`, or null if this server has not known the time since its host has
+   * booted.
+   */
   bootOffset(): BootOffset | null {
     const { bootId, clock, state } = this.#ports;
     if (bootId !== null && this.#isInSync)
@@ -107,7 +125,10 @@ export class WallClock {
     return this.#bootOffset;
   }
 
-  /** Call this on the leader once its `leader.elected` is applied. Its cluster time is then that of the cluster. */
+  /**
+   * Call this on the leader once its `leader.elected` is applied. Its cluster time is then that of the
+   * cluster.
+   */
   lead(): void {
     this.#syncedTerm = this.#ports.state().electedTerm;
   }
@@ -129,7 +150,8 @@ export class WallClock {
       askedMs = clock.nowMs();
       for (const [server, { atMs }] of this.#others)
         if (askedMs - atMs > forgetMs) this.#others.delete(server);
-      // Do not wait for the answers, because a server that is down must not delay the questions to the others.
+      // Do not wait for the answers, because a server that is down must not delay the questions to the
+      // others.
       for (const server of voters().filter((voter) => voter !== id && !waiting.has(voter)))
         waiting.set(
           server,
@@ -138,7 +160,10 @@ export class WallClock {
     });
   }
 
-  /** Whether the cluster time of this server is that of the newest leader. After a restart, it lacks the time of the stop. */
+  /**
+   * Whether the cluster time of this server is that of the newest leader. After a restart, it lacks the time
+   * of the stop.
+   */
   get #isInSync(): boolean {
     return this.#syncedTerm === this.#ports.state().electedTerm;
   }
@@ -148,7 +173,10 @@ export class WallClock {
     return events.wallMs + this.#ports.clusterClock.ms - clusterMs;
   }
 
-  /** The time for a server that may have missed some of the cluster time, or null if only the host's clock is known. */
+  /**
+   * The time for a server that may have missed some of the cluster time, or null if only the host's clock is
+   * known.
+   */
   get #afterStopMs(): number | null {
     const { clock, state } = this.#ports;
     if (this.#bootOffset === null) return this.#medianMs();
@@ -156,8 +184,9 @@ export class WallClock {
   }
 
   /**
-   * Returns the median of the hosts' clocks, or null unless those of a majority are known. Of two clocks that differ,
-   * the clock nearer to the time of the cluster wins, because the other is probably the clock that was set.
+   * Returns the median of the hosts' clocks, or null unless those of a majority are known. Of two clocks that
+   * differ, the clock nearer to the time of the cluster wins, because the other is probably the clock that
+   * was set.
    */
   #medianMs(): number | null {
     const { id, clock, voters } = this.#ports;
@@ -192,8 +221,8 @@ export class WallClock {
   }
 
   /**
-   * Takes over the cluster time of the leader, or of any server that has kept running while this server was stopped.
-   * An idle cluster writes no commands from which this server could learn that time.
+   * Takes over the cluster time of the leader, or of any server that has kept running while this server was
+   * stopped. An idle cluster writes no commands from which this server could learn that time.
    */
   #takeClusterTime(server: ServerId, clusterMs: number, syncedTerm: number | null): void {
     const { clusterClock, state, leader } = this.#ports;

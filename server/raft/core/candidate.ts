@@ -6,8 +6,8 @@ import { voteResult } from './quorum.ts';
 import type { RaftState } from './state.ts';
 
 /**
- * Starts a pre-vote. It does not raise the term, so a server that was cut off does not depose a healthy leader when it
- * returns.
+ * Starts a pre-vote. It does not raise the term, so a server that was cut off does not depose a healthy
+ * leader when it returns.
  */
 export function startPreVote(state: RaftState): void {
   state.becomePreCandidate();
@@ -15,7 +15,10 @@ export function startPreVote(state: RaftState): void {
   recordVote(state, state.id, true);
 }
 
-/** Starts an election in a new term. The server's own vote is counted only once it is on disk; see `countOwnVote`. */
+/**
+ * Starts an election in a new term. The server's own vote is counted only once it is on disk; see
+ * `countOwnVote`.
+ */
 export function startElection(state: RaftState, { transfer }: { transfer: boolean }): void {
   state.becomeCandidate();
   requestVotes(state, { pre: false, transfer });
@@ -27,8 +30,8 @@ export function countOwnVote(state: RaftState): void {
 }
 
 /**
- * Handles a message while this server is a candidate or pre-candidate. Messages from a leader of this term never arrive
- * here, because `raft.ts` first turns the server into a follower.
+ * Handles a message while this server is a candidate or pre-candidate. Messages from a leader of this term
+ * never arrive here, because `raft.ts` first turns the server into a follower.
  */
 export function stepCandidate(state: RaftState, message: RaftMessage): void {
   if (message.type !== 'voteResponse' || !isForThisElection(state, message)) return;
@@ -36,8 +39,8 @@ export function stepCandidate(state: RaftState, message: RaftMessage): void {
 }
 
 /**
- * Whether a response belongs to the current election. A pre-vote response never counts in a real election, or vice
- * versa.
+ * Whether a response belongs to the current election. A pre-vote response never counts in a real election, or
+ * vice versa.
  */
 function isForThisElection(state: RaftState, answer: VoteResponse): boolean {
   if (answer.pre !== (state.role === 'preCandidate')) return false;
@@ -46,8 +49,8 @@ function isForThisElection(state: RaftState, answer: VoteResponse): boolean {
 }
 
 /**
- * Records a vote and acts on the result if the election is decided. Only the first response of each voter counts, and
- * `voteResult` ignores servers that are not voters.
+ * Records a vote and acts on the result if the election is decided. Only the first response of each voter
+ * counts, and `voteResult` ignores servers that are not voters.
  */
 function recordVote(state: RaftState, voter: ServerId, granted: boolean): void {
   const { current } = state.members;

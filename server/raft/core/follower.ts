@@ -26,17 +26,17 @@ export function stepFollower(state: RaftState, message: RaftMessage): void {
       if (state.mayVote) handleSnapshotOffer(state, message);
       return;
     case 'timeoutNow':
-      // The leader asks this server to take over (leadership transfer). The election therefore needs no pre-vote, and
-      // voters do not wait for the leader's lease to end.
+      // The leader asks this server to take over (leadership transfer). The election therefore needs no
+      // pre-vote, and voters do not wait for the leader's lease to end.
       if (state.canCampaign) startElection(state, { transfer: true });
       return;
   }
 }
 
 /**
- * Answers a vote or pre-vote request. This server grants one vote per term, and only to a candidate whose log is at
- * least as up to date as its own (paper 5.2, 5.4.1). A learner votes too, because it may have been promoted without
- * knowing it. A granted pre-vote does not reset the election timer.
+ * Answers a vote or pre-vote request. This server grants one vote per term, and only to a candidate whose log
+ * is at least as up to date as its own (paper 5.2, 5.4.1). A learner votes too, because it may have been
+ * promoted without knowing it. A granted pre-vote does not reset the election timer.
  */
 export function respondToVote(state: RaftState, request: VoteRequest): void {
   if (!state.mayVote) return;
@@ -46,8 +46,8 @@ export function respondToVote(state: RaftState, request: VoteRequest): void {
     state.vote = request.from;
     state.resetElectionTimer();
   }
-  // Two simultaneous pre-votes would both succeed and then split the real vote, so the server with the higher ID gives
-  // up its own pre-vote.
+  // Two simultaneous pre-votes would both succeed and then split the real vote, so the server with the higher
+  // ID gives up its own pre-vote.
   if (granted && request.pre && state.role === 'preCandidate' && request.from < state.id) {
     state.becomeFollower(state.term, null);
   }
@@ -88,15 +88,16 @@ function handleAppend(state: RaftState, request: AppendRequest): void {
   }
   state.hasAcceptedAppend = true;
   appendFromLeader(state, request.entries.slice(anchor - request.prevIndex));
-  // Commit only up to the last entry that this append has shown to match the leader's log. Later entries in this
-  // server's log may come from an older leader.
+  // Commit only up to the last entry that this append has shown to match the leader's log. Later entries in
+  // this server's log may come from an older leader.
   log.commitTo(Math.min(request.commit, verified));
   acknowledge(state, request, verified);
 }
 
 /**
- * Appends the leader's entries that this server lacks. The log is truncated only from the first entry that conflicts.
- * Otherwise a delayed, shorter append would remove entries that this server has acknowledged in the meantime.
+ * Appends the leader's entries that this server lacks. The log is truncated only from the first entry that
+ * conflicts. Otherwise a delayed, shorter append would remove entries that this server has acknowledged in
+ * the meantime.
  */
 function appendFromLeader(state: RaftState, entries: readonly Entry[]): void {
   const { log, members } = state;
@@ -120,8 +121,8 @@ function acknowledge(state: RaftState, request: AppendRequest, index: number): v
 }
 
 /**
- * Rejects an append. The response names the last index at which the two logs may agree, so that the leader can skip all
- * conflicting entries at once.
+ * Rejects an append. The response names the last index at which the two logs may agree, so that the leader
+ * can skip all conflicting entries at once.
  */
 function rejectAppend(state: RaftState, request: AppendRequest): void {
   const { from: to, prevIndex, prevTerm, session } = request;
@@ -131,9 +132,10 @@ function rejectAppend(state: RaftState, request: AppendRequest): void {
 }
 
 function handleHeartbeat(state: RaftState, { from, commit, round }: Heartbeat): void {
-  // The leader's `commit` never exceeds what this server has acknowledged. If it is beyond the end of the log, this
-  // disk has lost entries or was replaced by an older copy. `lostAfter` tells the leader to send those entries again.
-  // An older copy may also end with entries of an earlier term that the leader has replaced since.
+  // The leader's `commit` never exceeds what this server has acknowledged. If it is beyond the end of the
+  // log, this disk has lost entries or was replaced by an older copy. `lostAfter` tells the leader to send
+  // those entries again. An older copy may also end with entries of an earlier term that the leader has
+  // replaced since.
   const { log } = state;
   const isVerified = state.hasAcceptedAppend || log.lastTerm === state.term;
   const lastIndex = isVerified ? log.lastIndex : log.commit;

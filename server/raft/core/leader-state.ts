@@ -1,4 +1,7 @@
-/** State that a server has only while it is leader: progress of each peer, waiting reads, a leadership transfer. */
+/**
+ * State that a server has only while it is leader: progress of each peer, waiting reads, a leadership
+ * transfer.
+ */
 import type { ServerId } from '../../../proto/raft/raft.ts';
 import type { RaftConfig } from './config.ts';
 import { type IndexedMembership, memberIds } from './membership.ts';
@@ -7,8 +10,8 @@ import { BatchSizes } from './tracker/batch-sizes.ts';
 import { Progress } from './tracker/progress.ts';
 
 /**
- * A leadership transfer in progress. The leader rejects proposals during the transfer, and gives it up after an
- * election timeout.
+ * A leadership transfer in progress. The leader rejects proposals during the transfer, and gives it up after
+ * an election timeout.
  */
 export interface Transfer {
   readonly to: ServerId;
@@ -25,8 +28,8 @@ export interface LeaderStateOptions {
 
 export class LeaderState {
   /**
-   * The replication progress of all other servers. They are sorted by ID, so that messages are always sent in the same
-   * order.
+   * The replication progress of all other servers. They are sorted by ID, so that messages are always sent in
+   * the same order.
    */
   peers: readonly Progress[] = [];
   readonly reads: LeaderReads;
@@ -34,9 +37,9 @@ export class LeaderState {
   readonly uncommitted = new BatchSizes();
   transfer: Transfer | null = null;
   /**
-   * True once this leader has told a peer to start an election (leadership transfer). From then on, the leader must not
-   * rely on its lease to answer reads: voters ignore the lease in that election, and a delayed message can start the
-   * election at any later time.
+   * True once this leader has told a peer to start an election (leadership transfer). From then on, the
+   * leader must not rely on its lease to answer reads: voters ignore the lease in that election, and a
+   * delayed message can start the election at any later time.
    */
   sentTimeoutNow = false;
   lastHeartbeatTicks: number;
@@ -57,8 +60,8 @@ export class LeaderState {
   }
 
   /**
-   * Starts tracking the servers that a new Raft configuration adds. Servers that it removes are kept for a while, so
-   * that they still receive the entry that removes them.
+   * Starts tracking the servers that a new Raft configuration adds. Servers that it removes are kept for a
+   * while, so that they still receive the entry that removes them.
    */
   updatePeers({ index, membership }: IndexedMembership, nextIndex: number, nowTicks: number): void {
     const members = new Set(memberIds(membership));

@@ -19,14 +19,14 @@ import { replicate, retrySnapshots, sendHeartbeats } from './tracker/replication
 const noData = new Uint8Array();
 
 /**
- * Number of election timeouts for which the leader keeps sending messages to a removed server, so that the server
- * learns of its removal.
+ * Number of election timeouts for which the leader keeps sending messages to a removed server, so that the
+ * server learns of its removal.
  */
 const removedPeerTimeouts = 2;
 
 /**
- * Makes this server the leader. It first appends an empty entry of its own term, because committing that entry also
- * commits the entries of earlier leaders (paper 5.4.2, 8).
+ * Makes this server the leader. It first appends an empty entry of its own term, because committing that
+ * entry also commits the entries of earlier leaders (paper 5.4.2, 8).
  */
 export function becomeLeader(state: RaftState): void {
   const { id, config, log, members } = state;
@@ -57,8 +57,8 @@ export function stepLeader(state: RaftState, message: RaftMessage): void {
 
 export function tickLeader(state: RaftState, graceTicks: number): void {
   const leaderState = leaderStateOf(state);
-  // Step down without a quorum or with a stuck disk. If a leader that cannot write kept sending heartbeats, no other
-  // leader would be elected, and nothing could be committed.
+  // Step down without a quorum or with a stuck disk. If a leader that cannot write kept sending heartbeats,
+  // no other leader would be elected, and nothing could be committed.
   const timeoutTicks = state.config.electionTicks + graceTicks;
   if (state.isDiskStuck(timeoutTicks) || !isQuorumActive(state, leaderState, timeoutTicks)) {
     state.becomeFollower(state.term, null);
@@ -74,8 +74,8 @@ export function tickLeader(state: RaftState, graceTicks: number): void {
 }
 
 /**
- * Sends the heartbeats that new reads are waiting for, and the entries that followers can take. Called once for each
- * `Ready` batch.
+ * Sends the heartbeats that new reads are waiting for, and the entries that followers can take. Called once
+ * for each `Ready` batch.
  */
 export function flushLeader(state: RaftState): void {
   const leaderState = leaderStateOf(state);
@@ -114,16 +114,17 @@ export function appendEntries(state: RaftState, kind: EntryKind, data: readonly 
 }
 
 /**
- * Whether the leader has committed an entry of its own term. Until then, it does not know which earlier entries are
- * committed (paper 8).
+ * Whether the leader has committed an entry of its own term. Until then, it does not know which earlier
+ * entries are committed (paper 8).
  */
 export function hasCommittedInTerm({ log, term }: RaftState): boolean {
   return log.term(log.commit) === term;
 }
 
 /**
- * Commits the entries that a quorum has on disk. The leader counts itself like any voter. Only entries of the current term
- * are committed by counting; all earlier entries are committed with them (paper 5.4.2, figure 8).
+ * Commits the entries that a quorum has on disk. The leader counts itself like any voter. Only entries of the
+ * current term are committed by counting; all earlier entries are committed with them (paper 5.4.2, figure
+ * 8).
  */
 export function advanceCommit(state: RaftState): void {
   const leaderState = leaderStateOf(state);
@@ -139,8 +140,9 @@ export function advanceCommit(state: RaftState): void {
 }
 
 /**
- * Handles a read at the leader. The read is answered immediately if `mode` is `lease` and the leader's lease is valid,
- * or if this server is the only voter. Otherwise the read waits until a quorum has answered a new heartbeat.
+ * Handles a read at the leader. The read is answered immediately if `mode` is `lease` and the leader's lease
+ * is valid, or if this server is the only voter. Otherwise the read waits until a quorum has answered a new
+ * heartbeat.
  */
 export function readIndex(state: RaftState, context: number, mode: 'index' | 'lease'): void {
   const { reads, sentTimeoutNow } = leaderStateOf(state);
@@ -192,7 +194,10 @@ function handleAcknowledgement(state: RaftState, peer: Progress, index: number):
   advanceCommit(state);
 }
 
-/** Whether the follower has the snapshot, or can continue without it because the leader still has the entries it needs. */
+/**
+ * Whether the follower has the snapshot, or can continue without it because the leader still has the entries
+ * it needs.
+ */
 function hasCaughtUp({ log }: RaftState, { match, pendingSnapshot }: Progress): boolean {
   return (
     match + 1 >= log.view.firstIndex() || (pendingSnapshot !== null && match >= pendingSnapshot.meta.index)
@@ -212,8 +217,8 @@ function matchOf(state: RaftState, leaderState: LeaderState, voter: ServerId): n
 }
 
 /**
- * Appends the entry that ends joint consensus, once the joint membership is committed. The leader does this even if an
- * earlier leader started the change.
+ * Appends the entry that ends joint consensus, once the joint membership is committed. The leader does this
+ * even if an earlier leader started the change.
  */
 function leaveJointPhase(state: RaftState): void {
   const { latest, current } = state.members;
@@ -223,9 +228,9 @@ function leaveJointPhase(state: RaftState): void {
 }
 
 /**
- * Steps down once the entry that removes this leader from the voters is committed (thesis 4.2.2). Before that, the
- * leader sends the new commit index and tells an up-to-date voter to start an election, so that no server has to wait
- * for an election timeout.
+ * Steps down once the entry that removes this leader from the voters is committed (thesis 4.2.2). Before
+ * that, the leader sends the new commit index and tells an up-to-date voter to start an election, so that no
+ * server has to wait for an election timeout.
  */
 function stepDownWhenRemoved(state: RaftState): void {
   const { latest, current } = state.members;

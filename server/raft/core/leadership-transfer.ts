@@ -1,6 +1,6 @@
 /**
- * Leadership transfer (thesis 3.10). The leader brings the log of its chosen successor up to date, and then tells that
- * server to start an election at once.
+ * Leadership transfer (thesis 3.10). The leader brings the log of its chosen successor up to date, and then
+ * tells that server to start an election at once.
  */
 import type { ServerId } from '../../../proto/raft/raft.ts';
 import type { LeaderState } from './leader-state.ts';
@@ -9,8 +9,8 @@ import type { RaftState } from './state.ts';
 export type TransferResult = 'started' | 'notLeader' | 'self' | 'notVoter';
 
 /**
- * Starts transferring leadership to the server `to`. This replaces a running transfer to another server. Repeating the
- * request for the same server does not extend the timeout.
+ * Starts transferring leadership to the server `to`. This replaces a running transfer to another server.
+ * Repeating the request for the same server does not extend the timeout.
  */
 export function startTransfer(state: RaftState, to: ServerId): TransferResult {
   const { leaderState } = state;
@@ -24,8 +24,8 @@ export function startTransfer(state: RaftState, to: ServerId): TransferResult {
 }
 
 /**
- * Tells the chosen successor to start an election, if its log is up to date. This is called again on each response from
- * the successor, because the message may be lost.
+ * Tells the chosen successor to start an election, if its log is up to date. This is called again on each
+ * response from the successor, because the message may be lost.
  */
 export function sendTimeoutNow(state: RaftState, leaderState: LeaderState): void {
   const { transfer } = leaderState;
@@ -36,8 +36,8 @@ export function sendTimeoutNow(state: RaftState, leaderState: LeaderState): void
 }
 
 /**
- * Gives up a leadership transfer that has not succeeded within an election timeout, so that the leader accepts
- * proposals again.
+ * Gives up a leadership transfer that has not succeeded within an election timeout, so that the leader
+ * accepts proposals again.
  */
 export function endTransferWhenLate(state: RaftState, leaderState: LeaderState): void {
   const { transfer } = leaderState;

@@ -1,22 +1,22 @@
 /**
- * The Raft log: the part on disk, which is read through `LogView`, and the newer (unstable) part that is only in
- * memory.
+ * The Raft log: the part on disk, which is read through `LogView`, and the newer (unstable) part that is only
+ * in memory.
  *
  *     1 ………… applied ………… commit ………… last
  *     ├──── on disk ────┤├── being written ──┤├── not yet written ──┤
  *                  storedIndex          writtenIndex            lastIndex
  *
- * Writes complete in order. If the log is truncated while a write is pending, that write makes only the entries before
- * the truncation durable. For example, if entry A is replaced with B and then with A again, A counts as durable only
- * once the third write has completed.
+ * Writes complete in order. If the log is truncated while a write is pending, that write makes only the
+ * entries before the truncation durable. For example, if entry A is replaced with B and then with A again, A
+ * counts as durable only once the third write has completed.
  */
 import { assert } from '../../../proto/assert.ts';
 import type { Entry, HardState, SnapshotMeta } from '../../../proto/raft/raft.ts';
 import type { LogView, Write } from './ready.ts';
 
 /**
- * Estimated memory in bytes that an entry uses in addition to its data. It makes empty entries count toward the size
- * limits too.
+ * Estimated memory in bytes that an entry uses in addition to its data. It makes empty entries count toward
+ * the size limits too.
  */
 const entryOverheadBytes = 32;
 
@@ -24,7 +24,10 @@ export function sizeOf(entry: Pick<Entry, 'data'>): number {
   return entry.data.length + entryOverheadBytes;
 }
 
-/** Returns the entries from `start` to `end` (exclusive) that fit into `bytesMax`, but always at least one entry. */
+/**
+ * Returns the entries from `start` to `end` (exclusive) that fit into `bytesMax`, but always at least one
+ * entry.
+ */
 export function sliceWithin(
   entries: readonly Entry[],
   start: number,
@@ -46,8 +49,8 @@ interface PendingWrite {
   readonly hardState: HardState | null;
   readonly sinceTicks: number;
   /**
-   * Index of the last entry that is durable once this write completes. It is lowered if the log is truncated in the
-   * meantime.
+   * Index of the last entry that is durable once this write completes. It is lowered if the log is truncated
+   * in the meantime.
    */
   durableTo: number;
 }
@@ -60,14 +63,16 @@ export class RaftLog {
   applied: number;
   /** Last entry on this server's disk. */
   storedIndex: number;
-  /** Term of the entry at `storedIndex`. It is cached here because `view` may already show a newer snapshot. */
+  /**
+   * Term of the entry at `storedIndex`. It is cached here because `view` may already show a newer snapshot.
+   */
   #storedTerm: number;
   #applying: number;
   #unstable: Entry[] = [];
   #writtenIndex: number;
   /**
-   * Index from which the log was truncated since the last write, or null. The next write removes these entries from the
-   * disk.
+   * Index from which the log was truncated since the last write, or null. The next write removes these
+   * entries from the disk.
    */
   #truncateFrom: number | null = null;
   readonly #pending: PendingWrite[] = [];
@@ -113,8 +118,8 @@ export class RaftLog {
   }
 
   /**
-   * Returns the highest index up to `index` whose term is not higher than `term`. The search stops early at an entry
-   * that was compacted.
+   * Returns the highest index up to `index` whose term is not higher than `term`. The search stops early at
+   * an entry that was compacted.
    */
   findConflictByTerm(index: number, term: number): number {
     let found = Math.min(index, this.lastIndex);
@@ -123,8 +128,8 @@ export class RaftLog {
   }
 
   /**
-   * Returns the entries with `from <= index < to` that fit into `bytesMax`, like `LogView.slice`, but including those
-   * that are not on disk yet. The result is empty if `from` is past the end.
+   * Returns the entries with `from <= index < to` that fit into `bytesMax`, like `LogView.slice`, but
+   * including those that are not on disk yet. The result is empty if `from` is past the end.
    */
   slice(from: number, to: number, bytesMax: number): readonly Entry[] | undefined {
     const end = Math.min(to, this.lastIndex + 1);
@@ -188,8 +193,8 @@ export class RaftLog {
   }
 
   /**
-   * Records that the write with this token and all earlier writes are durable. Returns the newest hard state among
-   * them, if any.
+   * Records that the write with this token and all earlier writes are durable. Returns the newest hard state
+   * among them, if any.
    */
   stored(token: number): HardState | null {
     assert(token <= this.#lastToken, `there is a write with token ${token}`);
@@ -215,8 +220,9 @@ export class RaftLog {
   }
 
   /**
-   * Returns the next committed entries for the state machine, or none while earlier entries are still being applied. It
-   * returns only entries that are on this server's own disk, so that a snapshot of the state is never ahead of the log.
+   * Returns the next committed entries for the state machine, or none while earlier entries are still being
+   * applied. It returns only entries that are on this server's own disk, so that a snapshot of the state is
+   * never ahead of the log.
    */
   nextCommitted(bytesMax: number): readonly Entry[] {
     if (this.#applying > this.applied) return [];
@@ -247,8 +253,8 @@ export class RaftLog {
   }
 
   /**
-   * Returns entries that are not on disk yet, from index `from` to `to` (exclusive). It returns as many as fit into
-   * `bytesMax`, but always at least one.
+   * Returns entries that are not on disk yet, from index `from` to `to` (exclusive). It returns as many as
+   * fit into `bytesMax`, but always at least one.
    */
   #sliceUnstable(from: number, to: number, bytesMax: number): readonly Entry[] {
     const first = this.storedIndex + 1;

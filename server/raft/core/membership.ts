@@ -1,11 +1,11 @@
 /**
- * The Raft configuration (membership): which servers are voters and learners. Every change of the voters uses joint
- * consensus (thesis 4.3), in which majorities of both the old and the new voters must agree. This allows replacing a
- * server in a single change.
+ * The Raft configuration (membership): which servers are voters and learners. Every change of the voters uses
+ * joint consensus (thesis 4.3), in which majorities of both the old and the new voters must agree. This
+ * allows replacing a server in a single change.
  *
- * A membership takes effect when its entry is appended, and is rolled back if the entry is truncated. Only the newest
- * membership ever has to be rolled back, because a leader appends a membership only after the previous one is
- * committed.
+ * A membership takes effect when its entry is appended, and is rolled back if the entry is truncated. Only
+ * the newest membership ever has to be rolled back, because a leader appends a membership only after the
+ * previous one is committed.
  */
 import { assert } from '../../../proto/assert.ts';
 import { decode, encode } from '../../../proto/encoding/codec.ts';
@@ -54,8 +54,8 @@ export function memberIds(membership: Membership): ServerId[] {
 }
 
 /**
- * Returns why the requested voters and learners are invalid, or null if they are valid. `ambiguous` means that a server
- * is listed twice.
+ * Returns why the requested voters and learners are invalid, or null if they are valid. `ambiguous` means
+ * that a server is listed twice.
  */
 export function validateMembership(target: MembershipTarget): 'noVoters' | 'ambiguous' | null {
   if (target.voters.length === 0) return 'noVoters';
@@ -64,8 +64,8 @@ export function validateMembership(target: MembershipTarget): 'noVoters' | 'ambi
 }
 
 /**
- * Returns the membership for the first entry of a change. If the voters change, this is a joint membership. Otherwise
- * it is already the final membership.
+ * Returns the membership for the first entry of a change. If the voters change, this is a joint membership.
+ * Otherwise it is already the final membership.
  */
 export function enterJoint(current: Membership, target: MembershipTarget): Membership {
   assert(current.outgoing === null, 'no other change is in progress');
@@ -106,7 +106,8 @@ export class MembershipHistory {
   }
 
   /**
-   * Returns the membership before the latest one. After a restart it is not in memory, so it is looked up in the log.
+   * Returns the membership before the latest one. After a restart it is not in memory, so it is looked up in
+   * the log.
    */
   previous(log: Pick<RaftLog, 'view' | 'slice'>): IndexedMembership {
     this.#previous ??= this.#search(log);

@@ -7,8 +7,8 @@ import { encodeMembership, enterJoint, type MembershipTarget, validateMembership
 import type { RaftState } from './state.ts';
 
 /**
- * Index and term of the first appended entry. The proposal has succeeded if the entry that is later committed at this
- * index has this term.
+ * Index and term of the first appended entry. The proposal has succeeded if the entry that is later committed
+ * at this index has this term.
  */
 export interface Appended {
   readonly index: number;
@@ -22,8 +22,9 @@ export interface ProposeRefused {
 
 export interface ChangeRefused {
   /**
-   * `notReady`: the leader has not yet committed an entry of its own term, so it does not know whether an earlier change is
-   * complete. `pending`: another change is in progress. `ambiguous`: a server is named twice.
+   * `notReady`: the leader has not yet committed an entry of its own term, so it does not know whether an
+   * earlier change is complete. `pending`: another change is in progress. `ambiguous`: a server is named
+   * twice.
    */
   readonly refused: 'notLeader' | 'transferring' | 'notReady' | 'pending' | 'noVoters' | 'ambiguous';
   readonly leader: ServerId | null;
@@ -32,7 +33,9 @@ export interface ChangeRefused {
 export type ProposeResult = Appended | ProposeRefused;
 export type ChangeResult = Appended | ChangeRefused;
 
-/** Appends each element of `data` as one command entry, in order. Either all of them are appended, or none. */
+/**
+ * Appends each element of `data` as one command entry, in order. Either all of them are appended, or none.
+ */
 export function proposeCommands(state: RaftState, data: readonly Uint8Array[]): ProposeResult {
   const { leaderState, leader, config, term } = state;
   assert(data.length > 0, 'a proposal has at least one command');
@@ -40,16 +43,16 @@ export function proposeCommands(state: RaftState, data: readonly Uint8Array[]): 
   if (leaderState.transfer !== null) return { refused: 'transferring', leader };
   const bytes = data.reduce((sum, each) => sum + sizeOf({ data: each }), 0);
   const { uncommitted } = leaderState;
-  // If nothing else is uncommitted, accept a proposal even if it exceeds the limit. It could otherwise never be
-  // accepted.
+  // If nothing else is uncommitted, accept a proposal even if it exceeds the limit. It could otherwise never
+  // be accepted.
   if (uncommitted.bytes > 0 && uncommitted.bytes + bytes > config.uncommittedBytesMax)
     return { refused: 'full', leader };
   return { index: appendEntries(state, 'command', data), term };
 }
 
 /**
- * Starts a membership change. If the change needs joint consensus, the leader later appends the entry that ends it,
- * without another call.
+ * Starts a membership change. If the change needs joint consensus, the leader later appends the entry that
+ * ends it, without another call.
  */
 export function proposeMembership(state: RaftState, target: MembershipTarget): ChangeResult {
   const { leader, leaderState, log, members, term } = state;

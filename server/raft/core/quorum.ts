@@ -1,6 +1,6 @@
 /**
- * Counts votes and acknowledgements. During joint consensus, a quorum needs a majority of the old voters and a majority
- * of the new voters (thesis 4.3).
+ * Counts votes and acknowledgements. During joint consensus, a quorum needs a majority of the old voters and
+ * a majority of the new voters (thesis 4.3).
  */
 import { assert } from '../../../proto/assert.ts';
 import type { Membership, ServerId } from '../../../proto/raft/raft.ts';
@@ -26,8 +26,8 @@ export function isQuorum(sets: VoterSets, has: (voter: ServerId) => boolean): bo
 }
 
 /**
- * Returns the state of an election. It is lost as soon as the voters that have not rejected the candidate cannot form a
- * quorum.
+ * Returns the state of an election. It is lost as soon as the voters that have not rejected the candidate
+ * cannot form a quorum.
  */
 export function voteResult(sets: VoterSets, votes: ReadonlyMap<ServerId, boolean>): VoteResult {
   if (isQuorum(sets, (voter) => votes.get(voter) === true)) return 'won';

@@ -1,5 +1,6 @@
 /**
- * The Raft core: elects a leader and replicates the log. See docs/internals/raft.md, which begins with the transcript of a run.
+ * The Raft core: elects a leader and replicates the log. See docs/internals/raft.md, which begins with the
+ * transcript of a run.
  *
  *                       election timeout            won pre-vote              won election
  *      ┌──────────┐ ─────────────────▶ ┌──────────────┐ ──────▶ ┌───────────┐ ────▶ ┌────────┐
@@ -10,9 +11,9 @@
  *           └─────────────────────────────────────────────────────────┴─ higher term ────┘
  *                    a leader also steps down without a quorum, with a blocked disk, or when it was removed
  *
- * The core does no I/O, reads no clock and draws no random numbers. `server/raft/consensus/raft-node.ts` passes in messages
- * (`step`), time (`tick`) and completed work (`stored`, `applied`, …), and calls `ready()` after each input for what to do.
- * The same inputs always give the same outputs.
+ * The core does no I/O, reads no clock and draws no random numbers. `server/raft/consensus/raft-node.ts`
+ * passes in messages (`step`), time (`tick`) and completed work (`stored`, `applied`, …), and calls `ready()`
+ * after each input for what to do. The same inputs always give the same outputs.
  */
 
 import { assert } from '../../../proto/assert.ts';
@@ -36,10 +37,10 @@ export type { MembershipTarget } from './membership.ts';
 export type { ChangeResult, ProposeResult } from './propose.ts';
 
 /**
- * After losing its connection to the leader, a follower starts a pre-vote early (`leaderDisconnected`), and repeats it
- * once after this many ticks. Another server may have ignored the first attempt, because the leader's lease ended a
- * tick later there. If that server cannot win an election itself, the cluster would otherwise wait for a full election
- * timeout.
+ * After losing its connection to the leader, a follower starts a pre-vote early (`leaderDisconnected`), and
+ * repeats it once after this many ticks. Another server may have ignored the first attempt, because the
+ * leader's lease ended a tick later there. If that server cannot win an election itself, the cluster would
+ * otherwise wait for a full election timeout.
  */
 const preVoteRetryTicks = 2;
 
@@ -49,13 +50,13 @@ export interface RaftOptions {
   readonly log: LogView;
   readonly hardState: HardState;
   /**
-   * Index of the last entry that the state machine has applied. It is at least the index of the state machine's
-   * snapshot.
+   * Index of the last entry that the state machine has applied. It is at least the index of the state
+   * machine's snapshot.
    */
   readonly applied: number;
   /**
-   * The current membership, with its log index in `membershipIndex`. It is the newest membership in the log, or else
-   * that of the snapshot, or else `origin`.
+   * The current membership, with its log index in `membershipIndex`. It is the newest membership in the log,
+   * or else that of the snapshot, or else `origin`.
    */
   readonly membership: Membership;
   readonly membershipIndex: number;
@@ -63,14 +64,14 @@ export interface RaftOptions {
   readonly origin?: Membership;
   readonly config?: Partial<RaftConfig>;
   /**
-   * Whether this server may vote and acknowledge entries. Pass false if its disk is damaged (docs/internals/raft.md, Damaged
-   * disks). Default: true.
+   * Whether this server may vote and acknowledge entries. Pass false if its disk is damaged
+   * (docs/internals/raft.md, Damaged disks). Default: true.
    */
   readonly mayVote?: boolean;
   /**
-   * Number of ticks after the start during which this server does not vote. Default: 0. If leaders answer reads from
-   * their lease, set it to `electionTicks`. Just before its restart, this server may have answered a heartbeat, and the
-   * leader relies on it not to vote for anyone else during the lease.
+   * Number of ticks after the start during which this server does not vote. Default: 0. If leaders answer
+   * reads from their lease, set it to `electionTicks`. Just before its restart, this server may have answered
+   * a heartbeat, and the leader relies on it not to vote for anyone else during the lease.
    */
   readonly noVoteTicks?: number;
 }
@@ -84,8 +85,8 @@ export class Raft {
   constructor(options: RaftOptions) {
     const { id, random, log: view, hardState, applied, membership, membershipIndex } = options;
     const mayVote = options.mayVote ?? true;
-    // If the disk is damaged, do not advance the commit index beyond what is applied, because entries after the
-    // snapshot may be missing.
+    // If the disk is damaged, do not advance the commit index beyond what is applied, because entries after
+    // the snapshot may be missing.
     const commit = mayVote ? Math.max(hardState.commit, applied, view.snapshot()?.index ?? 0) : applied;
     const log = new RaftLog(view, { commit, applied });
     if (mayVote) {
@@ -107,11 +108,12 @@ export class Raft {
   }
 
   /**
-   * Advances time by one tick. After a pause of the process, call this once, not once for each missed tick. If
-   * `mayCampaign` is false, this tick starts no election.
+   * Advances time by one tick. After a pause of the process, call this once, not once for each missed tick.
+   * If `mayCampaign` is false, this tick starts no election.
    *
-   * `graceTicks` is how much longer than the election timeout a follower waits for its leader, and a leader for its quorum and its disk.
-   * It does not lengthen the leader's lease, so the servers need not agree on it.
+   * `graceTicks` is how much longer than the election timeout a follower waits for its leader, and a leader
+   * for its quorum and its disk. It does not lengthen the leader's lease, so the servers need not agree on
+   * it.
    */
   tick(mayCampaign = true, graceTicks = 0): void {
     const state = this.#state;
@@ -128,9 +130,10 @@ export class Raft {
   }
 
   /**
-   * Starts a pre-vote before the election timeout if the connection to the leader is lost. Call this after each tick
-   * while there is no connection. A lost connection does not prove that the leader has stopped, so the pre-vote starts
-   * only after the leader's lease has ended. Servers that still hear from the leader ignore the pre-vote.
+   * Starts a pre-vote before the election timeout if the connection to the leader is lost. Call this after
+   * each tick while there is no connection. A lost connection does not prove that the leader has stopped, so
+   * the pre-vote starts only after the leader's lease has ended. Servers that still hear from the leader
+   * ignore the pre-vote.
    */
   leaderDisconnected(): void {
     const state = this.#state;
@@ -168,8 +171,8 @@ export class Raft {
   }
 
   /**
-   * Requests the index for a linearizable read. The answer comes in `Ready.reads`, with index null when it failed. Only the leader
-   * can answer.
+   * Requests the index for a linearizable read. The answer comes in `Ready.reads`, with index null when it
+   * failed. Only the leader can answer.
    */
   read(context: number, mode: 'index' | 'lease'): void {
     const state = this.#state;
@@ -186,8 +189,8 @@ export class Raft {
   }
 
   /**
-   * Returns what the caller must do next (send messages, write to disk, apply entries), or null if there is nothing to
-   * do. Each item is returned only once.
+   * Returns what the caller must do next (send messages, write to disk, apply entries), or null if there is
+   * nothing to do. Each item is returned only once.
    */
   ready(): Ready | null {
     const state = this.#state;
@@ -227,7 +230,10 @@ export class Raft {
     this.#state.log.appliedTo(index);
   }
 
-  /** Reports that the snapshot from `Ready.fetchSnapshot` is durable and has replaced the state machine and the log. */
+  /**
+   * Reports that the snapshot from `Ready.fetchSnapshot` is durable and has replaced the state machine and
+   * the log.
+   */
   snapshotInstalled(meta: SnapshotMeta): void {
     const state = this.#state;
     const { snapshotFetch } = state;
@@ -244,14 +250,18 @@ export class Raft {
     state.send({ type: 'appendResponse', to: state.leader, ...answer });
   }
 
-  /** Reports that the snapshot could not be fetched or was damaged. The state machine and the log are unchanged. */
+  /**
+   * Reports that the snapshot could not be fetched or was damaged. The state machine and the log are
+   * unchanged.
+   */
   snapshotFailed(): void {
     this.#state.snapshotFetch = null;
   }
 
   /**
-   * Tells the leader that the transfer of a snapshot to this peer has ended. After a success, the peer acknowledges the
-   * snapshot itself. After a failure, the leader waits for the peer's next message before it tries again.
+   * Tells the leader that the transfer of a snapshot to this peer has ended. After a success, the peer
+   * acknowledges the snapshot itself. After a failure, the leader waits for the peer's next message before it
+   * tries again.
    */
   snapshotSent(peer: ServerId, ok: boolean): void {
     const progress = this.#state.leaderState?.peer(peer);
@@ -267,14 +277,17 @@ export class Raft {
   }
 
   /**
-   * Invalidates the leader's lease, so that reads wait until a quorum has answered a new heartbeat. Call this after the
-   * process was paused.
+   * Invalidates the leader's lease, so that reads wait until a quorum has answered a new heartbeat. Call this
+   * after the process was paused.
    */
   expireLease(): void {
     this.#state.leaderState?.reads.expireLease();
   }
 
-  /** Whether a leader has heard from a quorum, or a follower from its leader, within the election timeout. `graceTicks` do not count. */
+  /**
+   * Whether a leader has heard from a quorum, or a follower from its leader, within the election timeout.
+   * `graceTicks` do not count.
+   */
   get isInContact(): boolean {
     const state = this.#state;
     if (state.leaderState !== null)
@@ -301,8 +314,8 @@ export class Raft {
   }
 
   /**
-   * Handles a message with a higher term, usually by becoming a follower in that term. Returns false if the message and
-   * its term must be ignored because of the current leader's lease.
+   * Handles a message with a higher term, usually by becoming a follower in that term. Returns false if the
+   * message and its term must be ignored because of the current leader's lease.
    */
   #acceptsHigherTerm(message: RaftMessage): boolean {
     const state = this.#state;
@@ -316,9 +329,9 @@ export class Raft {
   }
 
   /**
-   * Answers a leader of an older term with this server's higher term, so that the leader steps down. Otherwise this
-   * server could never rejoin: it does not follow that leader, and the other servers ignore its vote requests while
-   * they have a leader.
+   * Answers a leader of an older term with this server's higher term, so that the leader steps down.
+   * Otherwise this server could never rejoin: it does not follow that leader, and the other servers ignore
+   * its vote requests while they have a leader.
    */
   #rejectOldLeader(message: RaftMessage): void {
     const state = this.#state;
@@ -343,8 +356,8 @@ export class Raft {
   }
 
   /**
-   * Returns the next write for the disk, or null if nothing has to be written. A changed commit index alone causes no
-   * write, and is saved along with the next change.
+   * Returns the next write for the disk, or null if nothing has to be written. A changed commit index alone
+   * causes no write, and is saved along with the next change.
    */
   #takeWrite(): Write | null {
     const { term, vote, log, ticks } = this.#state;
@@ -397,10 +410,10 @@ function isFromLeader({ type }: RaftMessage): boolean {
 }
 
 /**
- * Whether this server must accept a message of a higher term although the lease of the current leader is still running.
- * The leader may answer reads during its lease only because its followers elect no new leader in that time. A follower
- * therefore accepts a higher term only from the leader of that term, or in a vote request for a leadership transfer. It
- * ignores late responses to requests that it sent in an earlier role.
+ * Whether this server must accept a message of a higher term although the lease of the current leader is
+ * still running. The leader may answer reads during its lease only because its followers elect no new leader
+ * in that time. A follower therefore accepts a higher term only from the leader of that term, or in a vote
+ * request for a leadership transfer. It ignores late responses to requests that it sent in an earlier role.
  */
 function endsLease(message: RaftMessage, role: Role): boolean {
   switch (message.type) {
@@ -409,8 +422,8 @@ function endsLease(message: RaftMessage, role: Role): boolean {
     case 'voteResponse':
     case 'appendResponse':
     case 'heartbeatResponse':
-      // A leader must step down when a response has a higher term, because that server would keep rejecting it. This is
-      // safe for the lease, since stepping down also ends the leader's reads.
+      // A leader must step down when a response has a higher term, because that server would keep rejecting
+      // it. This is safe for the lease, since stepping down also ends the leader's reads.
       return role === 'leader';
     default:
       return true;

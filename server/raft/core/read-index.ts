@@ -1,24 +1,25 @@
 /**
- * Linearizable reads without a log entry (thesis 6.4). The leader records its commit index, confirms that it is still
- * leader by sending a heartbeat to all followers (a round), and then returns the recorded index.
+ * Linearizable reads without a log entry (thesis 6.4). The leader records its commit index, confirms that it
+ * is still leader by sending a heartbeat to all followers (a round), and then returns the recorded index.
  *
- * The leader numbers the rounds. A response to round n confirms only the reads that arrived before round n was sent. If
- * clients chose the numbers, a number could repeat, and a delayed response could then confirm a later read.
+ * The leader numbers the rounds. A response to round n confirms only the reads that arrived before round n
+ * was sent. If clients chose the numbers, a number could repeat, and a delayed response could then confirm a
+ * later read.
  */
 export interface PendingRead {
   readonly context: number;
   /** Log index that must be applied before the read may run. */
   readonly index: number;
   /**
-   * Number of the first heartbeat that the leader sends after the read arrived. The read is confirmed when a quorum has
-   * answered that heartbeat.
+   * Number of the first heartbeat that the leader sends after the read arrived. The read is confirmed when a
+   * quorum has answered that heartbeat.
    */
   readonly round: number;
 }
 
 /**
- * Tracks the reads that wait at the leader, and the numbered heartbeats (rounds) that confirm them. It also tracks the
- * leader's lease, which is renewed whenever a quorum answers a heartbeat.
+ * Tracks the reads that wait at the leader, and the numbered heartbeats (rounds) that confirm them. It also
+ * tracks the leader's lease, which is renewed whenever a quorum answers a heartbeat.
  */
 export class LeaderReads {
   /** Sequence number of the newest heartbeat that was sent to all followers. */
@@ -27,12 +28,13 @@ export class LeaderReads {
   readonly #readsMax: number;
   #confirmedRound = 0;
   /**
-   * Tick at which the leader sent the newest heartbeat that a quorum has answered. The lease is counted from this tick.
+   * Tick at which the leader sent the newest heartbeat that a quorum has answered. The lease is counted from
+   * this tick.
    */
   #confirmedSinceTicks: number | null = null;
   /**
-   * The heartbeats that a quorum has not answered yet, by sequence number (`round`). Only the last heartbeat of each
-   * tick is kept, because all heartbeats of one tick have the same send time.
+   * The heartbeats that a quorum has not answered yet, by sequence number (`round`). Only the last heartbeat
+   * of each tick is kept, because all heartbeats of one tick have the same send time.
    */
   #unconfirmedRounds: { round: number; readonly sentTicks: number }[] = [];
   #postponed: number[] = [];
@@ -48,13 +50,16 @@ export class LeaderReads {
   }
 
   /**
-   * Whether a read has arrived since the newest heartbeat was sent, so that another heartbeat is needed to confirm it.
+   * Whether a read has arrived since the newest heartbeat was sent, so that another heartbeat is needed to
+   * confirm it.
    */
   get needsRound(): boolean {
     return this.#pending.length > 0 && this.#pending[this.#pending.length - 1]!.round > this.round;
   }
 
-  /** Holds back a read until the leader has committed an entry of its own term, and so knows the commit index. */
+  /**
+   * Holds back a read until the leader has committed an entry of its own term, and so knows the commit index.
+   */
   postpone(context: number): void {
     this.#postponed.push(context);
   }
@@ -70,8 +75,8 @@ export class LeaderReads {
 
   startRound(nowTicks: number): number {
     this.round++;
-    // Forget heartbeats that were sent longer ago than the lease lasts, because an answer to them could not renew the
-    // lease.
+    // Forget heartbeats that were sent longer ago than the lease lasts, because an answer to them could not
+    // renew the lease.
     while (
       this.#unconfirmedRounds[0] !== undefined &&
       nowTicks - this.#unconfirmedRounds[0].sentTicks >= this.#leaseTicks
@@ -84,8 +89,8 @@ export class LeaderReads {
   }
 
   /**
-   * Records that a quorum has answered the heartbeat with this sequence number, and returns the reads that this
-   * confirms.
+   * Records that a quorum has answered the heartbeat with this sequence number, and returns the reads that
+   * this confirms.
    */
   confirm(round: number): readonly PendingRead[] {
     if (round <= this.#confirmedRound) return [];
@@ -103,8 +108,8 @@ export class LeaderReads {
   }
 
   /**
-   * Ends the lease after the process was paused. No ticks were counted during the pause, so heartbeats from before the
-   * pause would seem more recent than they are.
+   * Ends the lease after the process was paused. No ticks were counted during the pause, so heartbeats from
+   * before the pause would seem more recent than they are.
    */
   expireLease(): void {
     this.#confirmedSinceTicks = null;
@@ -112,8 +117,8 @@ export class LeaderReads {
   }
 
   /**
-   * Removes all waiting reads and returns their contexts, so that they can be failed when this server stops being the
-   * leader.
+   * Removes all waiting reads and returns their contexts, so that they can be failed when this server stops
+   * being the leader.
    */
   drain(): readonly number[] {
     const failed = [...this.#postponed, ...this.#pending.map(({ context }) => context)];

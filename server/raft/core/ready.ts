@@ -1,6 +1,6 @@
 /**
- * What the core asks `server/raft/consensus/raft-node.ts` to do, and how the core reads the log. Each batch is handled in this
- * order: send `messages`, persist `write`, send `messagesAfterWrite`, apply `committed`.
+ * What the core asks `server/raft/consensus/raft-node.ts` to do, and how the core reads the log. Each batch
+ * is handled in this order: send `messages`, persist `write`, send `messagesAfterWrite`, apply `committed`.
  */
 import type {
   Entry,
@@ -20,8 +20,8 @@ export interface LogView {
   /** Term of an entry, or of the snapshot's last entry; undefined when it is not stored. */
   term(index: number): number | undefined;
   /**
-   * Returns the entries with `from <= index < to` that fit into `bytesMax`, but at least one. Returns undefined if
-   * `from` was compacted, and an empty list if `from` is past the end.
+   * Returns the entries with `from <= index < to` that fit into `bytesMax`, but at least one. Returns
+   * undefined if `from` was compacted, and an empty list if `from` is past the end.
    */
   slice(from: number, to: number, bytesMax: number): readonly Entry[] | undefined;
   /** The newest durable snapshot, or undefined. */
@@ -29,8 +29,8 @@ export interface LogView {
 }
 
 /**
- * Changes that must be written to disk together, with one flush. Nothing may rely on them until the caller has
- * confirmed the write with `stored(token)` (docs/internals/raft.md, Durability).
+ * Changes that must be written to disk together, with one flush. Nothing may rely on them until the caller
+ * has confirmed the write with `stored(token)` (docs/internals/raft.md, Durability).
  */
 export interface Write {
   readonly token: number;
@@ -41,19 +41,25 @@ export interface Write {
   readonly hardState: HardState | null;
 }
 
-/** The answer to a read request. The read may run once `index` has been applied. `index` is null if the read failed. */
+/**
+ * The answer to a read request. The read may run once `index` has been applied. `index` is null if the read
+ * failed.
+ */
 export interface ReadState {
   readonly context: number;
   readonly index: number | null;
 }
 
 export interface Ready {
-  /** Messages that can be sent immediately. Appends, heartbeats and rejections do not depend on the pending write. */
+  /**
+   * Messages that can be sent immediately. Appends, heartbeats and rejections do not depend on the pending
+   * write.
+   */
   readonly messages: readonly RaftMessage[];
   readonly write: Write | null;
   /**
-   * Messages that may be sent only once `write` is durable. If `write` is null, they wait for the most recent earlier
-   * write.
+   * Messages that may be sent only once `write` is durable. If `write` is null, they wait for the most recent
+   * earlier write.
    */
   readonly messagesAfterWrite: readonly RaftMessage[];
   /** Entries to apply, in order; each index appears once. */
@@ -65,8 +71,8 @@ export interface Ready {
    */
   readonly cancelFetch: boolean;
   /**
-   * A snapshot that the caller must fetch and install, and then report with `snapshotInstalled` or `snapshotFailed`.
-   * Until then nothing is appended or applied, and this server does not become leader.
+   * A snapshot that the caller must fetch and install, and then report with `snapshotInstalled` or
+   * `snapshotFailed`. Until then nothing is appended or applied, and this server does not become leader.
    */
   readonly fetchSnapshot: { readonly from: ServerId; readonly meta: SnapshotMeta } | null;
   /** The new role, term and leader if any of them changed since the last batch, and otherwise null. */

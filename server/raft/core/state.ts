@@ -1,4 +1,7 @@
-/** State that all roles share, and the transitions between roles. Only the files in this folder read and change it. */
+/**
+ * State that all roles share, and the transitions between roles. Only the files in this folder read and
+ * change it.
+ */
 import { assert } from '../../../proto/assert.ts';
 import type { HardState, RaftMessage, ServerId, SnapshotMeta } from '../../../proto/raft/raft.ts';
 import type { Random } from '../../../proto/runtime/host.ts';
@@ -9,7 +12,9 @@ import { isVoter, type MembershipHistory } from './membership.ts';
 import { MessageBuffer } from './message-buffer.ts';
 import type { ReadState, Role } from './ready.ts';
 
-/** A message without the fields that `send` adds. `term` is given only when it differs from the current one. */
+/**
+ * A message without the fields that `send` adds. `term` is given only when it differs from the current one.
+ */
 export type MessageDraft<M = RaftMessage> = M extends RaftMessage
   ? Omit<M, 'from' | 'term'> & { term?: number }
   : never;
@@ -38,7 +43,10 @@ export interface RaftStateOptions {
 const slowWriteTicksMin = 3;
 /** The timeouts grow for writes of up to this many ticks. A disk that is even slower counts as stuck. */
 const slowWriteTicksMax = 100;
-/** Number of elections in a row that may fail, as after a split vote, before a candidate waits longer for the votes. */
+/**
+ * Number of elections in a row that may fail, as after a split vote, before a candidate waits longer for the
+ * votes.
+ */
 const quickElections = 2;
 
 export class RaftState {
@@ -59,8 +67,8 @@ export class RaftState {
   /** The state that only a leader has, or null while this server is not the leader. */
   leaderState: LeaderState | null = null;
   /**
-   * The snapshot that this server is fetching, if any. During the fetch, the log does not change and this server starts
-   * no elections.
+   * The snapshot that this server is fetching, if any. During the fetch, the log does not change and this
+   * server starts no elections.
    */
   snapshotFetch: SnapshotFetch | null = null;
   /** Whether the next `Ready` must cancel a snapshot fetch that was already requested. */
@@ -96,8 +104,8 @@ export class RaftState {
   }
 
   /**
-   * Makes this server a follower. Its vote is cleared only if the term changes, because a second vote in the same term
-   * could elect two leaders (paper 5.2).
+   * Makes this server a follower. Its vote is cleared only if the term changes, because a second vote in the
+   * same term could elect two leaders (paper 5.2).
    */
   becomeFollower(term: number, leader: ServerId | null): void {
     assert(term >= this.term, 'terms do not decrease');
@@ -143,8 +151,8 @@ export class RaftState {
     this.leader = leader;
     if (leader !== null) this.#elections = 0;
     if (leader === null || this.snapshotFetch === null || this.snapshotFetch.from === leader) return;
-    // Abandon the snapshot fetch from the old leader, which may be down and would block the fetch until it times out.
-    // The new leader will send entries or offer its own snapshot.
+    // Abandon the snapshot fetch from the old leader, which may be down and would block the fetch until it
+    // times out. The new leader will send entries or offer its own snapshot.
     this.cancelsFetch = this.snapshotFetch.requested;
     this.snapshotFetch = null;
   }
@@ -159,9 +167,9 @@ export class RaftState {
   }
 
   /**
-   * Whether this server must refuse to vote, because a leader may still be answering reads from its lease. This is the
-   * case if this server is the leader, has recently heard from a leader, or has just restarted and may have answered a
-   * heartbeat before that.
+   * Whether this server must refuse to vote, because a leader may still be answering reads from its lease.
+   * This is the case if this server is the leader, has recently heard from a leader, or has just restarted
+   * and may have answered a heartbeat before that.
    */
   get isInLease(): boolean {
     if (this.role === 'leader' || this.ticks < this.#noVoteTicks) return true;
@@ -175,9 +183,9 @@ export class RaftState {
   }
 
   /**
-   * Whether a membership change that may not be committed yet has removed this server from the voters. Such a server
-   * still starts elections, without counting its own vote. It may be needed as the leader, because it can have entries
-   * that none of the new voters have yet (thesis 4.2.2).
+   * Whether a membership change that may not be committed yet has removed this server from the voters. Such a
+   * server still starts elections, without counting its own vote. It may be needed as the leader, because it
+   * can have entries that none of the new voters have yet (thesis 4.2.2).
    */
   get #wasVoter(): boolean {
     const { latest } = this.members;
@@ -191,24 +199,28 @@ export class RaftState {
   }
 
   /**
-   * Whether a disk write has been pending for a whole election timeout longer than this disk needs. Such a server must
-   * not be the leader. A write may have to wait for the previous write, so it may need the time of two.
+   * Whether a disk write has been pending for a whole election timeout longer than this disk needs. Such a
+   * server must not be the leader. A write may have to wait for the previous write, so it may need the time
+   * of two.
    */
   isDiskStuck(timeoutTicks = this.config.electionTicks): boolean {
     return this.log.oldestWriteAge(this.ticks) >= timeoutTicks + 2 * this.#slowWriteTicks;
   }
 
-  /** Records how many ticks a write took. A slow write counts at once, and each faster write halves its effect. */
+  /**
+   * Records how many ticks a write took. A slow write counts at once, and each faster write halves its
+   * effect.
+   */
   noteWriteTime(ticks: number): void {
     const recentTicks = Math.max(Math.min(ticks, slowWriteTicksMax), Math.floor(this.#slowWriteTicks / 2));
     this.#slowWriteTicks = recentTicks < slowWriteTicksMin ? 0 : recentTicks;
   }
 
   /**
-   * Ticks that are added to the election timeout while there is no leader, so that an election can finish on slow disks.
-   * An election needs two writes in a row: the candidate's vote, then the vote of another server. For example, writes
-   * of 2 s add 4 s. A candidate cannot measure the disks of the other servers, so it also waits longer with each
-   * election that has failed. With fast disks, nothing is added.
+   * Ticks that are added to the election timeout while there is no leader, so that an election can finish on
+   * slow disks. An election needs two writes in a row: the candidate's vote, then the vote of another server.
+   * For example, writes of 2 s add 4 s. A candidate cannot measure the disks of the other servers, so it also
+   * waits longer with each election that has failed. With fast disks, nothing is added.
    */
   get slowElectionTicks(): number {
     if (this.leader !== null) return 0;
@@ -226,8 +238,8 @@ export class RaftState {
   }
 
   /**
-   * Returns to the follower role. The election timer is reset only if this server was the leader. Otherwise a candidate
-   * that has a higher term but cannot win could keep delaying this server's own election.
+   * Returns to the follower role. The election timer is reset only if this server was the leader. Otherwise a
+   * candidate that has a higher term but cannot win could keep delaying this server's own election.
    */
   #leaveRole(): void {
     if (this.role === 'leader') this.resetElectionTimer();
@@ -239,8 +251,8 @@ export class RaftState {
   }
 
   /**
-   * Picks a new random election timeout. This happens at each role change, so that servers rarely start elections at
-   * the same time (paper 5.2).
+   * Picks a new random election timeout. This happens at each role change, so that servers rarely start
+   * elections at the same time (paper 5.2).
    */
   #randomizeElectionTimeout(): void {
     const { electionTicks } = this.config;

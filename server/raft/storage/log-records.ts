@@ -18,8 +18,8 @@ const kinds: readonly EntryKind[] = ['noop', 'command', 'membership'];
 const entryHeaderBytes = 13;
 
 /**
- * The Raft state that is stored at the start of each segment file. Replaying the log begins with it once the earlier
- * segments have been deleted.
+ * The Raft state that is stored at the start of each segment file. Replaying the log begins with it once the
+ * earlier segments have been deleted.
  */
 export interface SegmentHead {
   readonly hardState: HardState;
@@ -36,8 +36,9 @@ let block = Buffer.alloc(0);
 let blockUsed = 0;
 
 /**
- * Allocates memory for a log entry, from blocks that only entries share. Entries stay in memory for a long time, so in
- * the process-wide pool of `Buffer.allocUnsafe`, each of them could keep a whole 8 KiB slab alive.
+ * Allocates memory for a log entry, from blocks that only entries share. Entries stay in memory for a long
+ * time, so in the process-wide pool of `Buffer.allocUnsafe`, each of them could keep a whole 8 KiB slab
+ * alive.
  */
 function allocateEntry(bytes: number): Buffer {
   if (bytes > blockBytes / 8) return Buffer.allocUnsafeSlow(bytes);
@@ -55,8 +56,8 @@ export function entryRecord(entry: Entry): RaftRecord {
   body.writeUIntLE(entry.term, 6, 6);
   body[12] = kinds.indexOf(entry.kind);
   body.set(entry.data, entryHeaderBytes);
-  // Let the entry refer to the copy in `body`. The original data may be a small part of a large message, which it would
-  // keep in memory.
+  // Let the entry refer to the copy in `body`. The original data may be a small part of a large message,
+  // which it would keep in memory.
   const { index, term, kind } = entry;
   const data = body.subarray(entryHeaderBytes);
   return { type: recordType.entry, body, entry: { index, term, kind, data } };
@@ -109,7 +110,10 @@ export function encodeHead(head: SegmentHead): Uint8Array {
   return encode(head);
 }
 
-/** Parses the state at the start of a segment. Returns undefined for the first segment of a log, which has none. */
+/**
+ * Parses the state at the start of a segment. Returns undefined for the first segment of a log, which has
+ * none.
+ */
 export function parseHead(head: Uint8Array): SegmentHead | undefined {
   return head.length === 0 ? undefined : (decode(head) as SegmentHead);
 }

@@ -1,6 +1,6 @@
 /**
- * Builds the Raft state by replaying the records of the log on disk: the entries, the hard state, and where each entry
- * is stored. All entries stay in memory, as in etcd. Snapshots limit their number.
+ * Builds the Raft state by replaying the records of the log on disk: the entries, the hard state, and where
+ * each entry is stored. All entries stay in memory, as in etcd. Snapshots limit their number.
  *
  *     base │ first ……………… last         base is the entry before the first; its term may be known
  */
@@ -63,8 +63,8 @@ export class LogReplay {
   }
 
   /**
-   * Initializes the replay from the state stored at the start of the oldest segment. Calls for later segments are
-   * ignored, because the replayed records already lead to their state.
+   * Initializes the replay from the state stored at the start of the oldest segment. Calls for later segments
+   * are ignored, because the replayed records already lead to their state.
    */
   begin(head: Uint8Array): void {
     if (this.#begun) return;
@@ -107,8 +107,8 @@ export class LogReplay {
   }
 
   /**
-   * Removes the entries up to `index`, except the last `trailing` of these entries. Fewer are kept if they would exceed
-   * `bytesMax` bytes.
+   * Removes the entries up to `index`, except the last `trailing` of these entries. Fewer are kept if they
+   * would exceed `bytesMax` bytes.
    */
   compact(index: number, trailing: number, bytesMax: number): void {
     const oldest = Math.max(this.first, index + 1 - trailing);

@@ -1,8 +1,8 @@
 /**
  * The Raft log, term and vote on disk.
  *
- * The `LogView` methods show only durable data. Each `write` is atomic: after a crash all of it is there or none. Calls that
- * arrive during a flush share the next flush.
+ * The `LogView` methods show only durable data. Each `write` is atomic: after a crash all of it is there or
+ * none. Calls that arrive during a flush share the next flush.
  */
 import { assert } from '../../../proto/assert.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
@@ -33,27 +33,33 @@ export interface RaftLogStoreOptions {
   /** The newest durable snapshot; the log must have all entries after it. */
   readonly snapshot: SnapshotMeta | null;
   /**
-   * Number of entries before a snapshot that stay in the log for slow followers. Fewer are kept if they exceed 64 MiB.
-   * Default: 10,240.
+   * Number of entries before a snapshot that stay in the log for slow followers. Fewer are kept if they
+   * exceed 64 MiB. Default: 10,240.
    */
   readonly trailingEntries?: number;
   /** Size of a segment file. Default 16 MiB. */
   readonly segmentBytes?: number;
-  /** Clock for the delayed writes of the file that stores the last acknowledged log position; see `CommitHint`. */
+  /**
+   * Clock for the delayed writes of the file that stores the last acknowledged log position; see
+   * `CommitHint`.
+   */
   readonly clock?: Clock;
 }
 
 const trailingBytesMax = 64 * 1024 * 1024;
 
 /**
- * Describes the entries that a corrupt Raft log has lost. A server with such a log must not vote or acknowledge
- * entries, because its term and vote may be lost too (docs/internals/raft.md, Damaged disks). It recovers by joining again as a
- * new server and installing a snapshot.
+ * Describes the entries that a corrupt Raft log has lost. A server with such a log must not vote or
+ * acknowledge entries, because its term and vote may be lost too (docs/internals/raft.md, Damaged disks). It
+ * recovers by joining again as a new server and installing a snapshot.
  */
 export interface RaftLogCorruption {
   readonly file: string;
   readonly reason: string;
-  /** Index of the first missing entry. `to` is the last index known to have existed, or null if that is unknown. */
+  /**
+   * Index of the first missing entry. `to` is the last index known to have existed, or null if that is
+   * unknown.
+   */
   readonly from: number;
   readonly to: number | null;
 }
@@ -77,8 +83,9 @@ export class RaftLogStore implements LogView {
   }
 
   /**
-   * Opens or creates the log of a server. If a crash interrupted the installation of a snapshot, it is completed. Rejects with
-   * CANNOT_WRITE, DISK_FOREIGN, or DISK_DAMAGED for a read error of the disk. A corrupt log is reported in `damage` instead.
+   * Opens or creates the log of a server. If a crash interrupted the installation of a snapshot, it is
+   * completed. Rejects with CANNOT_WRITE, DISK_FOREIGN, or DISK_DAMAGED for a read error of the disk. A
+   * corrupt log is reported in `damage` instead.
    */
   static async open(
     disk: Disk,
@@ -162,8 +169,8 @@ export class RaftLogStore implements LogView {
   }
 
   /**
-   * Stores the writes, and resolves once they are durable and visible through `LogView`. Rejects with CANNOT_WRITE,
-   * after which no write succeeds any more, or with DISK_DAMAGED if the log has `damage`.
+   * Stores the writes, and resolves once they are durable and visible through `LogView`. Rejects with
+   * CANNOT_WRITE, after which no write succeeds any more, or with DISK_DAMAGED if the log has `damage`.
    */
   write(writes: readonly Write[]): Promise<void> {
     if (this.#damage) return Promise.reject(damageError(this.#damage));
@@ -177,8 +184,8 @@ export class RaftLogStore implements LogView {
   }
 
   /**
-   * Removes the entries that a snapshot covers, except the last `trailingEntries`. Call it once this server's own
-   * snapshot is durable. Rejects with CANNOT_WRITE.
+   * Removes the entries that a snapshot covers, except the last `trailingEntries`. Call it once this server's
+   * own snapshot is durable. Rejects with CANNOT_WRITE.
    */
   async compactTo(meta: SnapshotMeta): Promise<void> {
     // Nothing is left to do if a newer snapshot was installed in the meantime.
@@ -190,9 +197,9 @@ export class RaftLogStore implements LogView {
   }
 
   /**
-   * Replaces the whole log with a snapshot from the leader, even if the two conflict (docs/internals/raft.md, Snapshots). Call it
-   * once that snapshot is durable. This also clears `damage`, so a damaged server must first have rejoined as a new
-   * server.
+   * Replaces the whole log with a snapshot from the leader, even if the two conflict (docs/internals/raft.md,
+   * Snapshots). Call it once that snapshot is durable. This also clears `damage`, so a damaged server must
+   * first have rejoined as a new server.
    */
   async installSnapshot(meta: SnapshotMeta): Promise<void> {
     if (this.#damage) {
@@ -249,16 +256,16 @@ export class RaftLogStore implements LogView {
   }
 
   /**
-   * Checks that the log continues where the snapshot ends, and sets `damage` if entries are missing. Also completes a
-   * snapshot installation that a crash has interrupted.
+   * Checks that the log continues where the snapshot ends, and sets `damage` if entries are missing. Also
+   * completes a snapshot installation that a crash has interrupted.
    */
   async #reconcileWithSnapshot(folder: string): Promise<void> {
     const { first, last } = this.#stored;
     const { commit } = this.#stored.hardState;
     const snapshot = this.#snapshot;
     const covered = snapshot?.index ?? 0;
-    // The log does not contain the snapshot's last entry. The server must have crashed after it stored a snapshot from
-    // the leader and before that snapshot replaced the log, so finish the installation.
+    // The log does not contain the snapshot's last entry. The server must have crashed after it stored a
+    // snapshot from the leader and before that snapshot replaced the log, so finish the installation.
     if (snapshot && (covered > last || this.term(covered) !== snapshot.term)) {
       await this.installSnapshot(snapshot);
     } else if (first > covered + 1) {

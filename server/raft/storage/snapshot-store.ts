@@ -1,6 +1,6 @@
 /**
- * Snapshot files of a server. The two newest are kept. A snapshot is written under a temporary name and renamed when it is
- * complete. Followers fetch the bytes of the file in chunks and verify the whole file.
+ * Snapshot files of a server. The two newest are kept. A snapshot is written under a temporary name and
+ * renamed when it is complete. Followers fetch the bytes of the file in chunks and verify the whole file.
  */
 import { assert } from '../../../proto/assert.ts';
 import { ExpectedError, messageOf } from '../../../proto/errors.ts';
@@ -44,8 +44,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Opens or creates the folder and verifies the newest snapshot. If it is corrupt, the one before it is used. Rejects with
-   * CANNOT_WRITE, or with DISK_DAMAGED for a read error of the disk.
+   * Opens or creates the folder and verifies the newest snapshot. If it is corrupt, the one before it is
+   * used. Rejects with CANNOT_WRITE, or with DISK_DAMAGED for a read error of the disk.
    */
   static async open(disk: Disk, folder: string): Promise<SnapshotStore> {
     const snapshots = new SnapshotStore(disk, folder);
@@ -78,8 +78,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Stores a snapshot. Each chunk of `content` may have up to 64 MiB. Resolves when the snapshot is durable. Rejects
-   * with CANNOT_WRITE.
+   * Stores a snapshot. Each chunk of `content` may have up to 64 MiB. Resolves when the snapshot is durable.
+   * Rejects with CANNOT_WRITE.
    */
   async write(
     header: SnapshotHeader,
@@ -102,8 +102,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Reads and verifies the content of a snapshot, and yields it in the same chunks in which it was written. Throws
-   * DISK_DAMAGED.
+   * Reads and verifies the content of a snapshot, and yields it in the same chunks in which it was written.
+   * Throws DISK_DAMAGED.
    */
   async *content(snapshot: StoredSnapshot): AsyncGenerator<Uint8Array> {
     try {
@@ -119,8 +119,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Reads raw bytes from a snapshot file. The result is empty past the end of the file. Rejects with NOT_FOUND if the
-   * snapshot has been deleted.
+   * Reads raw bytes from a snapshot file. The result is empty past the end of the file. Rejects with
+   * NOT_FOUND if the snapshot has been deleted.
    */
   async readBytes(snapshot: StoredSnapshot, position: number, length: number): Promise<Uint8Array> {
     let file: DiskFile;
@@ -279,7 +279,10 @@ export class SnapshotReceiver {
   }
 }
 
-/** Returns header and size of a snapshot file. With `whole`, verifies all of it. Throws `CorruptSnapshotError`. */
+/**
+ * Returns header and size of a snapshot file. With `whole`, verifies all of it. Throws
+ * `CorruptSnapshotError`.
+ */
 export async function checkSnapshot(
   disk: Disk,
   path: string,

@@ -1,9 +1,9 @@
 /**
- * Uses the secondary indexes to find the nodes that can have rows matching a query's `select`. It may find too many
- * nodes but never too few, because `applySelection` tests each row afterwards.
+ * Uses the secondary indexes to find the nodes that can have rows matching a query's `select`. It may find
+ * too many nodes but never too few, because `applySelection` tests each row afterwards.
  *
- * The candidates must not depend on services that the token may not read. Otherwise a filter that is slow, or fails, on
- * a readable row would reveal what else runs on that node.
+ * The candidates must not depend on services that the token may not read. Otherwise a filter that is slow, or
+ * fails, on a readable row would reveal what else runs on that node.
  */
 import type { Access } from '../../../proto/acl/access.ts';
 import { filterOf } from '../../../proto/filter/catalog-selection.ts';
@@ -14,14 +14,15 @@ import { type Lookups, metaPair } from './lookups.ts';
 import type { NodeSet } from './value-index.ts';
 
 /**
- * The nodes that may match: the names from `keys` for which `has` is true. `keys` may repeat names. Null means that any
+ * The nodes that may match: the names from `keys` for which `has` is true. `keys` may repeat names. Null
+ * means that any
  * node may match.
  */
 export type Candidates = NodeSet | null;
 
 /**
- * Maximum number of filter conditions that are looked up in an index. Each lookup can return all nodes, and this search
- * does not yield to other work.
+ * Maximum number of filter conditions that are looked up in an index. Each lookup can return all nodes, and
+ * this search does not yield to other work.
  */
 const conditionsMax = 32;
 
@@ -84,8 +85,8 @@ function lookUp(
       return readsAllServices && hasInstances ? lookups.serviceTag.nodes(value.toLowerCase()) : null;
     case 'Status ==':
     case 'Checks.Status ==':
-      // Filters compare Consul's view of the status (`consulStatus`), in which a check with any stored status can
-      // appear as passing. So the index cannot be used for `passing`.
+      // Filters compare Consul's view of the status (`consulStatus`), in which a check with any stored status
+      // can appear as passing. So the index cannot be used for `passing`.
       if (!readsAllServices || value === 'passing') return null;
       return union([value, 'pending', 'stale'].map((status) => lookups.checkStatus.nodes(status)));
     default:

@@ -1,6 +1,6 @@
 /**
- * Nodes, services and checks in memory. Rows are replaced and never changed in place, so a snapshot only copies references.
- * Only the state machine writes here.
+ * Nodes, services and checks in memory. Rows are replaced and never changed in place, so a snapshot only
+ * copies references. Only the state machine writes here.
  */
 
 import { assert } from '../../../proto/assert.ts';
@@ -21,22 +21,28 @@ import { shareFields } from './shared-values.ts';
 /** The nodes and services that have changed in the catalog, as sorted names. */
 export interface CatalogChanges {
   /**
-   * The nodes whose own row, or one of whose services or checks, was written. A passing check that stays passing counts
-   * only if its service or its effect on service discovery has changed, because no table reads anything else of it.
+   * The nodes whose own row, or one of whose services or checks, was written. A passing check that stays
+   * passing counts only if its service or its effect on service discovery has changed, because no table reads
+   * anything else of it.
    */
   readonly nodes: readonly string[];
-  /** Those of `nodes` whose own row, services or maintenance mode was written, and not only ordinary checks. */
+  /**
+   * Those of `nodes` whose own row, services or maintenance mode was written, and not only ordinary checks.
+   */
   readonly nodeSettings: readonly string[];
   /**
-   * The services in which something has changed that matters to service discovery: an instance, or a failing check that
-   * excludes an instance.
+   * The services in which something has changed that matters to service discovery: an instance, or a failing
+   * check that excludes an instance.
    */
   readonly services: readonly string[];
   /** The sites from which a host was removed. */
   readonly formerSites: readonly string[];
 }
 
-/** The fields whose values many hosts have in common. Only new rows share them, because a changed row keeps most of its values. */
+/**
+ * The fields whose values many hosts have in common. Only new rows share them, because a changed row keeps
+ * most of its values.
+ */
 const commonFields = {
   node: ['datacenter', 'taggedAddresses', 'meta', 'settings', 'remote', 'state'],
   service: ['id', 'name', 'tags', 'meta', 'taggedAddresses', 'weights'],
@@ -120,8 +126,8 @@ export class Catalog {
   }
 
   /**
-   * Returns the checks of one node, or only those of one of its service instances. It is faster than `checksOf` after a
-   * check was added or removed, but the order differs between servers.
+   * Returns the checks of one node, or only those of one of its service instances. It is faster than
+   * `checksOf` after a check was added or removed, but the order differs between servers.
    */
   unsortedChecksOf(node: string, serviceId?: string): Iterable<CheckRow> {
     return serviceId === undefined
@@ -129,7 +135,9 @@ export class Catalog {
       : this.#serviceChecks.unsorted(node, serviceId);
   }
 
-  /** The number of rows that decide the health of a node: its services, and its checks that are not passing. */
+  /**
+   * The number of rows that decide the health of a node: its services, and its checks that are not passing.
+   */
   healthRowCount(node: string): number {
     return this.#services.count(node) + this.nodeHealth.notPassingCount(node);
   }
@@ -154,8 +162,8 @@ export class Catalog {
   }
 
   /**
-   * Returns the spelling under which a service is registered: either `name` itself, or a name that differs only in
-   * case.
+   * Returns the spelling under which a service is registered: either `name` itself, or a name that differs
+   * only in case.
    */
   findServiceName(name: string): string {
     return this.#serviceNames.find(name);
@@ -220,8 +228,9 @@ export class Catalog {
   }
 
   /**
-   * Stores the number (`revision`) of the last change that was applied from the agent's journal of changes. API clients
-   * do not see this number, so no index is raised. Without `journalRuns`, the row keeps that field as it is.
+   * Stores the number (`revision`) of the last change that was applied from the agent's journal of changes.
+   * API clients do not see this number, so no index is raised. Without `journalRuns`, the row keeps that
+   * field as it is.
    */
   advanceJournal(
     name: string,
@@ -237,7 +246,10 @@ export class Catalog {
     );
   }
 
-  /** Stores the incarnation that the leader last saw in gossip. This raises no index, so it wakes no blocking query. */
+  /**
+   * Stores the incarnation that the leader last saw in gossip. This raises no index, so it wakes no blocking
+   * query.
+   */
   noteIncarnation(name: string, incarnation: number): void {
     const row = this.#nodes.get(name);
     assert(row !== undefined, `the incarnation of an unknown node ${name}`);
@@ -344,9 +356,9 @@ export class Catalog {
     this.#changedSettings.add(node);
     this.indexes.change('services', index, true, name);
     this.indexes.change(topicOf('node', node), index, this.#nodes.has(node));
-    // If the service runs on other nodes too, report that only this node's rows have changed. If this is the service's
-    // first node, a query's whole result may change, because until now the query may have matched a service whose name
-    // differs only in case.
+    // If the service runs on other nodes too, report that only this node's rows have changed. If this is the
+    // service's first node, a query's whole result may change, because until now the query may have matched a
+    // service whose name differs only in case.
     const key = this.lookups.serviceName.nodes(name).size > 1 ? node : undefined;
     this.indexes.change(topicOf('instances', name), index, exists, key);
     this.indexes.change(topicOf('health', name), index, exists, key);
@@ -359,7 +371,8 @@ export class Catalog {
     this.indexes.change('checks', index, true, node);
     this.indexes.change(statusTopic(status), index, true, node);
     this.indexes.change(topicOf('nodeChecks', node), index, row !== undefined);
-    // A node that has left is listed only while it has checks, so changing its checks can change the list of nodes.
+    // A node that has left is listed only while it has checks, so changing its checks can change the list of
+    // nodes.
     if (row?.state === 'left') this.#nodeChanged(node, index);
     if (serviceName !== '') {
       const exists = this.#hasService(serviceName);
@@ -402,8 +415,8 @@ function hasSameTags({ tags: a }: ServiceRow, { tags: b }: ServiceRow): boolean 
 }
 
 /**
- * Whether `row`, a node from another catalog, was created by `rollcall apply` and also exists in `catalog` as the same
- * kind of node (target or cron job).
+ * Whether `row`, a node from another catalog, was created by `rollcall apply` and also exists in `catalog` as
+ * the same kind of node (target or cron job).
  */
 export function isFleetNodeIn(catalog: Catalog, row: NodeRow | undefined): boolean {
   return row?.appliedAs !== undefined && catalog.node(row.name)?.appliedAs === row.appliedAs;

@@ -1,9 +1,13 @@
-/** Bytes that are counted for every value in addition to its content, so that a list of empty strings is not free. */
+/**
+ * Bytes that are counted for every value in addition to its content, so that a list of empty strings is not
+ * free.
+ */
 const valueBytes = 8;
 
 /**
- * The size of plain data in bytes: its strings in UTF-8, its keys, and 8 bytes for each value. For example, `{ id: 'db' }` has
- * 8 + 2 + 8 + 2 = 20. The result does not depend on the order of keys or on the size of numbers, so it is the same on all servers.
+ * The size of plain data in bytes: its strings in UTF-8, its keys, and 8 bytes for each value. For example,
+ * `{ id: 'db' }` has 8 + 2 + 8 + 2 = 20. The result does not depend on the order of keys or on the size of
+ * numbers, so it is the same on all servers.
  */
 export function dataSize(value: unknown): number {
   if (typeof value === 'string') return valueBytes + Buffer.byteLength(value);
@@ -21,8 +25,9 @@ export function dataSize(value: unknown): number {
 }
 
 /**
- * Returns by how many bytes `dataSize` of a row grows when `fields` replace its fields with the same keys. Only the
- * values that differ are measured, so a new status of a check costs less than measuring the row twice.
+ * Returns by how many bytes `dataSize` of a row grows when `fields` replace its fields with the same keys.
+ * Only the values that differ are measured, so a new status of a check costs less than measuring the row
+ * twice.
  */
 export function sizeChange<Row extends object>(row: Row, fields: Partial<Row>): number {
   let bytes = 0;

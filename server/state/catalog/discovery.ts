@@ -1,6 +1,6 @@
 /**
- * Tracks which instances of each service are in service discovery. This is derived from the catalog, and only the nodes
- * that have changed are examined again.
+ * Tracks which instances of each service are in service discovery. This is derived from the catalog, and only
+ * the nodes that have changed are examined again.
  */
 
 import { isMaintenanceId, isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
@@ -35,8 +35,8 @@ export class Discovery {
   }
 
   /**
-   * Replaces the instances of a node, and adds the names of the services that may have changed to `changed`. `checks`
-   * may leave out the passing checks.
+   * Replaces the instances of a node, and adds the names of the services that may have changed to `changed`.
+   * `checks` may leave out the passing checks.
    */
   update(
     name: string,
@@ -88,9 +88,10 @@ function hasSameBlockers({ blockers: a }: Instance, { blockers: b }: Instance): 
 }
 
 /**
- * Limits how often a node's own critical checks are listed for its instances, because the work would otherwise be the
- * product of the node's checks and services. For example, each of 100 instances lists up to 20 such checks. The first
- * `nodeBlockersMin` checks, the node's liveness and its maintenance are always listed.
+ * Limits how often a node's own critical checks are listed for its instances, because the work would
+ * otherwise be the product of the node's checks and services. For example, each of 100 instances lists up to
+ * 20 such checks. The first `nodeBlockersMin` checks, the node's liveness and its maintenance are always
+ * listed.
  */
 const nodeBlockersMax = 2_000;
 const nodeBlockersMin = 4;

@@ -1,15 +1,15 @@
 /**
- * Provides Consul's X-Consul-Index: the Raft index of the last change to the data that a query reads. That data is
- * identified by a topic (`topicsOf` in `query.ts`), for example `checks` or `health web`. A topic keeps its index after
- * its rows were removed, so that a blocking query for them returns.
+ * Provides Consul's X-Consul-Index: the Raft index of the last change to the data that a query reads. That
+ * data is identified by a topic (`topicsOf` in `query.ts`), for example `checks` or `health web`. A topic
+ * keeps its index after its rows were removed, so that a blocking query for them returns.
  */
 
 import { RecentChanges, unknownChange } from './recent-changes.ts';
 
 /**
- * A topic (the data that one kind of query reads) keeps its own index even after all its rows were removed. This is the
- * maximum number of such empty topics. Older ones share the index `floor`, which is at least as high as their own index
- * was.
+ * A topic (the data that one kind of query reads) keeps its own index even after all its rows were removed.
+ * This is the maximum number of such empty topics. Older ones share the index `floor`, which is at least as
+ * high as their own index was.
  */
 const removedMax = 10_000;
 
@@ -35,14 +35,17 @@ export class Indexes {
     return this.#floor;
   }
 
-  /** Returns the Raft index of the last change to a topic, that is, to the data that one kind of query reads. */
+  /**
+   * Returns the Raft index of the last change to a topic, that is, to the data that one kind of query reads.
+   */
   of(topic: string): number {
     return this.#topics.get(topic)?.index ?? this.#floor;
   }
 
   /**
-   * Returns the sorted names of the nodes whose rows in these topics have changed after the Raft index `index`. For the
-   * topic `services`, returns service names instead. Returns null if those changes are no longer known.
+   * Returns the sorted names of the nodes whose rows in these topics have changed after the Raft index
+   * `index`. For the topic `services`, returns service names instead. Returns null if those changes are no
+   * longer known.
    */
   keysChangedAfter(topics: readonly string[], index: number): string[] | null {
     const keys = new Set<string>();
@@ -56,9 +59,9 @@ export class Indexes {
   }
 
   /**
-   * Records that a topic (the data that one kind of query reads) changed at this Raft index. `exists` tells whether the
-   * topic still has rows. If `key` is given, only the rows of that key have changed. The key is a node name, or a
-   * service name for the topic `services`.
+   * Records that a topic (the data that one kind of query reads) changed at this Raft index. `exists` tells
+   * whether the topic still has rows. If `key` is given, only the rows of that key have changed. The key is a
+   * node name, or a service name for the topic `services`.
    */
   change(name: string, index: number, exists = true, key?: string): void {
     let topic = this.#topics.get(name);
@@ -72,8 +75,8 @@ export class Indexes {
     this.#changed.add(topic.name);
     if (this.#removed.size > 0) this.#removed.delete(topic);
     if (exists) return;
-    // The topic has no rows left, so move its entry to the end of the map. A snapshot then lists the empty topics in
-    // the order in which they became empty.
+    // The topic has no rows left, so move its entry to the end of the map. A snapshot then lists the empty
+    // topics in the order in which they became empty.
     this.#topics.delete(name);
     this.#topics.set(name, topic);
     this.#removed.add(topic);
@@ -85,9 +88,9 @@ export class Indexes {
   }
 
   /**
-   * Wakes the blocking queries that wait on this topic without raising the topic's index, so that they compute their
-   * index again. This is needed when such a query now reads a different topic, and for tables that keep their own
-   * indexes, such as the KV store.
+   * Wakes the blocking queries that wait on this topic without raising the topic's index, so that they
+   * compute their index again. This is needed when such a query now reads a different topic, and for tables
+   * that keep their own indexes, such as the KV store.
    */
   wake(topic: string): void {
     this.#changed.add(topic);
@@ -115,8 +118,8 @@ export class Indexes {
   }
 
   /**
-   * Returns the indexes for a snapshot, each as the arguments of `change`. Servers that have applied the same entries
-   * return the same list. Later changes do not affect the result.
+   * Returns the indexes for a snapshot, each as the arguments of `change`. Servers that have applied the same
+   * entries return the same list. Later changes do not affect the result.
    */
   save(): Iterable<[topic: string, index: number, exists: boolean]> {
     const topics = [...this.#topics.values()];
@@ -135,16 +138,16 @@ const statusTopics: ReadonlyMap<string, string> = new Map(
 );
 
 /**
- * Returns the key (topic) under which changes to the checks with this status are tracked for blocking queries.
- * Nonstandard statuses, which only external checks can have, share one key.
+ * Returns the key (topic) under which changes to the checks with this status are tracked for blocking
+ * queries. Nonstandard statuses, which only external checks can have, share one key.
  */
 export function statusTopic(status: string): string {
   return statusTopics.get(status) ?? 'checks other';
 }
 
 /**
- * Returns the key (topic) under which changes are tracked for one kind of blocking query about a node or service. Names
- * that differ only in case share a key, because queries ignore case.
+ * Returns the key (topic) under which changes are tracked for one kind of blocking query about a node or
+ * service. Names that differ only in case share a key, because queries ignore case.
  */
 export function topicOf(
   kind: 'node' | 'nodeChecks' | 'instances' | 'health' | 'serviceChecks',

@@ -1,6 +1,6 @@
 /**
- * Tracks changes of what routes read of service instances: their tags, metadata and datacenter, and the labels of their checks.
- * Snapshots contain none of this.
+ * Tracks changes of what routes read of service instances: their tags, metadata and datacenter, and the
+ * labels of their checks. Snapshots contain none of this.
  */
 import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
@@ -12,12 +12,17 @@ export class InstanceLabels {
   #lastVersion = 0;
   readonly #removedChecks: ByNode<CheckRow> = new Map();
 
-  /** Returns a number that changes whenever the instances of the service may match other routes. It differs between servers. */
+  /**
+   * Returns a number that changes whenever the instances of the service may match other routes. It differs
+   * between servers.
+   */
   version(serviceName: string): number {
     return this.#versions.get(serviceName) ?? 0;
   }
 
-  /** Returns the check with the lowest id among those that the current command has removed from an instance. */
+  /**
+   * Returns the check with the lowest id among those that the current command has removed from an instance.
+   */
   firstRemovedCheck(node: string, serviceId: string): CheckRow | undefined {
     return this.#removedChecks.get(node)?.get(serviceId);
   }

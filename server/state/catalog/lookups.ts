@@ -5,8 +5,8 @@ import { SiteCounts } from './site-counts.ts';
 import { ValueIndex } from './value-index.ts';
 
 /**
- * Finds nodes by the values in their rows. In the update methods, `before` is undefined for a new row and `after` is
- * undefined for a removed row.
+ * Finds nodes by the values in their rows. In the update methods, `before` is undefined for a new row and
+ * `after` is undefined for a removed row.
  */
 export class Lookups {
   /** Nodes by their name in lower case. */

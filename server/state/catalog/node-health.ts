@@ -1,7 +1,7 @@
 /**
- * An index of the checks that decide the health of each node and its instances. With it, a change of one check does not
- * visit the passing checks of its node, which can be thousands. It is derived from the rows of the catalog, so snapshots
- * do not contain it.
+ * An index of the checks that decide the health of each node and its instances. With it, a change of one
+ * check does not visit the passing checks of its node, which can be thousands. It is derived from the rows of
+ * the catalog, so snapshots do not contain it.
  */
 import { isMaintenanceId, isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
@@ -14,7 +14,10 @@ export class NodeHealth {
   /** The number of checks that `hasPassing` looks for, by node and service id. */
   readonly #passing: ByNode<number> = new Map();
 
-  /** Returns the checks of a node that are not passing, and its maintenance checks. The order differs between servers. */
+  /**
+   * Returns the checks of a node that are not passing, and its maintenance checks. The order differs between
+   * servers.
+   */
   notPassing(node: string): Iterable<CheckRow> {
     return this.#notPassing.get(node)?.values() ?? [];
   }
@@ -24,16 +27,16 @@ export class NodeHealth {
   }
 
   /**
-   * Whether a passing check shows that an instance is up, or the node itself if `serviceId` is ''. Built-in checks and
-   * checks that do not affect discovery do not show that.
+   * Whether a passing check shows that an instance is up, or the node itself if `serviceId` is ''. Built-in
+   * checks and checks that do not affect discovery do not show that.
    */
   hasPassing(node: string, serviceId: string): boolean {
     return this.#passing.get(node)?.has(serviceId) ?? false;
   }
 
   /**
-   * Records a write of a check. `before` is undefined for a new check, and `after` for a removed check. Returns false if
-   * the write cannot affect any health, such as a new output of a passing check.
+   * Records a write of a check. `before` is undefined for a new check, and `after` for a removed check.
+   * Returns false if the write cannot affect any health, such as a new output of a passing check.
    */
   replace(node: string, before: CheckRow | undefined, after: CheckRow | undefined): boolean {
     const wasCountedFor = countedFor(before);

@@ -35,16 +35,16 @@ export class NodeRows<Row extends { readonly node: string; readonly id: string }
   }
 
   /**
-   * Returns the rows of a node unsorted, which is faster than `of` after a row was added or removed. The order differs
-   * between servers.
+   * Returns the rows of a node unsorted, which is faster than `of` after a row was added or removed. The
+   * order differs between servers.
    */
   unsorted(node: string): Iterable<Row> {
     return this.#byNode.get(node)?.byId.values() ?? [];
   }
 
   /**
-   * Returns the present rows of these nodes, in the order of `of`. Later changes do not affect the result. Only references are copied
-   * now, and the rows of a node are sorted when the iteration reaches them.
+   * Returns the present rows of these nodes, in the order of `of`. Later changes do not affect the result.
+   * Only references are copied now, and the rows of a node are sorted when the iteration reaches them.
    */
   frozenRows(nodes: readonly string[]): Iterable<Row> {
     // Take a sorted list through `of`, which keeps `put` from changing that list in place.
@@ -78,8 +78,8 @@ export class NodeRows<Row extends { readonly node: string; readonly id: string }
   }
 
   /**
-   * Removes a row and returns it; undefined if it did not exist. `removesAll` saves measuring the row, if the caller
-   * removes all other rows of the node too.
+   * Removes a row and returns it; undefined if it did not exist. `removesAll` saves measuring the row, if the
+   * caller removes all other rows of the node too.
    */
   remove(node: string, id: string, removesAll = false): Row | undefined {
     const rows = this.#byNode.get(node);
@@ -98,8 +98,8 @@ export function compareIds(a: { readonly id: string }, b: { readonly id: string 
 }
 
 /**
- * Replaces the row with the same id in the sorted list. One command can replace thousands of checks of a node, so only
- * the first replacement copies the list, and the row is found by binary search.
+ * Replaces the row with the same id in the sorted list. One command can replace thousands of checks of a
+ * node, so only the first replacement copies the list, and the row is found by binary search.
  */
 function replaceSorted<Row extends { readonly id: string }>(rows: OfNode<Row>, row: Row): void {
   const { sorted } = rows;

@@ -1,6 +1,6 @@
 /**
- * Runs catalog queries. Rows are sorted by node name, then by id. A node that has left and has no checks is not
- * returned. The catalog keeps its row only to remember which of the agent's changes were already applied.
+ * Runs catalog queries. Rows are sorted by node name, then by id. A node that has left and has no checks is
+ * not returned. The catalog keeps its row only to remember which of the agent's changes were already applied.
  */
 
 import type { Access } from '../../../proto/acl/access.ts';
@@ -12,8 +12,8 @@ import type { Catalog } from './catalog.ts';
 import { statusTopic, topicOf } from './indexes.ts';
 
 /**
- * Returns the rows of a query, before ACL filtering and `applySelection`. `access` only decides which secondary indexes
- * may be used. Throws BAD_REQUEST for an invalid filter.
+ * Returns the rows of a query, before ACL filtering and `applySelection`. `access` only decides which
+ * secondary indexes may be used. Throws BAD_REQUEST for an invalid filter.
  */
 export function selectRows(catalog: Catalog, query: CatalogQuery, access: Access): CatalogRows {
   if (query.of === 'serviceNames' && query.select === undefined) {
@@ -36,7 +36,10 @@ export function nodesOf(
   return [...new Set(found.keys())].filter(isFound).sort();
 }
 
-/** Returns the rows that the given nodes contribute to the query. `names` may include any nodes, even removed ones. */
+/**
+ * Returns the rows that the given nodes contribute to the query. `names` may include any nodes, even removed
+ * ones.
+ */
 export function rowsOfNodes(catalog: Catalog, query: CatalogQuery, names: Iterable<string>): CatalogRows {
   const nodes: NodeRow[] = [];
   const services: ServiceRow[] = [];
@@ -55,7 +58,9 @@ export function rowsOfNodes(catalog: Catalog, query: CatalogQuery, names: Iterab
   return { nodes, services, checks };
 }
 
-/** Returns the keys (topics) in `Indexes` under which the changes that affect this query's result are tracked. */
+/**
+ * Returns the keys (topics) in `Indexes` under which the changes that affect this query's result are tracked.
+ */
 export function topicsOf(catalog: Catalog, query: CatalogQuery): readonly string[] {
   const topics = topicsOfRows(catalog, query);
   return needsNodes(query) ? [...topics, 'nodes'] : topics;

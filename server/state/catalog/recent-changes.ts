@@ -1,12 +1,13 @@
 /**
- * Remembers which nodes or services have changed recently in each topic (the data that one kind of query reads). An
- * agent's cached query result can then be updated with only those rows. This data is not replicated. If a server does
- * not know all changes since the index of the cached result, it sends the whole result instead.
+ * Remembers which nodes or services have changed recently in each topic (the data that one kind of query
+ * reads). An agent's cached query result can then be updated with only those rows. This data is not
+ * replicated. If a server does not know all changes since the index of the cached result, it sends the whole
+ * result instead.
  */
 
 /**
- * Number of changes that are remembered. They take less than 1 MB, and cover a minute at 50 check changes per second. An
- * agent whose cached query result is further behind is sent the whole result.
+ * Number of changes that are remembered. They take less than 1 MB, and cover a minute at 50 check changes per
+ * second. An agent whose cached query result is further behind is sent the whole result.
  */
 export const changesMax = 16_384;
 
@@ -14,8 +15,8 @@ export const changesMax = 16_384;
 export const unknownChange = -1;
 
 /**
- * A ring buffer in which each change links to the previous change of its topic. It has one array for each field,
- * because an object for each change would live long enough to fill the old generation of the heap.
+ * A ring buffer in which each change links to the previous change of its topic. It has one array for each
+ * field, because an object for each change would live long enough to fill the old generation of the heap.
  */
 export class RecentChanges {
   readonly #keys: string[] = [];
@@ -26,8 +27,9 @@ export class RecentChanges {
   #count = 0;
 
   /**
-   * Records that the rows of one node or service (`key`) have changed in a topic. `previous` and `indexBefore` are the
-   * sequence number and the Raft index of the topic's previous change. Returns the sequence number of the new change.
+   * Records that the rows of one node or service (`key`) have changed in a topic. `previous` and
+   * `indexBefore` are the sequence number and the Raft index of the topic's previous change. Returns the
+   * sequence number of the new change.
    */
   add(key: string, previous: number, indexBefore: number): number {
     const at = this.#count % changesMax;
@@ -38,9 +40,9 @@ export class RecentChanges {
   }
 
   /**
-   * Returns the names of the nodes or services whose rows in a topic have changed after the Raft index `index`, or null
-   * if some of those changes are unknown. `last` is the sequence number of the topic's last change, which must have
-   * happened after `index`.
+   * Returns the names of the nodes or services whose rows in a topic have changed after the Raft index
+   * `index`, or null if some of those changes are unknown. `last` is the sequence number of the topic's last
+   * change, which must have happened after `index`.
    */
   keysAfter(last: number, index: number): string[] | null {
     const keys: string[] = [];

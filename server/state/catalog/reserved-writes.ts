@@ -1,5 +1,6 @@
 /**
- * Restricts what writes through Consul's catalog API may do to built-in checks and to the servers' `consul` service.
+ * Restricts what writes through Consul's catalog API may do to built-in checks and to the servers' `consul`
+ * service.
  */
 import { ExpectedError } from '../../../proto/errors.ts';
 import {
@@ -16,8 +17,8 @@ import type { Catalog } from './catalog.ts';
 type Write = Extract<CatalogCommand, { kind: 'catalog.register' | 'catalog.deregister' }>;
 
 /**
- * Whether the write names a reserved check id or service id. Such a write needs `node:write`, whichever service it
- * names.
+ * Whether the write names a reserved check id or service id. Such a write needs `node:write`, whichever
+ * service it names.
  */
 export function hasReservedId(body: Write): boolean {
   const { serviceId, checkIds } = idsOf(body);

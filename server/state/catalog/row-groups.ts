@@ -1,12 +1,15 @@
 import { deleteIn, setIn } from './by-node.ts';
 import { compareIds, type NodeRows } from './node-rows.ts';
 
-/** Number of rows from which a node gets an index. Smaller nodes are searched, which saves memory in a large fleet. */
+/**
+ * Number of rows from which a node gets an index. Smaller nodes are searched, which saves memory in a large
+ * fleet.
+ */
 const indexedRowsMin = 256;
 
 /**
- * Finds the rows of a node that have the same value in one field, such as the checks of a service. Without an index,
- * doing that for each service of a node with thousands of rows would block the server for seconds.
+ * Finds the rows of a node that have the same value in one field, such as the checks of a service. Without an
+ * index, doing that for each service of a node with thousands of rows would block the server for seconds.
  */
 export class RowGroups<Row extends { readonly node: string; readonly id: string }> {
   readonly #rows: NodeRows<Row>;

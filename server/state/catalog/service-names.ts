@@ -1,4 +1,7 @@
-/** The names of all services with their tags. After a change, only the instances of that service are read again. */
+/**
+ * The names of all services with their tags. After a change, only the instances of that service are read
+ * again.
+ */
 import type { ServiceName } from '../../../proto/rpc/rpc.ts';
 
 export class ServiceNames {
@@ -21,16 +24,16 @@ export class ServiceNames {
   }
 
   /**
-   * Returns `name` if a service has exactly that name. Otherwise returns the first registered name that differs only in
-   * case, or `name` if there is none.
+   * Returns `name` if a service has exactly that name. Otherwise returns the first registered name that
+   * differs only in case, or `name` if there is none.
    */
   find(name: string): string {
     return this.#rows.has(name) ? name : (this.#spellings.get(name.toLowerCase())?.[0] ?? name);
   }
 
   /**
-   * Records that an instance of the service was added or removed, or that its tags changed. `exists` tells whether the
-   * service still has instances.
+   * Records that an instance of the service was added or removed, or that its tags changed. `exists` tells
+   * whether the service still has instances.
    */
   update(name: string, exists: boolean): void {
     const existed = this.#rows.has(name);

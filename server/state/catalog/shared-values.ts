@@ -1,6 +1,7 @@
 /**
- * Lets rows share equal values. Most hosts of a fleet have the same checks and services, but each decoded row has its own copy of every
- * name and of every empty list. Sharing is safe because rows are never changed, and it cannot be observed except by `===`.
+ * Lets rows share equal values. Most hosts of a fleet have the same checks and services, but each decoded row
+ * has its own copy of every name and of every empty list. Sharing is safe because rows are never changed, and
+ * it cannot be observed except by `===`.
  */
 
 /** When the table is full, it starts empty again. Values that are still common are then stored once more. */
@@ -32,8 +33,8 @@ function shared<Value>(table: Map<string, Value>, key: string, value: Value): Va
 }
 
 /**
- * Unlike JSON, the key also tells whether a map has a prototype (see `removeMapPrototypes`) and which of its values are undefined.
- * The key of a large value is incomplete, and longer than `lengthMax`.
+ * Unlike JSON, the key also tells whether a map has a prototype (see `removeMapPrototypes`) and which of its
+ * values are undefined. The key of a large value is incomplete, and longer than `lengthMax`.
  */
 function keyOf(value: unknown): string {
   if (typeof value === 'string') return `${value.length}"${value}`;

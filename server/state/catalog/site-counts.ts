@@ -1,4 +1,7 @@
-/** Counts the hosts of each site, so that a change of one host does not have to read the rows of all the others. */
+/**
+ * Counts the hosts of each site, so that a change of one host does not have to read the rows of all the
+ * others.
+ */
 import { isRemoteHost, type NodeRow, type RemoteRow } from '../../../proto/schema/catalog.ts';
 
 export interface SiteCount {
@@ -12,7 +15,10 @@ export interface SiteCount {
 
 const none: Readonly<SiteCount> = { notLeft: 0, expectedToAnswer: 0, failedWithLink: 0 };
 
-/** Whether the silence of this host says something about its link: the host does not sleep, was not shut down, and has not failed alone. */
+/**
+ * Whether the silence of this host says something about its link: the host does not sleep, was not shut down,
+ * and has not failed alone.
+ */
 export function isExpectedToAnswer({ state, remote, failedWith }: RemoteRow): boolean {
   return !remote.sleeps && (state === 'alive' || (state === 'failed' && failedWith !== undefined));
 }

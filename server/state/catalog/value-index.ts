@@ -16,8 +16,8 @@ interface Entry {
 
 export class ValueIndex {
   /**
-   * The nodes for each value. A value that occurs in only one row, as most addresses do, is stored as just the node's
-   * name, which takes much less memory than an `Entry`.
+   * The nodes for each value. A value that occurs in only one row, as most addresses do, is stored as just
+   * the node's name, which takes much less memory than an `Entry`.
    */
   readonly #entries = new Map<string, Entry | string>();
 
@@ -39,8 +39,8 @@ export class ValueIndex {
   }
 
   /**
-   * Records that the value in one of the node's rows changed from `before` to `after`. Undefined means that the row has
-   * no value.
+   * Records that the value in one of the node's rows changed from `before` to `after`. Undefined means that
+   * the row has no value.
    */
   replace(node: string, before: string | undefined, after: string | undefined): void {
     if (before === after) return;

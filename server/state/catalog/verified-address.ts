@@ -1,6 +1,6 @@
 /**
- * An enrolled agent tells the servers its gossip address over its verified connection. The servers ping it only there, so that no other
- * member can answer in its name.
+ * An enrolled agent tells the servers its gossip address over its verified connection. The servers ping it
+ * only there, so that no other member can answer in its name.
  */
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';

@@ -1,6 +1,6 @@
 /**
- * The context of one command while it is being applied: its Raft index, the leader's time, and the events that it has
- * emitted so far. Commands change the state only through this class, and never read a clock.
+ * The context of one command while it is being applied: its Raft index, the leader's time, and the events
+ * that it has emitted so far. Commands change the state only through this class, and never read a clock.
  */
 import { assert } from '../../../proto/assert.ts';
 import type { EventDraft, HealthEvent } from '../../../proto/schema/event.ts';
@@ -14,7 +14,10 @@ export type StepOf = (wallMs: number) => number;
 
 export interface ClockStep {
   readonly stepOf: StepOf;
-  /** Whether the clock has run through this time since its previous step. False for a time that a step has skipped. */
+  /**
+   * Whether the clock has run through this time since its previous step. False for a time that a step has
+   * skipped.
+   */
   hasPassed(wallMs: number): boolean;
 }
 
@@ -22,14 +25,14 @@ export interface ClockStep {
 type MarkOf = (event: HealthEvent) => string | null;
 
 /**
- * The context of the command that is being applied. `Used` is the part of the state that the command needs besides the
- * catalog.
+ * The context of the command that is being applied. `Used` is the part of the state that the command needs
+ * besides the catalog.
  */
 export class Change<Used = unknown> {
   readonly state: CoreState & Used;
   /**
-   * Index of the command as API clients see it; becomes the `modifyIndex` of changed rows. It is the Raft index plus the
-   * skipped indexes, and only `tables/skipped-indexes.ts` changes it.
+   * Index of the command as API clients see it; becomes the `modifyIndex` of changed rows. It is the Raft
+   * index plus the skipped indexes, and only `tables/skipped-indexes.ts` changes it.
    */
   index: number;
   /** Wall clock of the leader in Unix milliseconds. */
@@ -44,9 +47,9 @@ export class Change<Used = unknown> {
   /** Set by `clock.step`: how far the tables must move their wall clock times. */
   clockStep: ClockStep | null = null;
   /**
-   * Brings the tables that follow the catalog, such as problems and the uptime history, up to date with what the command
-   * has done so far. That happens at the end of every command anyway. A command calls this function only if those tables
-   * must see a state that the rest of the command will overwrite.
+   * Brings the tables that follow the catalog, such as problems and the uptime history, up to date with what
+   * the command has done so far. That happens at the end of every command anyway. A command calls this
+   * function only if those tables must see a state that the rest of the command will overwrite.
    */
   informTables: () => void = () => {};
   /** How many of `events` the tables have received. */
@@ -94,8 +97,8 @@ export class Change<Used = unknown> {
   }
 
   /**
-   * Raises a table's index, which wakes its blocking queries. A command's own table is marked automatically, so
-   * commands call this only for other tables.
+   * Raises a table's index, which wakes its blocking queries. A command's own table is marked automatically,
+   * so commands call this only for other tables.
    */
   markChanged(table: string): void {
     this.catalog.indexes.change(tableTopic(table), this.index);

@@ -1,13 +1,13 @@
 /**
- * Checks the cluster's command level, a version number that determines which Raft commands the servers may use. See
- * `proto/version.ts`.
+ * Checks the cluster's command level, a version number that determines which Raft commands the servers may
+ * use. See `proto/version.ts`.
  */
 import { ExpectedError } from '../../../proto/errors.ts';
 import { commandLevels } from '../../../proto/version.ts';
 
 /**
- * Throws VERSION_TOO_OLD if the cluster's command level (the version of its set of Raft commands) is higher than this
- * server supports. `where` tells the error message where the level was found.
+ * Throws VERSION_TOO_OLD if the cluster's command level (the version of its set of Raft commands) is higher
+ * than this server supports. `where` tells the error message where the level was found.
  */
 export function checkLevel(level: number, where: string): void {
   const { supported } = commandLevels;

@@ -1,7 +1,7 @@
 /**
- * The commands in the Raft log. Each command has a kind and a version. A server that does not know the version stops
- * with an error instead of guessing. The leader writes the wall clock time and the cluster time into each command,
- * because the state machine must not read a clock.
+ * The commands in the Raft log. Each command has a kind and a version. A server that does not know the
+ * version stops with an error instead of guessing. The leader writes the wall clock time and the cluster time
+ * into each command, because the state machine must not read a clock.
  */
 
 import { type CodecLimit, CompactCodec, decode, encode } from '../../../proto/encoding/codec.ts';
@@ -29,25 +29,32 @@ export type CommandResultOf<Kind extends CommandKind> = CommandResult &
   Exclude<ReturnType<Commands[Kind]['apply']>, { error: CommandError }>;
 
 export interface Command {
-  /** The servers' wall clock in Unix milliseconds (`server/raft/consensus/wall-clock.ts`). May decrease from one command to the next. */
+  /**
+   * The servers' wall clock in Unix milliseconds (`server/raft/consensus/wall-clock.ts`). May decrease from
+   * one command to the next.
+   */
   readonly wallMs: number;
   /** Elapsed time of the cluster in milliseconds, for all deadlines (`server/state/fsm/cluster-clock.ts`). */
   readonly clusterMs: number;
   /**
-   * Number of steps of the wall clock that the leader had applied. The command is rejected if another step comes before
-   * it in the log, because its times are then wrong. Omitted by repairs, which run without a leader.
+   * Number of steps of the wall clock that the leader had applied. The command is rejected if another step
+   * comes before it in the log, because its times are then wrong. Omitted by repairs, which run without a
+   * leader.
    */
   readonly clockSteps?: number;
-  /** Set if `wallMs` comes from the clocks of hosts that have booted since the last leader ran (`unconfirmed-stop.ts`). */
+  /**
+   * Set if `wallMs` comes from the clocks of hosts that have booted since the last leader ran
+   * (`unconfirmed-stop.ts`).
+   */
   readonly isAfterBoot?: boolean;
   /**
-   * The API client and Idempotency-Key of an HTTP write, or null. The command's result is stored under them for a
-   * limited time.
+   * The API client and Idempotency-Key of an HTTP write, or null. The command's result is stored under them
+   * for a limited time.
    */
   readonly idempotencyKey: { readonly client: string; readonly key: string } | null;
   /**
-   * Ids of the recurring silences that are active at the time of this command; omitted if there are none. The leader
-   * computes them for all servers, because servers may have different time zone data.
+   * Ids of the recurring silences that are active at the time of this command; omitted if there are none. The
+   * leader computes them for all servers, because servers may have different time zone data.
    */
   readonly recurringSilences?: readonly string[];
   readonly body: CommandBody;
@@ -60,14 +67,16 @@ const commands = new Map(
 );
 
 /**
- * Returns the command level (the version of the set of Raft commands) that the cluster must have reached to use this
- * kind of command. Returns 1 for an unknown kind, which `decodeCommand` rejects anyway.
+ * Returns the command level (the version of the set of Raft commands) that the cluster must have reached to
+ * use this kind of command. Returns 1 for an unknown kind, which `decodeCommand` rejects anyway.
  */
 export function levelOf(kind: CommandKind): number {
   return commands.get(kind)?.definition.level ?? 1;
 }
 
-/** Returns the error with which the command would be rejected now, or null; see `CommandDefinition.refusal`. */
+/**
+ * Returns the error with which the command would be rejected now, or null; see `CommandDefinition.refusal`.
+ */
 export function refusalOf(state: Readonly<State>, body: CommandBody, now: CommandTime): CommandError | null {
   return commands.get(body.kind)!.definition.refusal?.(state as never, body as never, now)?.error ?? null;
 }
@@ -83,10 +92,16 @@ export function applyBody(change: Change<State>, body: CommandBody): object {
 const compactCodec = new CompactCodec(commandShapes);
 /** The command level from which entries use `compactCodec`. */
 const compactLevel = 2;
-/** A compact entry is a list that holds the command, so that its first byte tells it from other entries, which are maps. */
+/**
+ * A compact entry is a list that holds the command, so that its first byte tells it from other entries, which
+ * are maps.
+ */
 const listOfOne = 0x91;
 
-/** Encodes a command for the Raft log of a cluster with the command level `level`. Throws TOO_LARGE if the result exceeds the limit. */
+/**
+ * Encodes a command for the Raft log of a cluster with the command level `level`. Throws TOO_LARGE if the
+ * result exceeds the limit.
+ */
 export function encodeCommand(command: Command, limit?: CodecLimit, level = 1): Uint8Array {
   const packed = withPackedBody(command);
   return level >= compactLevel ? compactCodec.encode([packed], limit) : encode(packed, limit);
@@ -99,7 +114,10 @@ function withPackedBody(command: Command): object {
   return command;
 }
 
-/** Decodes a command without checking whether this server supports it. Throws PROTOCOL for bytes that are not a value. */
+/**
+ * Decodes a command without checking whether this server supports it. Throws PROTOCOL for bytes that are not
+ * a value.
+ */
 export function readCommand(data: Uint8Array): Command {
   const decoded = data[0] === listOfOne ? (compactCodec.decode(data) as [unknown])[0] : decode(data);
   const command = decoded as { body: CommandBody | PackedRegister };
@@ -111,9 +129,9 @@ export function readCommand(data: Uint8Array): Command {
 }
 
 /**
- * Decodes a command from the Raft log. Only its kind and version are checked, because commands are validated before
- * they enter the log. Throws VERSION_TOO_OLD if a newer server wrote a command that this server does not support, since
- * skipping it would make the servers' catalogs diverge.
+ * Decodes a command from the Raft log. Only its kind and version are checked, because commands are validated
+ * before they enter the log. Throws VERSION_TOO_OLD if a newer server wrote a command that this server does
+ * not support, since skipping it would make the servers' catalogs diverge.
  */
 export function decodeCommand(data: Uint8Array, index: number): Command {
   const command = readCommand(data);

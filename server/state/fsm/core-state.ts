@@ -1,4 +1,7 @@
-/** The part of the replicated state that every table can use: the position in the Raft log, the event offsets and the catalog. */
+/**
+ * The part of the replicated state that every table can use: the position in the Raft log, the event offsets
+ * and the catalog.
+ */
 import type { ServerId } from '../../../proto/raft/raft.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { Gap } from './offset-gaps.ts';
@@ -11,13 +14,16 @@ export interface EventCount {
   first: number;
   /** Offset of the newest event; 0 before the first event. */
   last: number;
-  /** The ranges of skipped offsets, in ascending order. The array is replaced as a whole, never changed in place. */
+  /**
+   * The ranges of skipped offsets, in ascending order. The array is replaced as a whole, never changed in
+   * place.
+   */
   gaps: readonly Gap[];
   /** Time of the newest command, Unix milliseconds. */
   wallMs: number;
   /**
-   * The offset and time of the first event in each hour, oldest first. Retention uses this list to find events by age.
-   * The array is replaced as a whole, never changed in place.
+   * The offset and time of the first event in each hour, oldest first. Retention uses this list to find
+   * events by age. The array is replaced as a whole, never changed in place.
    */
   hours: readonly HourMark[];
 }
@@ -43,7 +49,8 @@ export interface StateHead {
   index: number;
   term: number;
   /**
-   * The cluster's command level, a version number that determines which Raft commands may be used. It never decreases.
+   * The cluster's command level, a version number that determines which Raft commands may be used. It never
+   * decreases.
    */
   level: number;
   /** Cluster time of the newest command, in milliseconds; it never decreases. */

@@ -17,7 +17,9 @@ export class EnrolledNodes extends Map<string, EnrolledNode> {
     for (const [node, row] of rows) this.set(node, row);
   }
 
-  /** Returns the rows in which a field has this value. The case of the names of nodes and sites is ignored. */
+  /**
+   * Returns the rows in which a field has this value. The case of the names of nodes and sites is ignored.
+   */
   *where(field: Field, value: string): Generator<EnrolledNode, undefined> {
     const wanted = keyOf(field, value);
     if (!this.#counts[field].has(wanted!)) return;

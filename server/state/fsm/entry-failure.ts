@@ -1,4 +1,7 @@
-/** The error that is raised when applying a Raft entry throws, and a description of the entry that is safe to log. */
+/**
+ * The error that is raised when applying a Raft entry throws, and a description of the entry that is safe to
+ * log.
+ */
 import { createHash } from 'node:crypto';
 import { encode } from '../../../proto/encoding/codec.ts';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
@@ -6,8 +9,8 @@ import type { Entry } from '../../../proto/raft/raft.ts';
 import { type CommandBody, readCommand } from './command.ts';
 
 /**
- * Thrown when applying a Raft entry fails because of a bug. The original error is only in `cause`, because the message
- * is sent to other hosts and the original error may quote a secret.
+ * Thrown when applying a Raft entry fails because of a bug. The original error is only in `cause`, because
+ * the message is sent to other hosts and the original error may quote a secret.
  */
 export class EntryFailure extends Error {
   readonly entry: Entry;
@@ -41,9 +44,9 @@ function agentOf(body: CommandBody): string | null {
 }
 
 /**
- * Returns a key that is equal for a command and for any command that may be a retry of it. All commands from one agent
- * share a key, because an agent sends the same check again in other batches and in a full sync. Any other sender
- * retries with an identical command.
+ * Returns a key that is equal for a command and for any command that may be a retry of it. All commands from
+ * one agent share a key, because an agent sends the same check again in other batches and in a full sync. Any
+ * other sender retries with an identical command.
  */
 export function repetitionKey(body: CommandBody): string {
   const node = agentOf(body);
@@ -55,9 +58,9 @@ const itemsMax = 20;
 const lengthMax = 4_000;
 
 /**
- * Describes a command by its field names and value types, such as `{name: string(3), port: number}`, in at most 4,000
- * characters. Any value could be a secret, so only the values of `kind` fields are shown, since they determine which
- * code runs.
+ * Describes a command by its field names and value types, such as `{name: string(3), port: number}`, in at
+ * most 4,000 characters. Any value could be a secret, so only the values of `kind` fields are shown, since
+ * they determine which code runs.
  */
 export function outlineOf(value: unknown, depth = 0): string {
   if (typeof value === 'string') return `string(${value.length})`;

@@ -1,6 +1,7 @@
 /**
- * Decides on which hosts a fleet check applies. The servers do not wait for an agent to remove a fleet check that no longer applies,
- * because its host may be off. A returning agent also runs its saved fleet checks before it learns that they were removed.
+ * Decides on which hosts a fleet check applies. The servers do not wait for an agent to remove a fleet check
+ * that no longer applies, because its host may be off. A returning agent also runs its saved fleet checks
+ * before it learns that they were removed.
  */
 import type { CheckRow, NodeRow } from '../../../proto/schema/catalog.ts';
 import type { Selector } from '../../../proto/schema/definitions/fleet.ts';
@@ -21,8 +22,8 @@ export function isSelected({ node, meta }: Selector, host: Pick<NodeRow, 'name' 
 }
 
 /**
- * Whether a host may check a target with this `from.select`. A remote host sets its own metadata and is easier to steal, so the selector
- * must also ask for its name or its site.
+ * Whether a host may check a target with this `from.select`. A remote host sets its own metadata and is
+ * easier to steal, so the selector must also ask for its name or its site.
  */
 export function mayCheckTarget(select: Selector, host: Pick<NodeRow, 'name' | 'meta' | 'remote'>): boolean {
   if (!isSelected(select, host)) return false;
@@ -35,8 +36,9 @@ export function mayCheckTarget(select: Selector, host: Pick<NodeRow, 'name' | 'm
 }
 
 /**
- * Returns the name of the fleet check whose removal also removes this check, or '' if there is none. If the host has a
- * default check with the same id, the check stays: a full disk must not be reported as removed and then as a new problem.
+ * Returns the name of the fleet check whose removal also removes this check, or '' if there is none. If the
+ * host has a default check with the same id, the check stays: a full disk must not be reported as removed and
+ * then as a new problem.
  */
 export function fleetCheckOf({ id, definition }: Pick<CheckRow, 'id' | 'definition'>): string {
   if (definition.FleetCheck !== true || definition.HasDefault === true) return '';

@@ -1,6 +1,6 @@
 /**
- * The state machine: applies committed Raft entries to the catalog and emits events. It reads no clock, uses no randomness and
- * does no I/O, so all servers compute the same rows and offsets from the same log.
+ * The state machine: applies committed Raft entries to the catalog and emits events. It reads no clock, uses
+ * no randomness and does no I/O, so all servers compute the same rows and offsets from the same log.
  */
 import { assert } from '../../../proto/assert.ts';
 import { decode } from '../../../proto/encoding/codec.ts';
@@ -86,15 +86,15 @@ export class Fsm {
   }
 
   /**
-   * Applies one committed entry. Throws VERSION_TOO_OLD if this server does not support the command, and PROTOCOL if the
-   * entry cannot be decoded. Any other error is a bug and is thrown as an `EntryFailure`. The entry
-   * may then be half applied, so the state must not be used any more.
+   * Applies one committed entry. Throws VERSION_TOO_OLD if this server does not support the command, and
+   * PROTOCOL if the entry cannot be decoded. Any other error is a bug and is thrown as an `EntryFailure`. The
+   * entry may then be half applied, so the state must not be used any more.
    */
   apply(entry: Entry): Applied {
     const state = this.#state;
     assert(entry.index === state.index + 1, () => `entry ${entry.index} after ${state.index}`);
-    // Loading a snapshot leaves entries in the catalog's list of changes. Discard them, because the other servers have
-    // not loaded that snapshot, and reacting to those changes would make this server diverge.
+    // Loading a snapshot leaves entries in the catalog's list of changes. Discard them, because the other
+    // servers have not loaded that snapshot, and reacting to those changes would make this server diverge.
     state.catalog.takeChanges();
     const offset = state.events.last;
     let applied: Applied;
@@ -110,10 +110,10 @@ export class Fsm {
   }
 
   /**
-   * Handles a Raft entry that an operator has told the servers to skip because applying it hits a bug. The entry is not
-   * decoded and the tables are not called, because the bug may be in that code. A range of event offsets is skipped
-   * too: a server that applied the entry successfully may already have used the next offsets for events that its
-   * subscribers have seen.
+   * Handles a Raft entry that an operator has told the servers to skip because applying it hits a bug. The
+   * entry is not decoded and the tables are not called, because the bug may be in that code. A range of event
+   * offsets is skipped too: a server that applied the entry successfully may already have used the next
+   * offsets for events that its subscribers have seen.
    */
   #skip({ index }: Entry): Applied {
     const { events } = this.#state;
@@ -153,8 +153,8 @@ export class Fsm {
         entry.index + state.indexOffset,
         Math.max(wallMs, state.events.wallMs),
       );
-      // A new leader proposes `indexes.skip` before it has applied all earlier entries, and no write may overtake that command.
-      // It stores no time, so it is safe to apply.
+      // A new leader proposes `indexes.skip` before it has applied all earlier entries, and no write may
+      // overtake that command. It stores no time, so it is safe to apply.
       const fields =
         body.kind === 'indexes.skip'
           ? applyBody(change, body)
@@ -242,8 +242,8 @@ function passEventsToTables(change: Change<State>): void {
 }
 
 /**
- * Returns the stored result for a repeated Idempotency-Key. A command of a different kind gets an error instead,
- * because it is not a retry and its sender expects different result fields.
+ * Returns the stored result for a repeated Idempotency-Key. A command of a different kind gets an error
+ * instead, because it is not a retry and its sender expects different result fields.
  */
 export function repeatedResult(first: CommandResult, kind: string): CommandResult {
   if (first.kind === kind) return first;

@@ -1,4 +1,7 @@
-/** Moves stored wall clock times by a step of the servers' clock, so that the durations that count from them stay the same. */
+/**
+ * Moves stored wall clock times by a step of the servers' clock, so that the durations that count from them
+ * stay the same.
+ */
 import type { StepOf } from './change.ts';
 
 /** Returns a copy of plain data in which each number whose name ends in `WallMs` is moved, at any depth. */

@@ -1,7 +1,8 @@
 /**
- * Gaps are ranges of event offsets that were skipped. Restoring a snapshot creates a gap, because it changes the
- * catalog without an event for each row. Recovery from quorum loss creates a gap, because the remaining server does not
- * know which offsets the lost servers had used. Subscribers that receive a gap must read the catalog again.
+ * Gaps are ranges of event offsets that were skipped. Restoring a snapshot creates a gap, because it changes
+ * the catalog without an event for each row. Recovery from quorum loss creates a gap, because the remaining
+ * server does not know which offsets the lost servers had used. Subscribers that receive a gap must read the
+ * catalog again.
  */
 
 export interface Gap {
@@ -20,8 +21,8 @@ export function gapAt(gaps: readonly Gap[], offset: number): Gap | undefined {
 }
 
 /**
- * Returns `offset` if it is not in a gap, and otherwise the first offset after the gap. `gaps` must be ascending, and
- * one gap may directly follow another.
+ * Returns `offset` if it is not in a gap, and otherwise the first offset after the gap. `gaps` must be
+ * ascending, and one gap may directly follow another.
  */
 export function nextOffsetAfterGap(gaps: readonly Gap[], offset: number): number {
   return gaps.reduce((next, { from, to }) => (from <= next && next <= to ? to + 1 : next), offset);
@@ -50,8 +51,8 @@ export function addOffsets(gaps: readonly Gap[], first: number, count: number): 
 }
 
 /**
- * Number of offsets that are skipped together with a Raft entry (`operator skip-entry`). A server that has applied the
- * entry may have used the next offsets.
+ * Number of offsets that are skipped together with a Raft entry (`operator skip-entry`). A server that has
+ * applied the entry may have used the next offsets.
  */
 export const repairGapOffsets = 1_000_000_000_000;
 
@@ -62,12 +63,12 @@ const byClockMax = 2 ** 46;
 const numbersWithoutClock = 1_000_000_000;
 
 /**
- * Returns a number that is higher than every offset or index that lost Raft entries may have used. `last` is the highest
- * number that is still known, and `wallMs` is the time in Unix milliseconds.
+ * Returns a number that is higher than every offset or index that lost Raft entries may have used. `last` is
+ * the highest number that is still known, and `wallMs` is the time in Unix milliseconds.
  *
- * The result is ten times `wallMs`, for example 17,672,256,000,000 at the start of 2026. Adding a constant to `last`
- * would give the same numbers again when the same backup is restored twice. A constant is used only if the clock is
- * behind `last`.
+ * The result is ten times `wallMs`, for example 17,672,256,000,000 at the start of 2026. Adding a constant to
+ * `last` would give the same numbers again when the same backup is restored twice. A constant is used only if
+ * the clock is behind `last`.
  */
 export function afterLostHistory(last: number, wallMs: number): number {
   const byClock = Math.min(Math.floor(wallMs) * numbersPerMs, byClockMax);

@@ -1,6 +1,6 @@
 /**
- * The result of a command. Every server computes the same result, and the server that proposed the command returns it
- * to its caller.
+ * The result of a command. Every server computes the same result, and the server that proposed the command
+ * returns it to its caller.
  */
 import type { ErrorCode } from '../../../proto/errors.ts';
 
@@ -10,7 +10,8 @@ export interface CommandError {
 }
 
 /**
- * The fields that the results of all commands have. `CommandResultOf` adds the fields of a specific kind of command.
+ * The fields that the results of all commands have. `CommandResultOf` adds the fields of a specific kind of
+ * command.
  */
 export interface CommandResult {
   /** Kind of the command. */
@@ -26,8 +27,8 @@ export interface CommandResult {
 }
 
 /**
- * What a command's `apply` function returns: the result fields specific to that command, or the reason for rejecting
- * it.
+ * What a command's `apply` function returns: the result fields specific to that command, or the reason for
+ * rejecting it.
  */
 export type ApplyResult<Fields = object> = Fields | { error: CommandError };
 

@@ -12,9 +12,9 @@ export const userMapFields: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Removes the prototype of the maps in `userMapFields`, in place, so that `labels.constructor` is undefined unless a
- * user has set it. All other objects keep their prototype, so that decoded rows and rows from object literals share
- * V8's hidden classes.
+ * Removes the prototype of the maps in `userMapFields`, in place, so that `labels.constructor` is undefined
+ * unless a user has set it. All other objects keep their prototype, so that decoded rows and rows from object
+ * literals share V8's hidden classes.
  */
 export function removeMapPrototypes(value: unknown): void {
   if (!isContainer(value)) return;
@@ -31,9 +31,9 @@ export function removeMapPrototypes(value: unknown): void {
 }
 
 /**
- * Compares plain data deeply. Unlike `isDeepStrictEqual`, it ignores prototypes. A map that the state machine has built
- * has a prototype, while the same map loaded from a snapshot has none, and servers must decide alike whether or not
- * they have restarted.
+ * Compares plain data deeply. Unlike `isDeepStrictEqual`, it ignores prototypes. A map that the state machine
+ * has built has a prototype, while the same map loaded from a snapshot has none, and servers must decide
+ * alike whether or not they have restarted.
  */
 export function isSameData(one: unknown, other: unknown): boolean {
   if (one === other) return true;

@@ -1,6 +1,6 @@
 /**
- * Validates a snapshot that an operator restores, and merges it into all tables. `restore-table.ts` collects the
- * snapshot's chunks from the Raft log.
+ * Validates a snapshot that an operator restores, and merges it into all tables. `restore-table.ts` collects
+ * the snapshot's chunks from the Raft log.
  */
 
 import { z } from 'zod';
@@ -18,8 +18,9 @@ import { boundedStep } from './tables/clock.ts';
 import { skipLostHistory } from './tables/skipped-indexes.ts';
 
 /**
- * Merges the `saved` state into all tables, and wakes all blocking queries. No events are emitted for the changed rows.
- * Instead the event log skips at least one offset, which tells subscribers to read the catalog again.
+ * Merges the `saved` state into all tables, and wakes all blocking queries. No events are emitted for the
+ * changed rows. Instead the event log skips at least one offset, which tells subscribers to read the catalog
+ * again.
  */
 export function restoreSnapshot(change: Change<State>, saved: State): void {
   const { state } = change;
@@ -31,7 +32,8 @@ export function restoreSnapshot(change: Change<State>, saved: State): void {
   const isOwnPast = isSameLog && saved.index <= state.index && saved.events.last <= state.events.last;
   if (isOwnPast) change.skip(state.events.last + 1, reason);
   else {
-    // The cluster that wrote the snapshot went on after it. Its offsets and fencing tokens must not be used again.
+    // The cluster that wrote the snapshot went on after it. Its offsets and fencing tokens must not be used
+    // again.
     const last = Math.max(state.events.last, saved.events.last);
     skipLostHistory(change, afterLostHistory(last, Math.max(change.wallMs, saved.events.wallMs)), reason);
   }
@@ -47,8 +49,8 @@ export function restoreSnapshot(change: Change<State>, saved: State): void {
 }
 
 /**
- * Whether this snapshot record is used when an operator restores the snapshot. Records that only describe the running
- * cluster are ignored.
+ * Whether this snapshot record is used when an operator restores the snapshot. Records that only describe the
+ * running cluster are ignored.
  */
 export function isRestored([kind]: StateRecord): boolean {
   const known = recordKinds.get(kind);
@@ -56,9 +58,9 @@ export function isRestored([kind]: StateRecord): boolean {
 }
 
 /**
- * Decodes and validates one chunk of a snapshot, and returns the records that are to be restored. This happens before
- * the records enter the Raft log, because every server must be able to apply them. `level` is the cluster's command
- * level (the version of its set of Raft commands). Throws BAD_REQUEST.
+ * Decodes and validates one chunk of a snapshot, and returns the records that are to be restored. This
+ * happens before the records enter the Raft log, because every server must be able to apply them. `level` is
+ * the cluster's command level (the version of its set of Raft commands). Throws BAD_REQUEST.
  */
 export function recordsIn(number: number, bytes: Uint8Array, level: number): StateRecord[] {
   const records = decode(bytes);
@@ -76,12 +78,15 @@ export function recordsIn(number: number, bytes: Uint8Array, level: number): Sta
 }
 
 /**
- * Maximum nesting depth of a record. The schemas do not check unknown keys, whose values could otherwise be too deeply
- * nested to compare or encode.
+ * Maximum nesting depth of a record. The schemas do not check unknown keys, whose values could otherwise be
+ * too deeply nested to compare or encode.
  */
 const recordDepthMax = 32;
 
-/** The event log stores offsets in 48 bits, and the cluster must have room to go on counting from a restored offset or time. */
+/**
+ * The event log stores offsets in 48 bits, and the cluster must have room to go on counting from a restored
+ * offset or time.
+ */
 const counter = count.max(2 ** 47);
 
 const head = z.object({

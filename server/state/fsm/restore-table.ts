@@ -3,8 +3,9 @@
  *
  *     begin ──▶ piece 1 ──▶ piece 2 ──▶ … ──▶ finish
  *
- * The received records are part of the state, so that a restore survives a new leader, a restart and a snapshot. There is one
- * restore at a time: a new `begin` replaces an unfinished one, and an idle one is deleted.
+ * The received records are part of the state, so that a restore survives a new leader, a restart and a
+ * snapshot. There is one restore at a time: a new `begin` replaces an unfinished one, and an idle one is
+ * deleted.
  */
 import { z } from 'zod';
 import { assert } from '../../../proto/assert.ts';
@@ -28,8 +29,8 @@ export interface PendingRestore {
   /** The snapshot's records that have been received so far, except the keys of the KV store. */
   readonly records: StateRecord[];
   /**
-   * The KV store's keys received so far. They are added to a `KeyStore` as each chunk of the snapshot arrives, because
-   * adding all of them in the final command could take too long.
+   * The KV store's keys received so far. They are added to a `KeyStore` as each chunk of the snapshot
+   * arrives, because adding all of them in the final command could take too long.
    */
   readonly keys: KeyStore;
 }
@@ -111,8 +112,8 @@ function applyRestoreBegin(
 }
 
 /**
- * Adds one chunk (piece) of the snapshot that is being restored. Chunks are numbered from 1 and must arrive in order;
- * duplicates are ignored.
+ * Adds one chunk (piece) of the snapshot that is being restored. Chunks are numbered from 1 and must arrive
+ * in order; duplicates are ignored.
  */
 function applyRestorePiece(
   { state }: Change<RestoreState>,
@@ -135,8 +136,8 @@ function applyRestorePiece(
 }
 
 /**
- * Completes the restore, so that the snapshot is merged into all tables. The command is rejected unless all chunks of
- * the snapshot have arrived.
+ * Completes the restore, so that the snapshot is merged into all tables. The command is rejected unless all
+ * chunks of the snapshot have arrived.
  */
 function applyRestoreFinish(
   change: Change<RestoreState>,
@@ -159,8 +160,8 @@ function applyRestoreFinish(
 }
 
 /**
- * Deletes an unfinished restore that has been idle for too long. Called for every command, so that all servers delete
- * it at the same Raft entry.
+ * Deletes an unfinished restore that has been idle for too long. Called for every command, so that all
+ * servers delete it at the same Raft entry.
  */
 export function forgetIdleRestore(state: StateHead & RestoreState): void {
   const { pendingRestore, clusterMs } = state;

@@ -1,10 +1,11 @@
 /**
- * The limits that all users of a cluster share: when one user exhausts a limit, everybody else's requests are refused
- * too. At 80 % of a limit the servers raise a warning, whose `Check` is `_server_` followed by the limit's key, such as
- * `_server_sessions`.
+ * The limits that all users of a cluster share: when one user exhausts a limit, everybody else's requests are
+ * refused too. At 80 % of a limit the servers raise a warning, whose `Check` is `_server_` followed by the
+ * limit's key, such as `_server_sessions`.
  *
- * To add a limit, add an entry here and refuse requests with `tooMany`. The compiler then requires a measurement for it
- * in `server/leader/self-monitoring/limit-usage.ts`, and a test requires a row in `docs/reference/limits.md`.
+ * To add a limit, add an entry here and refuse requests with `tooMany`. The compiler then requires a
+ * measurement for it in `server/leader/self-monitoring/limit-usage.ts`, and a test requires a row in
+ * `docs/reference/limits.md`.
  */
 import { fleetDefinitionsMax } from '../../../proto/schema/rpc/fleet.ts';
 import { silencesMax } from '../../../proto/schema/rpc/silences.ts';
@@ -97,7 +98,10 @@ export function isLimitName(name: string): name is LimitName {
   return Object.hasOwn(sharedLimits, name);
 }
 
-/** Returns the limit of enrolled nodes at the cluster's command level. Servers of version 1.0 refuse more than 25,000. */
+/**
+ * Returns the limit of enrolled nodes at the cluster's command level. Servers of version 1.0 refuse more than
+ * 25,000.
+ */
 export function enrolledNodesMax({ level }: { readonly level: number }): number {
   return level === 1 ? 25_000 : sharedLimits.enrolled_nodes.max;
 }

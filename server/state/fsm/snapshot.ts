@@ -1,7 +1,7 @@
 /**
- * Converts the state to a list of snapshot records and back. Capturing the state copies only references, because rows
- * are never changed in place. Commands can therefore be applied while the records are being written. Records have a
- * fixed order, so two servers at the same index write the same bytes.
+ * Converts the state to a list of snapshot records and back. Capturing the state copies only references,
+ * because rows are never changed in place. Commands can therefore be applied while the records are being
+ * written. Records have a fixed order, so two servers at the same index write the same bytes.
  */
 
 import { assert } from '../../../proto/assert.ts';
@@ -48,7 +48,10 @@ export function captureState(state: Readonly<State>): StateView {
   return { index, term, events, records: { [Symbol.iterator]: records } };
 }
 
-/** Captures the state like `captureState`, but returns the records as an array. Suitable only for small states. */
+/**
+ * Captures the state like `captureState`, but returns the records as an array. Suitable only for small
+ * states.
+ */
 export function viewState(
   state: Readonly<State>,
 ): Omit<StateView, 'records'> & { readonly records: readonly StateRecord[] } {
@@ -57,13 +60,13 @@ export function viewState(
 }
 
 /**
- * Number of records that are encoded in one step. A step takes one or two milliseconds, and other work can run between
- * steps.
+ * Number of records that are encoded in one step. A step takes one or two milliseconds, and other work can
+ * run between steps.
  */
 const recordsAtOnce = 500;
 /**
- * Maximum size of one encoded chunk (piece) of a snapshot, because each chunk must fit into one Raft entry. Larger
- * chunks are split, but a single record never is.
+ * Maximum size of one encoded chunk (piece) of a snapshot, because each chunk must fit into one Raft entry.
+ * Larger chunks are split, but a single record never is.
  */
 const pieceBytesMax = 1024 * 1024;
 
@@ -77,7 +80,8 @@ export function* encodeState(view: StateView): Generator<Uint8Array, void, undef
 }
 
 function* encodeRecords(records: readonly StateRecord[]): Generator<Uint8Array, void, undefined> {
-  // Estimate the size before encoding, because many large KV values together would exceed the encoder's size limit.
+  // Estimate the size before encoding, because many large KV values together would exceed the encoder's size
+  // limit.
   const mayFit = records.length === 1 || estimateBytes(records, pieceBytesMax) <= pieceBytesMax;
   const bytes = mayFit ? encode(records) : null;
   if (bytes !== null && (bytes.length <= pieceBytesMax || records.length === 1)) {
@@ -99,8 +103,8 @@ export class StateBuilder {
   }
 
   /**
-   * Adds one snapshot record. Throws VERSION_TOO_OLD if this server does not support the snapshot's format or the kind of
-   * record.
+   * Adds one snapshot record. Throws VERSION_TOO_OLD if this server does not support the snapshot's format or
+   * the kind of record.
    */
   add([kind, row]: StateRecord): void {
     if (kind === 'head') {

@@ -21,8 +21,8 @@ export interface Commands extends Intersection<Listed['commands']> {}
 export type TableName = Listed['name'];
 
 /**
- * All tables, with a common type. This assignment fails to compile if a table uses state from a table that is not in
- * the list.
+ * All tables, with a common type. This assignment fails to compile if a table uses state from a table that is
+ * not in the list.
  */
 export const tables: ReadonlyArray<
   Table<

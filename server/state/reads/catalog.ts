@@ -44,8 +44,8 @@ export const catalogRead: Read<CatalogQuery, CatalogRows> = {
       };
     }
     if (!listsByNode.has(query.of)) return null;
-    // If the token may not read the service, return null instead of the changes, because the names of the changed nodes
-    // would reveal where the service runs.
+    // If the token may not read the service, return null instead of the changes, because the names of the
+    // changed nodes would reveal where the service runs.
     const services = 'name' in query ? [query.name, catalog.findServiceName(query.name)] : [];
     if (!services.every((name) => access.allows('service:read', name))) return null;
     return {
@@ -55,7 +55,10 @@ export const catalogRead: Read<CatalogQuery, CatalogRows> = {
   },
 };
 
-/** Whether every row would be hidden. The rows are then not collected, so that a stranger's read is cheap in any catalog. */
+/**
+ * Whether every row would be hidden. The rows are then not collected, so that a stranger's read is cheap in
+ * any catalog.
+ */
 function readsNothing(access: Access): boolean {
   return !access.allowsAny('node:read') && !access.allowsAny('service:read');
 }
@@ -76,7 +79,8 @@ function hidesRows(catalog: Catalog, query: CatalogQuery, access: Access): boole
       [query.name, catalog.findServiceName(query.name)].every((name) => access.allows('service:read', name)));
   if (readsServices && access.allowsAll('node:read')) return false;
   const names = nodesOf(catalog, query);
-  // Test the nodes in batches of doubling size, because a hidden row is usually found among the first few nodes.
+  // Test the nodes in batches of doubling size, because a hidden row is usually found among the first few
+  // nodes.
   for (let from = 0; from < names.length; from = 2 * from + 1) {
     const rows = rowsOfNodes(catalog, query, names.slice(from, 2 * from + 1));
     if (count(readableRows(access, query, rows)) < count(rows)) return true;
@@ -93,7 +97,8 @@ function readableRows(access: Access, query: CatalogQuery, rows: CatalogRows): C
       serviceNames: rows.serviceNames.filter(({ name }) => access.readsWhole('service', name)),
     };
   }
-  // Return nothing if the token may not read the service, because even the list of nodes would reveal where it runs.
+  // Return nothing if the token may not read the service, because even the list of nodes would reveal where
+  // it runs.
   if ('name' in query && !allowsService(query.name)) return { nodes: [], services: [], checks: [] };
   const services = rows.services.filter(({ name }) => allowsService(name));
   return {
@@ -111,8 +116,8 @@ function readableRows(access: Access, query: CatalogQuery, rows: CatalogRows): C
 }
 
 /**
- * Strips a service row down to its name and tags. As in Consul, listing services needs no access to their nodes, so the
- * rows must not reveal where they run.
+ * Strips a service row down to its name and tags. As in Consul, listing services needs no access to their
+ * nodes, so the rows must not reveal where they run.
  */
 function nameAndTags({ name, tags }: ServiceRow): ServiceRow {
   return {

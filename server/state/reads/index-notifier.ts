@@ -1,6 +1,6 @@
 /**
- * Wakes blocking queries when their result has changed. Each query waits only on its own topics, which are the keys in
- * `Indexes` for the data that it reads. Other changes therefore cost the query nothing.
+ * Wakes blocking queries when their result has changed. Each query waits only on its own topics, which are
+ * the keys in `Indexes` for the data that it reads. Other changes therefore cost the query nothing.
  */
 
 import type { Clock } from '../../../proto/runtime/host.ts';
@@ -16,8 +16,8 @@ const gatherMs = 10;
 const prefixMark = '*';
 
 /**
- * Returns a wildcard topic. A blocking query that waits on it is woken by a change of any topic (key in `Indexes`) that
- * begins with `prefix`.
+ * Returns a wildcard topic. A blocking query that waits on it is woken by a change of any topic (key in
+ * `Indexes`) that begins with `prefix`.
  */
 export function prefixTopic(prefix: string): string {
   return prefixMark + prefix;
@@ -63,7 +63,8 @@ export class IndexNotifier {
 
   /**
    * Yields the index of the query's result each time it rises, starting above `after`, until `signal` aborts.
-   * `delayMs` says how long to hold back an index, except for the first one if `after` is 0. Default: not at all.
+   * `delayMs` says how long to hold back an index, except for the first one if `after` is 0. Default: not at
+   * all.
    */
   async *indexes<Query>(
     read: Pick<Read<Query, unknown>, 'topics' | 'index'> & { delayMs?(index: number): number },

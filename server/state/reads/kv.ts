@@ -25,7 +25,8 @@ export const keyRead: Read<KeyQuery, KeyRows> = {
     const row = keys.rows.get(key);
     return { entries: row === undefined ? [] : [row] };
   },
-  // Nothing is filtered here: `rows` has already checked access to a single key, and `filterInSlices` handles prefixes.
+  // Nothing is filtered here: `rows` has already checked access to a single key, and `filterInSlices` handles
+  // prefixes.
   filter: (_access, _query, rows) => ({ rows, isFiltered: false }),
   *filterInSlices(access, { key }, rows) {
     if (access.allowsPrefix('key:read', key)) return { rows, isFiltered: false };
@@ -40,11 +41,11 @@ export const keyRead: Read<KeyQuery, KeyRows> = {
       newest = Math.max(newest, modifyIndex);
       hasSurrogates ||= /[\ud800-\udbff]/.test(key);
     });
-    // The count and the newest index identify the result: any write raises the newest index, and a deletion without a
-    // write lowers the count.
+    // The count and the newest index identify the result: any write raises the newest index, and a deletion
+    // without a write lowers the count.
     const digest = `${rows.entries.length} ${newest}`;
-    // Keys must be returned in the order of their UTF-8 bytes. The tree sorts them by UTF-16 code units, which differs
-    // only if there are surrogate pairs.
+    // Keys must be returned in the order of their UTF-8 bytes. The tree sorts them by UTF-16 code units,
+    // which differs only if there are surrogate pairs.
     const entries = hasSurrogates ? yield* sortSliced(rows.entries, compareBytes) : rows.entries;
     return of === 'tree'
       ? { entries, digest }

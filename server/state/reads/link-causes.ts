@@ -1,4 +1,7 @@
-/** Points from the problems behind a failed link to the problem of that link, so that lists can show them as one failure. */
+/**
+ * Points from the problems behind a failed link to the problem of that link, so that lists can show them as
+ * one failure.
+ */
 
 import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
@@ -17,15 +20,18 @@ export function causingLinkOf(state: Readonly<State>, problem: Problem): string 
   return mayBeBehindLink ? linkParentOf(state, problem) : null;
 }
 
-/** Whether the newest failure of this check began when the check became stale. Only the check of a target becomes stale. */
+/**
+ * Whether the newest failure of this check began when the check became stale. Only the check of a target
+ * becomes stale.
+ */
 function hasBegunAsStale(state: Readonly<State>, problem: Problem): boolean {
   const { node, check, status, sinceWallMs, reopenedWallMs = sinceWallMs } = problem;
   return status === 'stale' && reopenedWallMs >= lastChangeWallMs(state, state.catalog.check(node, check));
 }
 
 /**
- * Returns a function that gives the keys of a problem's causes. A failed remote host and a stale target have the
- * problem of their site or `_server_remote` as their cause, if that is among the `open` problems.
+ * Returns a function that gives the keys of a problem's causes. A failed remote host and a stale target have
+ * the problem of their site or `_server_remote` as their cause, if that is among the `open` problems.
  */
 export function* linkCauses(
   state: Readonly<State>,

@@ -12,29 +12,29 @@ import type { State } from '../fsm/state.ts';
 export interface Read<Query, Rows> {
   readonly table: ReadTable;
   /**
-   * Returns the topics that the query depends on. A topic is a key in `Indexes` under which changes are tracked, either
-   * for a whole table (`tableTopic(name)`) or for a part of it. The query's result changes only when one of these
-   * topics changes.
+   * Returns the topics that the query depends on. A topic is a key in `Indexes` under which changes are
+   * tracked, either for a whole table (`tableTopic(name)`) or for a part of it. The query's result changes
+   * only when one of these topics changes.
    */
   topics(state: State, query: Query): readonly string[];
   /**
-   * Returns the Raft index of the query's result. Only a table that keeps its own indexes, such as the KV store, needs
-   * this method. Default: the highest index of the query's `topics`.
+   * Returns the Raft index of the query's result. Only a table that keeps its own indexes, such as the KV
+   * store, needs this method. Default: the highest index of the query's `topics`.
    */
   index?(state: State, query: Query): number;
   /**
-   * Reads the query's rows, possibly more than `filter` and `select` will keep. Which readable rows it returns must not
-   * depend on rows that `access` hides.
+   * Reads the query's rows, possibly more than `filter` and `select` will keep. Which readable rows it
+   * returns must not depend on rows that `access` hides.
    */
   rows(state: State, query: Query, access: Access): Rows;
   /**
-   * Removes the rows that the token may not read. It is not given the state, so that it also works on a part of a
-   * result.
+   * Removes the rows that the token may not read. It is not given the state, so that it also works on a part
+   * of a result.
    */
   filter(access: Access, query: Query, rows: Rows): Pick<ReadAnswer<Rows>, 'rows' | 'isFiltered'>;
   /**
-   * Does the work of `filter` in time slices, for a table with too many rows for one step. It runs before `select`, and
-   * is not called for a query that `isCheap`.
+   * Does the work of `filter` in time slices, for a table with too many rows for one step. It runs before
+   * `select`, and is not called for a query that `isCheap`.
    */
   filterInSlices?(
     access: Access,
@@ -42,28 +42,29 @@ export interface Read<Query, Rows> {
     rows: Rows,
   ): Work<Pick<ReadAnswer<Rows>, 'rows' | 'isFiltered'>>;
   /**
-   * Whether the token is denied any row of the query, ignoring the query's conditions such as a filter expression. A
-   * table needs this method if its `rows` already skips rows that do not match the conditions. Otherwise `isFiltered`
-   * would reveal whether the hidden rows match them.
+   * Whether the token is denied any row of the query, ignoring the query's conditions such as a filter
+   * expression. A table needs this method if its `rows` already skips rows that do not match the conditions.
+   * Otherwise `isFiltered` would reveal whether the hidden rows match them.
    */
   hidesRows?(state: State, query: Query, access: Access): boolean;
   /**
-   * Keeps only the readable rows that match the API client's conditions, which can take long. Like `filter`, it is not
-   * given the state.
+   * Keeps only the readable rows that match the API client's conditions, which can take long. Like `filter`,
+   * it is not given the state.
    */
   select?(query: Query, rows: Rows): Work<Rows>;
   /**
-   * Whether the query is a simple lookup without conditions, which need not queue behind other reads. Default: false.
+   * Whether the query is a simple lookup without conditions, which need not queue behind other reads.
+   * Default: false.
    */
   isCheap?(query: Query): boolean;
   count(rows: Rows): number;
   /** Returns the name of the service if the query reads only that one service; see `readRights`. */
   onlyService?(state: State, query: Query): string | undefined;
   /**
-   * Reads only the rows that belong to `keys` (sorted names of nodes or services), so that an agent's cached result can
-   * be updated with just those rows. Also returns the keys that the token may see. Returns null unless the query's
-   * result consists of one independent part per key, in the order of the keys. Without this method, agents are always
-   * sent whole results.
+   * Reads only the rows that belong to `keys` (sorted names of nodes or services), so that an agent's cached
+   * result can be updated with just those rows. Also returns the keys that the token may see. Returns null
+   * unless the query's result consists of one independent part per key, in the order of the keys. Without
+   * this method, agents are always sent whole results.
    */
   rowsOfKeys?(
     state: State,
@@ -87,9 +88,9 @@ export function indexOf<Query>(
 }
 
 /**
- * Returns an id of the current Raft history. Two Raft indexes can be compared only if they have the same id. A recovery
- * from quorum loss can lose entries and reuse their indexes. Such a recovery always skips event offsets, so the id
- * changes whenever offsets are skipped.
+ * Returns an id of the current Raft history. Two Raft indexes can be compared only if they have the same id.
+ * A recovery from quorum loss can lose entries and reuse their indexes. Such a recovery always skips event
+ * offsets, so the id changes whenever offsets are skipped.
  */
 export function epochOf({ events }: State): string {
   return `${events.logId} ${events.gaps.at(-1)?.to ?? 0}`;
@@ -108,8 +109,8 @@ export function versionOf<Query, Rows>(
 export type Result<Rows> = ReadVersion & Pick<ReadAnswer<Rows>, 'rows' | 'isFiltered' | 'changes'>;
 
 /**
- * Returns the parts of a query's result that have changed since the index `after`, or null if this server cannot tell.
- * `selectedRows` has not been applied yet.
+ * Returns the parts of a query's result that have changed since the index `after`, or null if this server
+ * cannot tell. `selectedRows` has not been applied yet.
  */
 export function changesOf<Query, Rows>(
   read: Read<Query, Rows>,
@@ -129,8 +130,8 @@ export function changesOf<Query, Rows>(
 }
 
 /**
- * Returns the result of a query for one token, before `filterInSlices` and `selectedRows` are applied. If the caller
- * already has the version `have`, returns only the changes since then where possible.
+ * Returns the result of a query for one token, before `filterInSlices` and `selectedRows` are applied. If the
+ * caller already has the version `have`, returns only the changes since then where possible.
  */
 export function resultOf<Query, Rows>(
   read: Read<Query, Rows>,
@@ -159,8 +160,8 @@ export function resultOf<Query, Rows>(
 const selectMsMax = 10_000;
 
 /**
- * Runs `read.select` in time slices. Throws BAD_REQUEST if it uses too much CPU time, and TOO_MANY_READS if it spends
- * too long waiting for other reads.
+ * Runs `read.select` in time slices. Throws BAD_REQUEST if it uses too much CPU time, and TOO_MANY_READS if
+ * it spends too long waiting for other reads.
  */
 export function* selectedRows<Query, Rows>(
   read: Read<Query, Rows>,

@@ -1,4 +1,7 @@
-/** The commands for daily work against one real agent: they share their options, and accept the names that they print. */
+/**
+ * The commands for daily work against one real agent: they share their options, and accept the names that
+ * they print.
+ */
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';

@@ -26,7 +26,10 @@ export interface Reply {
   readonly stream?: (response: ServerResponse) => void;
 }
 
-/** Starts an HTTP server. Requests without a reply get status 404. With `recoveryToken` it proves to be the agent of an enrolled host. */
+/**
+ * Starts an HTTP server. Requests without a reply get status 404. With `recoveryToken` it proves to be the
+ * agent of an enrolled host.
+ */
 export async function fakeAgent(
   answer: (request: Request) => Reply | undefined,
   recoveryToken?: () => string,
@@ -67,7 +70,9 @@ export async function fakeAgent(
   return { address: `127.0.0.1:${port}`, requests };
 }
 
-/** Records the output of a command. `linesMax` closes the output after this number of lines, as `head` does. */
+/**
+ * Records the output of a command. `linesMax` closes the output after this number of lines, as `head` does.
+ */
 export class Terminal implements Io {
   readonly env: Record<string, string | undefined> = {};
   display: Display = plainDisplay;

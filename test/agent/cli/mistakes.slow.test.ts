@@ -1,4 +1,7 @@
-/** Mistakes of new users, each made with the real commands against one real agent. Every answer must say what to do. */
+/**
+ * Mistakes of new users, each made with the real commands against one real agent. Every answer must say what
+ * to do.
+ */
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: the configuration files under test contain such variables
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

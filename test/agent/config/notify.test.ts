@@ -14,7 +14,8 @@ notify:
 function problemsOf(route: string, complete = true): string[] {
   const problems = new Problems();
   checkNotify(parseConfigText('a.yaml', `${head}    - ${route}`, problems)!, { complete }, problems);
-  // Many of these routes match no failed host. That warning is tested in `test/agent/cli/mistakes.slow.test.ts`.
+  // Many of these routes match no failed host. That warning is tested in
+  // `test/agent/cli/mistakes.slow.test.ts`.
   return problems
     .sorted(['a.yaml'])
     .map(formatProblem)

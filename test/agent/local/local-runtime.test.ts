@@ -259,7 +259,10 @@ test('the deadline from a rare TTL report survives a crash just after the report
   expect(host.row('job')!.status).toBe('critical');
 });
 
-/** Plays steps such as `report, 20, crash, start`, in which a number is a time in seconds. Returns the status at the end. */
+/**
+ * Plays steps such as `report, 20, crash, start`, in which a number is a time in seconds. Returns the status
+ * at the end.
+ */
 async function ttlStatusAfter(ttl: string, steps: string): Promise<string> {
   const host = new Host();
   for (const step of `start, ${steps}`.split(', ')) {

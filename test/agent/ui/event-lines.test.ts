@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest';
 import { type FoundEvent, linesOf } from '../../../agent/ui/text/event-lines.ts';
 
-/** Makes events from texts such as `web check.changed pending passing`, oldest first, and returns them newest first. */
+/**
+ * Makes events from texts such as `web check.changed pending passing`, oldest first, and returns them newest
+ * first.
+ */
 function eventsOf(texts: readonly string[], pauseMs = 1_000): FoundEvent[] {
   return texts
     .map((text, at) => {

@@ -1,7 +1,8 @@
 /**
- * The least that a server in Node.js must do for a change, as a floor for the benchmark. The leader parses the request, appends it to
- * its log, flushes the log and sends the entry to two followers, which append it, flush and answer. When a majority has the entry, the
- * leader answers the request and writes one line to each subscriber. There is no state, no validation, no timer and no gossip.
+ * The least that a server in Node.js must do for a change, as a floor for the benchmark. The leader parses
+ * the request, appends it to its log, flushes the log and sends the entry to two followers, which append it,
+ * flush and answer. When a majority has the entry, the leader answers the request and writes one line to each
+ * subscriber. There is no state, no validation, no timer and no gossip.
  *
  *     node bare-server.js LOG_FILE PORT [FOLLOWER_PORT FOLLOWER_PORT]
  */

@@ -1,5 +1,6 @@
 /**
- * Loaded into a server with `--import`. One SIGUSR1 starts a CPU profile, and the next writes it to `$BENCH_PROFILES/PID.cpuprofile`.
+ * Loaded into a server with `--import`. One SIGUSR1 starts a CPU profile, and the next writes it to
+ * `$BENCH_PROFILES/PID.cpuprofile`.
  */
 import { writeFileSync } from 'node:fs';
 import { Session } from 'node:inspector/promises';

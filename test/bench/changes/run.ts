@@ -1,7 +1,8 @@
 /**
- * What a change of health costs the servers: three servers with the catalog of `../large-catalog`, a webhook, and a subscriber to
- * `problem.*`. Half of the changes fail a random check, and the others heal it 4 s later. Consul (`CONSUL`, or the program in PATH)
- * has neither a webhook nor a subscriber. Each row and product gets a new cluster.
+ * What a change of health costs the servers: three servers with the catalog of `../large-catalog`, a webhook,
+ * and a subscriber to `problem.*`. Half of the changes fail a random check, and the others heal it 4 s later.
+ * Consul (`CONSUL`, or the program in PATH) has neither a webhook nor a subscriber. Each row and product gets
+ * a new cluster.
  *
  *     npm run build && node dist/test/bench/changes/run.js [options]
  *
@@ -71,7 +72,10 @@ interface Row {
   measure(run: Run): Promise<void>;
 }
 
-/** Each node matches exactly one of these routes, so that they cause the same notifications as the default route. */
+/**
+ * Each node matches exactly one of these routes, so that they cause the same notifications as the default
+ * route.
+ */
 const hundredRoutes = Array.from({ length: 100 }, (_, number) => ({
   receiver: 'counter',
   match: { node: [`node-*${String(number).padStart(2, '0')}`, `node-${number}`], severity: 'critical' },
@@ -135,7 +139,9 @@ async function measureCost({ cluster, leader, workload, webhook, report }: Run):
   report('longest block of the leader, ms of CPU time', (await until('the block is saved', read)).cpuMs);
 }
 
-/** Raises the rate by a quarter at a time. Each step is measured for 8 s, once as many checks heal as fail. */
+/**
+ * Raises the rate by a quarter at a time. Each step is measured for 8 s, once as many checks heal as fail.
+ */
 async function measureHighestRate({ cluster, workload, report }: Run): Promise<void> {
   if (cluster.name !== 'rollcall') return;
   let highest = 0;
@@ -152,7 +158,9 @@ async function measureHighestRate({ cluster, workload, report }: Run): Promise<v
   report('changes a second', highest);
 }
 
-/** Fails the check that the workload leaves alone on every node, and waits until these failures are notified. */
+/**
+ * Fails the check that the workload leaves alone on every node, and waits until these failures are notified.
+ */
 async function openProblems(catalog: Catalog, port: number): Promise<void> {
   let next = 0;
   const work = async () => {

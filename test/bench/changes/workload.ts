@@ -1,4 +1,7 @@
-/** Fails random checks and heals each of them 4 s later, while a subscriber measures how long their events take. */
+/**
+ * Fails random checks and heals each of them 4 s later, while a subscriber measures how long their events
+ * take.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect } from '../../../agent/api/client/index.ts';
 import { host } from '../consul/cluster.ts';
@@ -12,7 +15,9 @@ const checksPerNode = 8;
 export interface Result {
   readonly changes: number;
   readonly failedWrites: number;
-  /** From the time at which each change was due until its event arrived. A missing event counts with its age. */
+  /**
+   * From the time at which each change was due until its event arrived. A missing event counts with its age.
+   */
   readonly delaysMs: readonly number[];
 }
 
@@ -50,8 +55,8 @@ export class Workload {
   }
 
   /**
-   * Makes `perSecond` changes a second at random times, as independent hosts do. A change heals the oldest failure
-   * if that is due, and otherwise fails a check. Writes do not wait for each other.
+   * Makes `perSecond` changes a second at random times, as independent hosts do. A change heals the oldest
+   * failure if that is due, and otherwise fails a check. Writes do not wait for each other.
    */
   async run(perSecond: number, durationMs: number): Promise<Result> {
     this.#awaited.clear();
@@ -63,7 +68,8 @@ export class Workload {
       const dueMs = Math.min(failAtMs, this.#failing[0]?.healAtMs ?? failAtMs);
       const waitMs = dueMs - performance.now();
       if (waitMs > 0) await pause(waitMs);
-      // A timer is up to a millisecond late. More than that means that the driver is behind, which counts as delay.
+      // A timer is up to a millisecond late. More than that means that the driver is behind, which counts as
+      // delay.
       const startMs = Math.min(performance.now(), dueMs + 1);
       if (dueMs < failAtMs) {
         writes.push(this.#write(this.#failing.shift()!.place, false, startMs));
@@ -72,7 +78,8 @@ export class Workload {
       const place = this.#nextPlace();
       this.#failing.push({ place, healAtMs: dueMs + healAfterMs });
       writes.push(this.#write(place, true, startMs));
-      // The times between independent events have an exponential distribution. Half of the changes are failures.
+      // The times between independent events have an exponential distribution. Half of the changes are
+      // failures.
       failAtMs -= (Math.log(1 - Math.random()) * 2_000) / perSecond;
     }
     const failedWrites = (await Promise.all(writes)).filter((isDone) => !isDone).length;

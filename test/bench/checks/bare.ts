@@ -1,7 +1,8 @@
 /**
- * The least that a Node.js program must do for the checks in a JSON file: a new connection for each request, a child process for each
- * script, and the newest output of each. It parses nothing, has no timeouts and is in no cluster. An error ends it. If the second
- * argument is `bare-execa`, it starts the scripts with execa, as rollcall does.
+ * The least that a Node.js program must do for the checks in a JSON file: a new connection for each request,
+ * a child process for each script, and the newest output of each. It parses nothing, has no timeouts and is
+ * in no cluster. An error ends it. If the second argument is `bare-execa`, it starts the scripts with execa,
+ * as rollcall does.
  */
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';

@@ -12,7 +12,10 @@ const groupNames: Readonly<Record<number, string>> = {
 };
 const keyShareExtension = 51;
 
-/** Starts a TCP proxy for the TLS server at `serverPort`. `group` returns what the server chose for the latest connection. */
+/**
+ * Starts a TCP proxy for the TLS server at `serverPort`. `group` returns what the server chose for the latest
+ * connection.
+ */
 export async function startGroupRecorder(serverPort: number) {
   let group = 'no connection';
   const proxy = net.createServer((client) => {
@@ -31,7 +34,8 @@ export async function startGroupRecorder(serverPort: number) {
 /** Reads the record with a ServerHello (RFC 8446, section 4.1.3). */
 function groupOf(record: Buffer): string {
   const end = 5 + record.readUInt16BE(3);
-  // The headers of the record and of the message, the version and the random bytes come before the session id.
+  // The headers of the record and of the message, the version and the random bytes come before the session
+  // id.
   const sessionIdAt = 5 + 4 + 2 + 32;
   // The cipher suite, the compression method and the length of the extensions follow the session id.
   const extensionsAt = sessionIdAt + 1 + record[sessionIdAt]! + 2 + 1 + 2;

@@ -1,11 +1,14 @@
 /**
- * What a client agent with many checks costs: rollcall, Consul (`CONSUL`, or the program in PATH) and a bare Node.js program, all at the
- * same time and with the same service. Each agent has its own servers, which are not counted. The outputs differ in every run.
+ * What a client agent with many checks costs: rollcall, Consul (`CONSUL`, or the program in PATH) and a bare
+ * Node.js program, all at the same time and with the same service. Each agent has its own servers, which are
+ * not counted. The outputs differ in every run.
  *
- * CPU time is printed without and with the scripts, in the same way for all. Memory is the mean VmRSS of the agent.
+ * CPU time is printed without and with the scripts, in the same way for all. Memory is the mean VmRSS of the
+ * agent.
  *
- * HTTPS runs with `OPENSSL_CONF=/dev/null` unless that variable is set, because Node.js may follow a configuration of the system that
- * prefers a slow curve, and Go does not. The group of the key exchange is printed for each product.
+ * HTTPS runs with `OPENSSL_CONF=/dev/null` unless that variable is set, because Node.js may follow a
+ * configuration of the system that prefers a slow curve, and Go does not. The group of the key exchange is
+ * printed for each product.
  *
  *     npm run build && node dist/test/bench/checks/run.js [options]
  *

@@ -1,6 +1,7 @@
 /**
- * Measures the time of short commands, from the start of the launcher script to its exit. The programs take turns, so that a
- * busy machine slows all of them alike. All ask the same server, which `rollcall init` has set up on 127.21.0.1.
+ * Measures the time of short commands, from the start of the launcher script to its exit. The programs take
+ * turns, so that a busy machine slows all of them alike. All ask the same server, which `rollcall init` has
+ * set up on 127.21.0.1.
  *
  *     npm run build && node dist/test/bench/commands/run.js [options] [OTHER ...]
  *
@@ -35,7 +36,10 @@ const folder = temporaryFolder();
 const node = values.npm || process.execPath;
 const PATH = `${dirname(node)}:/usr/bin:/bin`;
 
-/** Returns the command `rollcall` of a checkout or package. For a checkout, it lays out the launcher as the packages do. */
+/**
+ * Returns the command `rollcall` of a checkout or package. For a checkout, it lays out the launcher as the
+ * packages do.
+ */
 function commandOf(path: string): string {
   const root = resolve(path);
   if (values.npm)

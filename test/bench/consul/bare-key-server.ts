@@ -1,4 +1,7 @@
-/** The HTTP server of Node.js with the port of the first argument and one constant response. No agent can answer more reads a second. */
+/**
+ * The HTTP server of Node.js with the port of the first argument and one constant response. No agent can
+ * answer more reads a second.
+ */
 import { createServer } from 'node:http';
 import { host } from './cluster.ts';
 

@@ -1,7 +1,7 @@
 /**
- * A cluster of rollcall and one of Consul with the same configuration, for the benchmarks of this folder. `CONSUL` is the path of the
- * program; the default is the `consul` in PATH. `.ci/install-consul` gets version 1.8.7. With `CHECKOUT`, the path of another built
- * checkout, `withClusters` compares with that instead.
+ * A cluster of rollcall and one of Consul with the same configuration, for the benchmarks of this folder.
+ * `CONSUL` is the path of the program; the default is the `consul` in PATH. `.ci/install-consul` gets version
+ * 1.8.7. With `CHECKOUT`, the path of another built checkout, `withClusters` compares with that instead.
  */
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';

@@ -1,11 +1,13 @@
 /**
- * Time from the failure of a client agent until a blocking query at another one returns it. Both products have three servers and six
- * client agents in network namespaces, with their data on tmpfs, and get each fault at the same time. Needs root, iproute2 and nftables.
+ * Time from the failure of a client agent until a blocking query at another one returns it. Both products
+ * have three servers and six client agents in network namespaces, with their data on tmpfs, and get each
+ * fault at the same time. Needs root, iproute2 and nftables.
  *
  *     npm run build && node dist/test/bench/consul/detection.js [rounds = 5] [killed] [silent] [udp]
  *
- * On two busy CPUs (2026-12-25, Node 20, Consul 1.8.7): killed 1.2 s (0.19 times), UDP blocked 15 s (0.57 times), silent 5.7 s (1.03
- * times in 25 rounds; both took 5 to 8 s, so a few rounds say little). docs/reference/liveness.md says why killed and silent miss their targets.
+ * On two busy CPUs (2026-12-25, Node 20, Consul 1.8.7): killed 1.2 s (0.19 times), UDP blocked 15 s (0.57
+ * times), silent 5.7 s (1.03 times in 25 rounds; both took 5 to 8 s, so a few rounds say little).
+ * docs/reference/liveness.md says why killed and silent miss their targets.
  */
 import { spawnSync } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';

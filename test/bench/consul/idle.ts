@@ -1,6 +1,6 @@
 /**
- * Compares with Consul what a client agent without checks costs: CPU time from its start until it is in the catalog, including its child
- * processes, and then memory (VmRSS) and CPU time while it is idle.
+ * Compares with Consul what a client agent without checks costs: CPU time from its start until it is in the
+ * catalog, including its child processes, and then memory (VmRSS) and CPU time while it is idle.
  *
  *     npm run build && node dist/test/bench/consul/idle.js [additional client agents = 3] [seconds = 60]
  */

@@ -1,4 +1,7 @@
-/** The clients of `key-load.ts`. They run in a thread of their own, so that they do not delay its measurements. */
+/**
+ * The clients of `key-load.ts`. They run in a thread of their own, so that they do not delay its
+ * measurements.
+ */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createReadStream, createWriteStream } from 'node:fs';

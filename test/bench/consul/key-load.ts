@@ -1,6 +1,7 @@
 /**
- * Health while the key/value store is full and busy, without Consul. During each load, a check of a client agent fails and recovers again and
- * again, and a subscriber at the same agent gets the events. A lock is acquired and released there as well.
+ * Health while the key/value store is full and busy, without Consul. During each load, a check of a client
+ * agent fails and recovers again and again, and a subscriber at the same agent gets the events. A lock is
+ * acquired and released there as well.
  *
  *     npm run build && node dist/test/bench/consul/key-load.js [writes | large | small] [connections = 64] [seconds = 10]
  *

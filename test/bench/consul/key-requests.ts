@@ -15,7 +15,9 @@ export function putRequest(key: string, value: string): string {
   return `PUT /v1/kv/${key} HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${value.length}\r\n\r\n${value}`;
 }
 
-/** Writes the keys from 0 to `count - 1` with random values, in transactions of 64 keys over 8 connections. */
+/**
+ * Writes the keys from 0 to `count - 1` with random values, in transactions of 64 keys over 8 connections.
+ */
 export async function loadKeys(agent: Pick<Agent, 'port'>, count: number, valueBytes: number): Promise<void> {
   let next = 0;
   const writer = async () => {

@@ -1,6 +1,7 @@
 /**
- * Compares the key/value store with Consul: the memory of the servers with 200,000 keys, then writes and reads of them with 64 connections.
- * Values have 100 bytes, and every write changes its value. Each request has another key than the one before, so no two share a call.
+ * Compares the key/value store with Consul: the memory of the servers with 200,000 keys, then writes and
+ * reads of them with 64 connections. Values have 100 bytes, and every write changes its value. Each request
+ * has another key than the one before, so no two share a call.
  *
  *     npm run build && node dist/test/bench/consul/keys.js [rounds = 3] [seconds = 2] [keys = 200000]
  */

@@ -1,6 +1,7 @@
 /**
- * Compares with Consul the time from killing a client agent, and with it the holder of a lock, until a standby at another agent has the lock.
- * The sessions depend on `serfHealth` and have no lock delay. The standby waits with a blocking query, as `consul lock` does.
+ * Compares with Consul the time from killing a client agent, and with it the holder of a lock, until a
+ * standby at another agent has the lock. The sessions depend on `serfHealth` and have no lock delay. The
+ * standby waits with a blocking query, as `consul lock` does.
  *
  *     npm run build && node dist/test/bench/consul/lock-takeover.js [rounds = 5]
  */

@@ -1,7 +1,8 @@
 /**
- * Compares reads and blocking queries with Consul. The service has ten instances. It measures `health/service/NAME?passing` at the
- * leader, the same with `stale` at a client agent, and how long it takes until many blocking queries have responded to one change.
- * The first seconds of load, after the given idle time, have their own line.
+ * Compares reads and blocking queries with Consul. The service has ten instances. It measures
+ * `health/service/NAME?passing` at the leader, the same with `stale` at a client agent, and how long it takes
+ * until many blocking queries have responded to one change. The first seconds of load, after the given idle
+ * time, have their own line.
  *
  *     npm run build && node dist/test/bench/consul/reads.js [rounds = 5] [seconds = 3] [held queries = 1000] [idle seconds = 0]
  */

@@ -1,5 +1,6 @@
 /**
- * Compares `PUT /v1/catalog/register` at the leader with Consul. Each request changes the output of the check of one of 1,000 nodes.
+ * Compares `PUT /v1/catalog/register` at the leader with Consul. Each request changes the output of the check
+ * of one of 1,000 nodes.
  *
  *     npm run build && node dist/test/bench/consul/writes.js [rounds = 5] [seconds = 3]
  */

@@ -1,4 +1,7 @@
-/** A process with one server or many client agents, each started by `startAgent`. Its argument is the configuration file. */
+/**
+ * A process with one server or many client agents, each started by `startAgent`. Its argument is the
+ * configuration file.
+ */
 import { getHeapStatistics } from 'node:v8';
 import type { HttpContext } from '../../../agent/api/http/context.ts';
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
@@ -31,7 +34,10 @@ const apis = new Map<string, HttpContext>();
 // It reads all processes of the machine, and there was no earlier run.
 shared.host.checkHost.sandbox.killOrphans = async () => {};
 
-/** The stand-in for gossip opens no port, so with the real test of ports every client agent would get a warning. */
+/**
+ * The stand-in for gossip opens no port, so with the real test of ports every client agent would get a
+ * warning.
+ */
 async function startServer(context: ServerContext) {
   const testPorts = async () => ({ gossipTcp: true, gossipUdp: true, rpc: true });
   return (await import('../../../agent/run/daemon/start-server.ts')).startServer(context, { testPorts });

@@ -1,5 +1,6 @@
 /**
- * `rollcall apply` with three servers and many agents, whose gossip is the stand-in of `clients.ts`. Consul has nothing to compare with.
+ * `rollcall apply` with three servers and many agents, whose gossip is the stand-in of `clients.ts`. Consul
+ * has nothing to compare with.
  *
  *     npm run build && node dist/test/bench/fleet/apply.js [options]
  *

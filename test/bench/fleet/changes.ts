@@ -62,7 +62,10 @@ export class Changes {
     this.#agents = agents;
   }
 
-  /** Fails all TTL checks in turn, and some runs of HTTP checks, while `work` runs. Resolves when all pass again. */
+  /**
+   * Fails all TTL checks in turn, and some runs of HTTP checks, while `work` runs. Resolves when all pass
+   * again.
+   */
   async during(perSecond: number, work: () => Promise<void>): Promise<void> {
     this.#fleet.sendToAll({ kind: 'fail-http', share: failingHttpShare });
     await work().finally(atRate(perSecond / 2, () => void this.#failNext()));

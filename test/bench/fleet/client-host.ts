@@ -1,4 +1,7 @@
-/** What the client agents of one process share: access to the host, and the service that their HTTP checks ask. */
+/**
+ * What the client agents of one process share: access to the host, and the service that their HTTP checks
+ * ask.
+ */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -7,7 +10,10 @@ import { MemoryDisk } from '../../../proto/runtime/disk/memory-disk.ts';
 import type { Disk } from '../../../proto/runtime/host.ts';
 import type { CheckChange } from './messages.ts';
 
-/** Only the journal is on disk. Each agent replaces two other files every 15 s, which one disk cannot do for thousands. */
+/**
+ * Only the journal is on disk. Each agent replaces two other files every 15 s, which one disk cannot do for
+ * thousands.
+ */
 export function clientDisk(): Disk {
   const [real, memory] = [new RealDisk(), new MemoryDisk()];
   const of = (path: string): Disk => (path.includes('/journal') ? real : memory);

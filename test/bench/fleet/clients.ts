@@ -1,7 +1,7 @@
 /**
- * Three servers and thousands of client agents join, idle, change, lose the leader and lose a fifth of the hosts, while a subscriber and a
- * webhook count. Gossip is a stand-in, and the client agents open no ports and keep all files except the journal in memory. The exit
- * code is 1 if a count is wrong.
+ * Three servers and thousands of client agents join, idle, change, lose the leader and lose a fifth of the
+ * hosts, while a subscriber and a webhook count. Gossip is a stand-in, and the client agents open no ports
+ * and keep all files except the journal in memory. The exit code is 1 if a count is wrong.
  *
  *     npm run build && node dist/test/bench/fleet/clients.js [options]
  *
@@ -101,7 +101,10 @@ async function loseLeader(): Promise<void> {
   );
 }
 
-/** What notifications of these kinds have said about the lasting failures. `isComplete` is false if one is certainly missing. */
+/**
+ * What notifications of these kinds have said about the lasting failures. `isComplete` is false if one is
+ * certainly missing.
+ */
 function notified(...kinds: string[]): { text: string; isComplete: boolean } {
   const [named, unnamed] = [countNamed(webhook, changes.lasting, kinds), countUnnamed(webhook, kinds)];
   const expected = changes.lasting.length;

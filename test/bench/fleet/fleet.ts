@@ -106,7 +106,10 @@ export class Fleet {
     server.send({ kind: 'start-server' });
   }
 
-  /** Each host becomes suspect after 1 to 3 s, and fails after the shortest suspicion timeout. Resolves when the last one has. */
+  /**
+   * Each host becomes suspect after 1 to 3 s, and fails after the shortest suspicion timeout. Resolves when
+   * the last one has.
+   */
   async loseHosts(hosts: AgentsProcess): Promise<void> {
     hosts.end('SIGSTOP');
     this.sendToAll({ kind: 'pings', nodes: hosts.nodes, result: 'timeout' });

@@ -1,4 +1,7 @@
-/** Counts how often agents have logged each warning or error, without its numbers. The first of each kind is printed. */
+/**
+ * Counts how often agents have logged each warning or error, without its numbers. The first of each kind is
+ * printed.
+ */
 const kindsMax = 200;
 
 export class LogCounts {

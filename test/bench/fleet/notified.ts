@@ -21,8 +21,9 @@ export function countNamed(
 }
 
 /**
- * How many checks the notifications of these kinds have counted without naming them. A notification names only its first 20 checks, and
- * that many fail together when the agents deliver their journals after a long election.
+ * How many checks the notifications of these kinds have counted without naming them. A notification names
+ * only its first 20 checks, and that many fail together when the agents deliver their journals after a long
+ * election.
  */
 export function countUnnamed(webhook: CountingWebhook, kinds: readonly string[]): number {
   return [...webhook.accepted.values()]
@@ -32,7 +33,10 @@ export function countUnnamed(webhook: CountingWebhook, kinds: readonly string[])
     .reduce((sum, { Total, Alerts }) => sum + Total - Alerts.length, 0);
 }
 
-/** Failed nodes in the newest notification of each incident. A large one names only some, and gives their number. */
+/**
+ * Failed nodes in the newest notification of each incident. A large one names only some, and gives their
+ * number.
+ */
 export function countFailedNodes(webhook: CountingWebhook): number {
   const newest = new Map([...webhook.accepted.values()].map((each) => [each.Incident, each]));
   return [...newest.values()]

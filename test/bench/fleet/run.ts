@@ -1,6 +1,7 @@
 /**
- * Three real servers and 20,000 remote agents, with a subscriber and a webhook. Most agents are light (see `remote/light-agent.ts`), and
- * the figures count only the servers. The exit code is 1 after a needless election, a false failure, or a lost or doubled event.
+ * Three real servers and 20,000 remote agents, with a subscriber and a webhook. Most agents are light (see
+ * `remote/light-agent.ts`), and the figures count only the servers. The exit code is 1 after a needless
+ * election, a false failure, or a lost or doubled event.
  *
  *     npm run bench:fleet -- [options]
  *

@@ -1,4 +1,7 @@
-/** Prints one line about the time since the previous line. Values of the three servers are separated by slashes. */
+/**
+ * Prints one line about the time since the previous line. Values of the three servers are separated by
+ * slashes.
+ */
 import { readdirSync, statSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';

@@ -1,6 +1,7 @@
 /**
- * Replaces gossip, whose member lists would have 25 million entries for 5,000 agents. The agents of a process share one list, which the
- * driver writes. Pings take as long as real ones and have the same limit, but send nothing. User events are dropped.
+ * Replaces gossip, whose member lists would have 25 million entries for 5,000 agents. The agents of a process
+ * share one list, which the driver writes. Pings take as long as real ones and have the same limit, but send
+ * nothing. User events are dropped.
  */
 import { EventEmitter } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';

@@ -61,7 +61,10 @@ async function setUp({ name, address, home }: Host, ...args: string[]): Promise<
   return stdout;
 }
 
-/** Starts all hosts but the latecomer. The processes are new, because memory that an earlier flood took would hide the growth. */
+/**
+ * Starts all hosts but the latecomer. The processes are new, because memory that an earlier flood took would
+ * hide the growth.
+ */
 export async function startCluster(): Promise<void> {
   rmSync(current, { recursive: true });
   cpSync(saved, current, { recursive: true });

@@ -1,4 +1,7 @@
-/** The process that floods, so that its work does not delay the measurements. Arguments: the name of the flood, and the hosts as JSON. */
+/**
+ * The process that floods, so that its work does not delay the measurements. Arguments: the name of the
+ * flood, and the hosts as JSON.
+ */
 import type { Hosts } from './flood.ts';
 import { floods } from './floods.ts';
 

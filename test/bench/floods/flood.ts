@@ -33,8 +33,8 @@ export interface Flood {
   /** The host whose memory is measured. */
   readonly target: 'server' | 'client';
   /**
-   * Starts the flood. It runs in a process of its own, which is killed at the end, so it needs no way to stop. If it throws or
-   * rejects, the benchmark fails.
+   * Starts the flood. It runs in a process of its own, which is killed at the end, so it needs no way to
+   * stop. If it throws or rejects, the benchmark fails.
    */
   start(target: Host, hosts: Hosts): void | Promise<void>;
 }

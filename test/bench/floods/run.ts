@@ -4,9 +4,10 @@
  *     npm run bench:floods                       # all floods of `floods.ts`
  *     npm run bench:floods -- rpc-silent api-bodies
  *
- * For each flood it prints the growth of the resident memory (less than 64 MiB), the median time from a failed check of another host to a
- * subscriber (at most twice the time before the flood), whether an enrolled host can start, connect, and join the flooded host,
- * and whether a remote host gets through the remote port. The exit code is 1 if a flood misses one of these. Times are only valid on a quiet machine.
+ * For each flood it prints the growth of the resident memory (less than 64 MiB), the median time from a
+ * failed check of another host to a subscriber (at most twice the time before the flood), whether an enrolled
+ * host can start, connect, and join the flooded host, and whether a remote host gets through the remote port.
+ * The exit code is 1 if a flood misses one of these. Times are only valid on a quiet machine.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -40,7 +41,10 @@ const floodMs = 5_000;
 const samples = 9;
 const eventTimeoutMs = 15_000;
 
-/** Lets the check of the witness fail several times, and returns the median time until a subscriber at the server has the event. */
+/**
+ * Lets the check of the witness fail several times, and returns the median time until a subscriber at the
+ * server has the event.
+ */
 async function timeFailedCheck(): Promise<number> {
   const url = `http://${hosts.server.address}:${ports.http}/v1/events/stream?node=witness`;
   const options = { headers: operatorHeaders(), agent: false, signal: AbortSignal.timeout(eventTimeoutMs) };

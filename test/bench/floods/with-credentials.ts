@@ -1,4 +1,7 @@
-/** Floods by a client that speaks RPC with the certificate and the token of an enrolled host, and by a caller of a cron URL. */
+/**
+ * Floods by a client that speaks RPC with the certificate and the token of an enrolled host, and by a caller
+ * of a cron URL.
+ */
 import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isExpected } from '../../../proto/errors.ts';
@@ -44,7 +47,10 @@ export async function connectAsClient({ client, server }: Hosts) {
   return { rpc: await connectRpc({ host: server.address, port: ports.rpc }, host), identity };
 }
 
-/** Repeats a delivery of `count` records without a pause, each time with a new journal id. `recordOf` gets a number that rises. */
+/**
+ * Repeats a delivery of `count` records without a pause, each time with a new journal id. `recordOf` gets a
+ * number that rises.
+ */
 function deliveries(count: number, recordOf: (serial: number) => object): Flood {
   return {
     target: 'server',

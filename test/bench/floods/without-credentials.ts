@@ -12,7 +12,9 @@ const filler = Buffer.alloc(20 * mebibyte, 1);
 /** A connection that was closed is opened again after this time. */
 const reconnectMs = 1_000;
 
-/** Keeps `count` connections open, from `addresses` source addresses. They read nothing, unless `send` does. */
+/**
+ * Keeps `count` connections open, from `addresses` source addresses. They read nothing, unless `send` does.
+ */
 function connections(
   target: Flood['target'],
   port: number,

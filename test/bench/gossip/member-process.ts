@@ -1,6 +1,6 @@
 /**
- * A process with many members of the benchmark. Each runs the gossip runtime of an agent with default settings and its own
- * sockets, but all share one thread. The process ends with its parent.
+ * A process with many members of the benchmark. Each runs the gossip runtime of an agent with default
+ * settings and its own sockets, but all share one thread. The process ends with its parent.
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { type GossipMembership, startGossip } from '../../../agent/gossip/runtime/gossip-client.ts';

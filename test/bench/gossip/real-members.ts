@@ -17,7 +17,9 @@ export function memberAddress(member: number): string {
   return `127.27.${Math.floor(member / 250)}.${(member % 250) + 1}`;
 }
 
-/** The delays of one process's event loop, and the current health score (Lifeguard) of each of its members. */
+/**
+ * The delays of one process's event loop, and the current health score (Lifeguard) of each of its members.
+ */
 export interface ProcessDelays {
   readonly p99Ms: number;
   readonly maxMs: number;
@@ -43,7 +45,10 @@ export abstract class RealMembers implements Members {
   abstract stop(): Promise<void>;
 }
 
-/** Many members in each process. The members that will be frozen have a process of their own, which gets SIGSTOP. */
+/**
+ * Many members in each process. The members that will be frozen have a process of their own, which gets
+ * SIGSTOP.
+ */
 export class RollcallMembers extends RealMembers {
   readonly #plan: Plan;
   readonly #running: ChildProcess[];
@@ -110,7 +115,10 @@ async function delaysOf(child: ChildProcess): Promise<ProcessDelays> {
   throw new Error('the process has sent no delays');
 }
 
-/** One `serf agent` for each member, with the tags of a rollcall agent, so that the messages are equally large. */
+/**
+ * One `serf agent` for each member, with the tags of a rollcall agent, so that the messages are equally
+ * large.
+ */
 export class SerfMembers extends RealMembers {
   readonly #agents: GossipProcess[] = [];
 

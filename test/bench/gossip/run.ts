@@ -1,17 +1,20 @@
 /**
- * Real gossip among hundreds of members on loopback, beside the simulator. The members join one after the other. When all know
- * each other, some of them freeze at the same moment: they keep their sockets open, but answer nothing.
+ * Real gossip among hundreds of members on loopback, beside the simulator. The members join one after the
+ * other. When all know each other, some of them freeze at the same moment: they keep their sockets open, but
+ * answer nothing.
  *
  *     npm run bench:gossip -- [rollcall] [simulator] [serf] [--members 400] [--frozen 20] [--joins-per-second 20]
  *                             [--rest-seconds 0] [--processes 2] [--seed S]
  *
- * The named clusters run one after the other, by default `rollcall` and `simulator`. Ratios compare the first with each other one.
- * `rollcall` is the gossip runtime of an agent, with the members spread over `--processes` processes (default: one for each core).
- * `serf` starts a `serf agent` from PATH for each member; 400 of them take minutes on two cores. `--rest-seconds` is
- * the time before the freeze, and `--seed` applies to the simulator.
+ * The named clusters run one after the other, by default `rollcall` and `simulator`. Ratios compare the first
+ * with each other one. `rollcall` is the gossip runtime of an agent, with the members spread over
+ * `--processes` processes (default: one for each core). `serf` starts a `serf agent` from PATH for each
+ * member; 400 of them take minutes on two cores. `--rest-seconds` is the time before the freeze, and `--seed`
+ * applies to the simulator.
  *
- * The rows about CPU and event loops show whether the machine was the limit. A member whose timer fires 50 ms late assumes that it
- * is overloaded itself. It raises its health score, probes less often and postpones its timers, so failures are detected later.
+ * The rows about CPU and event loops show whether the machine was the limit. A member whose timer fires 50 ms
+ * late assumes that it is overloaded itself. It raises its health score, probes less often and postpones its
+ * timers, so failures are detected later.
  */
 import { availableParallelism, cpus } from 'node:os';
 import { parseArgs } from 'node:util';

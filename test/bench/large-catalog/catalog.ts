@@ -1,7 +1,7 @@
 /**
- * The catalog of the benchmark. Each node has three instances with three checks each, and one check of its own. Two fifths of the nodes
- * run the service `large`; the other instances belong to the services `small-N`, one for every five nodes. One node in a hundred has a
- * critical check.
+ * The catalog of the benchmark. Each node has three instances with three checks each, and one check of its
+ * own. Two fifths of the nodes run the service `large`; the other instances belong to the services `small-N`,
+ * one for every five nodes. One node in a hundred has a critical check.
  */
 import { Agent } from 'node:http';
 import { host } from '../consul/cluster.ts';
@@ -42,7 +42,10 @@ export class Catalog {
     await Promise.all(Array.from({ length: 64 }, work));
   }
 
-  /** Changes the status of a check of the first instance of a node; node 0 runs `large`. Resolves with false if the write failed. */
+  /**
+   * Changes the status of a check of the first instance of a node; node 0 runs `large`. Resolves with false
+   * if the write failed.
+   */
   toggle(port: number, node: number, slot = 0): Promise<boolean> {
     const instance = node * 3 + slot;
     const wasFailing = this.#failing.delete(instance);
@@ -101,7 +104,10 @@ function nodeFields(node: number) {
   };
 }
 
-/** All writes share 64 connections that stay open. Otherwise a short pause of a server would cause hundreds of new connections. */
+/**
+ * All writes share 64 connections that stay open. Otherwise a short pause of a server would cause hundreds of
+ * new connections.
+ */
 const agent = new Agent({ keepAlive: true, maxSockets: 64, scheduling: 'fifo' });
 
 async function register(port: number, body: unknown): Promise<boolean> {

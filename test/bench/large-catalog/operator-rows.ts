@@ -1,6 +1,6 @@
 /**
- * The rows of `run.ts` for the web page and the commands, only for rollcall. `CHROMIUM` is the path of the browser (default: /usr/bin/chromium),
- * and `SCREENSHOTS` a folder for a picture of each view.
+ * The rows of `run.ts` for the web page and the commands, only for rollcall. `CHROMIUM` is the path of the
+ * browser (default: /usr/bin/chromium), and `SCREENSHOTS` a folder for a picture of each view.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,7 @@
-/** Loaded into an agent with `--import`. One SIGUSR2 starts to measure blocks, and the next writes the result to `$BENCH_FOLDER/PID`. */
+/**
+ * Loaded into an agent with `--import`. One SIGUSR2 starts to measure blocks, and the next writes the result
+ * to `$BENCH_FOLDER/PID`.
+ */
 import { writeFileSync } from 'node:fs';
 import { type Block, measureBlocks } from '../support/block-meter.ts';
 

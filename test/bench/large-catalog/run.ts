@@ -1,6 +1,6 @@
 /**
- * Reads of a large catalog that keeps changing: three servers and a client agent, first of rollcall, then of Consul (`CONSUL`, or the
- * program in PATH). The nodes are registered through the API and have no agents.
+ * Reads of a large catalog that keeps changing: three servers and a client agent, first of rollcall, then of
+ * Consul (`CONSUL`, or the program in PATH). The nodes are registered through the API and have no agents.
  *
  *     npm run build && node dist/test/bench/large-catalog/run.js [options]
  *

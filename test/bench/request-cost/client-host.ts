@@ -1,4 +1,7 @@
-/** The most expensive requests that we know for the token of a client host: first the largest inputs, then a full node. */
+/**
+ * The most expensive requests that we know for the token of a client host: first the largest inputs, then a
+ * full node.
+ */
 
 import { readFileSync } from 'node:fs';
 import { sendComparison } from '../../../agent/link/journal/comparison-sender.ts';
@@ -53,7 +56,10 @@ class ClientHost {
   }
 }
 
-/** Acts as the client host from now on, and fills its node with checks, so that reads do not meet an empty catalog. */
+/**
+ * Acts as the client host from now on, and fills its node with checks, so that reads do not meet an empty
+ * catalog.
+ */
 export async function takeOverHost(rpc: Rpc, identity: AgentIdentity): Promise<ClientHost> {
   // Take the token from the real agent, which would otherwise undo the changes.
   const url = `http://${hosts.client.address}:${ports.http}/v1/agent/token/agent`;
@@ -130,7 +136,10 @@ async function measureInputs(host: ClientHost): Promise<void> {
   for (const [name, send] of Object.entries(requests)) await printBlock(name, send);
 }
 
-/** Each service has its own name and one check. 500 services are the default limit, and the servers leave out the others. */
+/**
+ * Each service has its own name and one check. 500 services are the default limit, and the servers leave out
+ * the others.
+ */
 async function measureNode(host: ClientHost, count: number): Promise<void> {
   const services = listOf(count, (at) => serviceOf(`s${at}`));
   const checks = [checkOf('host'), ...services.map(({ id }) => checkOf(id, { serviceId: id }))];

@@ -44,9 +44,9 @@ function mainThreadMs(): number {
 const column = (ms: number) => ms.toFixed(1).padStart(8);
 
 /**
- * Prints the CPU time of the most expensive variant of a request: the median of nine, which leaves out the server's
- * other work. The second column is the first request, which may load code. A caller cannot repeat that cost, so its
- * target is 100 ms.
+ * Prints the CPU time of the most expensive variant of a request: the median of nine, which leaves out the
+ * server's other work. The second column is the first request, which may load code. A caller cannot repeat
+ * that cost, so its target is 100 ms.
  */
 export async function printCpu(name: string, variants: readonly Send[]): Promise<void> {
   let [usualMs, firstMs] = [0, 0];

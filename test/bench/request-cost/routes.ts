@@ -1,4 +1,7 @@
-/** Measures, in this process, the leader's first comparison of a large service with many routes. One failure can cause it. */
+/**
+ * Measures, in this process, the leader's first comparison of a large service with many routes. One failure
+ * can cause it.
+ */
 import { notifyConfigOf, notifySchema } from '../../../proto/schema/notify/settings.ts';
 import { registeredSubjects } from '../../../server/notify/instance-subjects.ts';
 import { serviceRecipientsOf } from '../../../server/notify/routing.ts';

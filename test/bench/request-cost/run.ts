@@ -3,11 +3,11 @@
  *
  *     npm run bench:requests [-- strangers|host|gossip|routes]
  *
- * `strangers` prints the CPU time of each RPC method and HTTP route that needs no token (target: 10 ms, and 100 ms for
- * the first request, which may load code). `host` prints
- * for how long the most expensive requests of a client host block the main thread (target: 100 ms), and `gossip`
- * does the same for exchanges of member lists, and `routes` for choosing the receivers of a large service. All times are CPU
- * times, so other programs on the machine matter little. The exit code is 1 if a target is missed.
+ * `strangers` prints the CPU time of each RPC method and HTTP route that needs no token (target: 10 ms, and
+ * 100 ms for the first request, which may load code). `host` prints for how long the most expensive requests
+ * of a client host block the main thread (target: 100 ms), and `gossip` does the same for exchanges of member
+ * lists, and `routes` for choosing the receivers of a large service. All times are CPU times, so other
+ * programs on the machine matter little. The exit code is 1 if a target is missed.
  */
 
 import { enrollHosts, hosts, startCluster } from '../floods/cluster.ts';

@@ -66,7 +66,9 @@ export async function measureStrangers(rpc: Rpc): Promise<void> {
   await printCpu('a DNS query', [() => resolver.resolveSrv('consul.service.consul')]);
 }
 
-/** Leaves out only the methods that always need a right. A method with a function as its rule may need none. */
+/**
+ * Leaves out only the methods that always need a right. A method with a function as its rule may need none.
+ */
 async function measureMethods(rpc: Rpc): Promise<void> {
   const options = { token: '' };
   const { valuesMax } = inputLimits.small;

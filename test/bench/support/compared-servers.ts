@@ -1,4 +1,6 @@
-/** Three rollcall servers and three etcd servers on fixed loopback ports. Both flush to disk on every commit. */
+/**
+ * Three rollcall servers and three etcd servers on fixed loopback ports. Both flush to disk on every commit.
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -1,7 +1,7 @@
 /**
- * Two clusters that a benchmark compares: processes that only run rollcall's gossip (`gossip-member.ts`), and stock `serf
- * agent`s. Each member has its own loopback address. Both print events as lines, which get a timestamp when this process reads
- * them.
+ * Two clusters that a benchmark compares: processes that only run rollcall's gossip (`gossip-member.ts`), and
+ * stock `serf agent`s. Each member has its own loopback address. Both print events as lines, which get a
+ * timestamp when this process reads them.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,6 +1,7 @@
 /**
- * One member of a benchmark's cluster. It runs gossip in a thread like an agent, and nothing else. `gossip-member.js NAME ADDRESS
- * [JOIN [KEY]]` prints a line for each event, reads `event NAME` from stdin, and ends when stdin closes.
+ * One member of a benchmark's cluster. It runs gossip in a thread like an agent, and nothing else.
+ * `gossip-member.js NAME ADDRESS [JOIN [KEY]]` prints a line for each event, reads `event NAME` from stdin,
+ * and ends when stdin closes.
  */
 import { randomUUID } from 'node:crypto';
 import { createInterface } from 'node:readline';

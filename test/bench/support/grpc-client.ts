@@ -1,7 +1,8 @@
 /**
- * A minimal gRPC client that writes to etcd: HTTP/2 frames over plain sockets, the same header block for each request, and an
- * encoded protobuf message. With Node's own HTTP/2 client, the benchmark would measure the client. See RFC 9113 (frames, flow
- * control), RFC 7541 (literals without indexing), and the wire format of gRPC.
+ * A minimal gRPC client that writes to etcd: HTTP/2 frames over plain sockets, the same header block for each
+ * request, and an encoded protobuf message. With Node's own HTTP/2 client, the benchmark would measure the
+ * client. See RFC 9113 (frames, flow control), RFC 7541 (literals without indexing), and the wire format of
+ * gRPC.
  */
 import { connect, type Socket } from 'node:net';
 
@@ -66,7 +67,9 @@ export class GrpcClient {
     });
   }
 
-  /** Sent together with all other writes of the same turn of the event loop. Calls `done` after the response. */
+  /**
+   * Sent together with all other writes of the same turn of the event loop. Calls `done` after the response.
+   */
   put({ key, value }: Put, done: (ok: boolean) => void): void {
     const stream = this.#nextStream;
     this.#nextStream += 2;

@@ -1,6 +1,6 @@
 /**
- * Many HTTP clients over plain sockets. Each sends a request, waits for the response, and sends the next one. With Node's own
- * client, the benchmark would measure the client.
+ * Many HTTP clients over plain sockets. Each sends a request, waits for the response, and sends the next one.
+ * With Node's own client, the benchmark would measure the client.
  */
 import { connect, type Socket } from 'node:net';
 

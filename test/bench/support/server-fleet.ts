@@ -1,4 +1,7 @@
-/** Real agents for a benchmark. Each has its own loopback address with the default ports, and a temporary data folder. */
+/**
+ * Real agents for a benchmark. Each has its own loopback address with the default ports, and a temporary data
+ * folder.
+ */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -86,8 +89,8 @@ export class ServerFleet {
   }
 
   /**
-   * `net` is the third byte of the addresses, and `main` the program of all agents. Resolves when all servers have the
-   * same leader.
+   * `net` is the third byte of the addresses, and `main` the program of all agents. Resolves when all servers
+   * have the same leader.
    */
   static async start(
     net: number,

@@ -1,7 +1,7 @@
 /**
- * The subscribers of `transitions.ts`, all in one process. Each reads JSON lines from one server and continues with the next one
- * when that server fails. All of them check that no offset is missing, duplicated or out of order. The first one also reads the
- * content of the events.
+ * The subscribers of `transitions.ts`, all in one process. Each reads JSON lines from one server and
+ * continues with the next one when that server fails. All of them check that no offset is missing, duplicated
+ * or out of order. The first one also reads the content of the events.
  */
 import { request } from 'undici';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
@@ -21,7 +21,9 @@ export interface ListenResults {
   readonly resumed: number;
   /** Last serial number of each agent. */
   readonly received: Readonly<Record<string, number>>;
-  /** Time from the change on its agent to the first subscriber, in milliseconds, in the order of the events. */
+  /**
+   * Time from the change on its agent to the first subscriber, in milliseconds, in the order of the events.
+   */
   readonly delaysMs: readonly number[];
 }
 

@@ -1,6 +1,7 @@
 /**
- * The agents of `transitions.ts`, all in one process. Each has the real journal, state, anti-entropy, server pool and RPC. Their
- * disks are in memory, because the benchmark measures the path from the journal to the subscribers.
+ * The agents of `transitions.ts`, all in one process. Each has the real journal, state, anti-entropy, server
+ * pool and RPC. Their disks are in memory, because the benchmark measures the path from the journal to the
+ * subscribers.
  */
 
 import { AntiEntropy } from '../../../agent/link/journal/anti-entropy.ts';
@@ -24,7 +25,9 @@ export interface LoadOptions {
   readonly seconds: number;
 }
 
-/** Messages of this process: `ready`, the number of transitions that each agent has recorded, and `delivered`. */
+/**
+ * Messages of this process: `ready`, the number of transitions that each agent has recorded, and `delivered`.
+ */
 export type LoadMessage = 'ready' | 'delivered' | { readonly recorded: Readonly<Record<string, number>> };
 
 const tickMs = 10;

@@ -1,4 +1,6 @@
-/** Replays what Docker 20.10.24, Podman 4.3.1 and systemd 252 answered in the situations of `situations.ts`. */
+/**
+ * Replays what Docker 20.10.24, Podman 4.3.1 and systemd 252 answered in the situations of `situations.ts`.
+ */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { HttpClient, HttpRequest } from '../../../proto/runtime/check-host.ts';

@@ -1,7 +1,8 @@
 /**
- * Situations of Docker and Podman, with the right status of each container. `container-situations.release.hosts.ts` causes
- * them with the real engines, and `replay.test.ts` replays the answers that were recorded there. Compose itself runs the
- * project `blog`. For `shop`, the commands set the labels of Compose, so that a check can run in the middle of a replacement.
+ * Situations of Docker and Podman, with the right status of each container.
+ * `container-situations.release.hosts.ts` causes them with the real engines, and `replay.test.ts` replays the
+ * answers that were recorded there. Compose itself runs the project `blog`. For `shop`, the commands set the
+ * labels of Compose, so that a check can run in the middle of a replacement.
  */
 import { expect } from 'vitest';
 import type { ShowProperties } from '../../../checks/containers/engine-service.ts';
@@ -23,7 +24,10 @@ export interface Situation {
   readonly commands?: ByEngine<string>;
   /** Happens to the host after the commands. */
   readonly restart?: 'reboot' | 'power cut';
-  /** Items of the pattern that begin to fail or fail differently, with a part of their output. Null ends a failure. */
+  /**
+   * Items of the pattern that begin to fail or fail differently, with a part of their output. Null ends a
+   * failure.
+   */
   readonly failing?: ByEngine<Record<string, string | null>>;
   /** The status of a new check that names the container. */
   readonly named?: Record<string, string>;
@@ -193,7 +197,10 @@ export const situations: readonly Situation[] = [
 export interface Recording {
   readonly wallMs: number;
   readonly answers: Record<string, unknown>;
-  /** The lines of the event stream since the previous situation. `answers` has the changed answers of systemd to the recorder. */
+  /**
+   * The lines of the event stream since the previous situation. `answers` has the changed answers of systemd
+   * to the recorder.
+   */
   readonly followed: Array<{
     readonly wallMs: number;
     readonly event: unknown;
@@ -204,14 +211,19 @@ export interface Recording {
 export const recordingUrl = (engine: EngineName) =>
   new URL(`../../fixtures/containers/${engine}.json`, import.meta.url);
 
-/** Identifies a request in a recording. The times in a request for events differ in a replay, and are left out. */
+/**
+ * Identifies a request in a recording. The times in a request for events differ in a replay, and are left
+ * out.
+ */
 export function requestKey(url: string): string {
   const { pathname, searchParams } = new URL(url);
   const filters = searchParams.get('filters');
   return filters === null ? pathname : `${pathname}/${JSON.parse(filters).container[0]}`;
 }
 
-/** Returns a function that runs the checks and compares their results. Call it for each situation in order. */
+/**
+ * Returns a function that runs the checks and compares their results. Call it for each situation in order.
+ */
 export function situationChecker(engine: EngineName, http: HttpClient, clock: Clock, show: ShowProperties) {
   let memory: CheckMemory = new Map();
   let stopping = new AbortController();

@@ -1,4 +1,7 @@
-/** The texts of /proc/mdstat are recordings. All other answers here, including those of OpenZFS, are written by hand. */
+/**
+ * The texts of /proc/mdstat are recordings. All other answers here, including those of OpenZFS, are written
+ * by hand.
+ */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { type Answers, problemsOf, runsOf, tableOf } from './replay.ts';

@@ -1,4 +1,7 @@
-/** Usage: print-answers.ts PATH UID. Checks PATH and the disks below /mnt as that user, and prints the host's answers as JSON. */
+/**
+ * Usage: print-answers.ts PATH UID. Checks PATH and the disks below /mnt as that user, and prints the host's
+ * answers as JSON.
+ */
 import type { DiskHost } from '../../../checks/disks/run.ts';
 import { hostFacts } from '../../../checks/host/host-facts.ts';
 import { hostProcesses } from '../../../checks/host/process/processes.ts';

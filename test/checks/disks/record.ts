@@ -1,4 +1,7 @@
-/** Causes a situation with real file systems, in namespaces of its own, and records what the host answers. Needs root. */
+/**
+ * Causes a situation with real file systems, in namespaces of its own, and records what the host answers.
+ * Needs root.
+ */
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';

@@ -21,7 +21,10 @@ export interface Answers {
   programs?: Record<string, string>;
 }
 
-/** `mounts` are lines such as `/data ext4 8:1`, and `fstab` are lines such as `/data ext4 noauto`. The device is also the source. */
+/**
+ * `mounts` are lines such as `/data ext4 8:1`, and `fstab` are lines such as `/data ext4 noauto`. The device
+ * is also the source.
+ */
 export function tableOf(mounts: string[], fstab: string[] = []): MountTable {
   const flags = {
     root: '/',
@@ -72,7 +75,10 @@ export function diskHost(
   };
 }
 
-/** Returns a function for the runs of one check. Only the saved memory lasts from run to run, as across restarts. */
+/**
+ * Returns a function for the runs of one check. Only the saved memory lasts from run to run, as across
+ * restarts.
+ */
 export function runsOf(disk: string) {
   let saved = '[]';
   return async (answers: Answers, keys: object = {}): Promise<CheckResult> => {

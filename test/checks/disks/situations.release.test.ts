@@ -1,4 +1,7 @@
-/** Checks real file systems on loop devices. With ROLLCALL_RECORD=1, it also saves the answers for `situations.test.ts`. */
+/**
+ * Checks real file systems on loop devices. With ROLLCALL_RECORD=1, it also saves the answers for
+ * `situations.test.ts`.
+ */
 import { writeFileSync } from 'node:fs';
 import { test } from 'vitest';
 import { describeWithPeers } from '../../peers.ts';

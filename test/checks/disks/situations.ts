@@ -1,4 +1,7 @@
-/** Faults of real file systems, and the right verdicts. `record.ts` causes the faults and records the host's answers. */
+/**
+ * Faults of real file systems, and the right verdicts. `record.ts` causes the faults and records the host's
+ * answers.
+ */
 export interface Situation {
   /** The path for a check without a pattern. */
   readonly named: string;

@@ -100,7 +100,9 @@ test('a mount point of /etc/fstab must be mounted, even with noauto, a slash at 
   );
 });
 
-/** Returns a function for the runs of one check. Its argument describes what is mounted at /data, if anything. */
+/**
+ * Returns a function for the runs of one check. Its argument describes what is mounted at /data, if anything.
+ */
 function runsOf(path: string, table = '') {
   const memory: CheckMemory = new Map();
   return (data?: string) => {

@@ -36,7 +36,8 @@ async function run(keys: object) {
   return { status, cannotCheck };
 }
 
-// The kernel sends nothing to these addresses: a socket needs a permission for a broadcast, and TCP has no multicast.
+// The kernel sends nothing to these addresses: a socket needs a permission for a broadcast, and TCP has no
+// multicast.
 const broadcast = '127.255.255.255';
 const multicast = '224.0.0.1';
 

@@ -1,6 +1,7 @@
 /**
- * The rules of the `container` check that need Docker, a failing engine or minutes of time. The answers are built by hand, after
- * those of Docker 20.10.24. `test/checks/containers/replay.test.ts` has recorded answers.
+ * The rules of the `container` check that need Docker, a failing engine or minutes of time. The answers are
+ * built by hand, after those of Docker 20.10.24. `test/checks/containers/replay.test.ts` has recorded
+ * answers.
  */
 import { describe, expect, test } from 'vitest';
 import type { ContainerState } from '../../../checks/containers/engine.ts';
@@ -56,7 +57,10 @@ class Host implements HttpClient, Clock {
     return hostClock().after(0, run);
   }
 
-  /** Returns a function that runs the same check each time. A second call with the same `memory` stands for a restart of the agent. */
+  /**
+   * Returns a function that runs the same check each time. A second call with the same `memory` stands for a
+   * restart of the agent.
+   */
   check(container = 'web', memory = new Map<string, unknown>()) {
     const checkType = containerCheck(this, this, ['/docker.sock', '/podman.sock'], async (args) =>
       args.includes('docker.socket') ? this.units : this.system,

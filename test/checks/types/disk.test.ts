@@ -7,7 +7,9 @@ import { diskHost, tableOf } from '../disks/replay.ts';
 import { define } from '../fakes.ts';
 import { context } from '../real-host.ts';
 
-/** Runs the check. Each listing returns the next of `tables`. `faults` has `hang` or an error code for a path. */
+/**
+ * Runs the check. Each listing returns the next of `tables`. `faults` has `hang` or an error code for a path.
+ */
 async function run(tables: MountTable[], keys: object = {}, faults: Record<string, string> = {}) {
   const clock = new VirtualClock();
   const facts = {

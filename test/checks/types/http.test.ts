@@ -13,7 +13,9 @@ import { context } from '../real-host.ts';
 const checkType = httpCheck(hostHttp(hostLookup()), hostClock());
 afterAll(closeServers);
 
-/** `/status/N` responds with status N, `/big` with 10,000 bytes, and `/seen` with the headers of the request. */
+/**
+ * `/status/N` responds with status N, `/big` with 10,000 bytes, and `/seen` with the headers of the request.
+ */
 const target = httpServer((request, response) => {
   const status = Number(/^\/status\/(\d+)$/.exec(request.url!)?.[1] ?? 200);
   if (request.url === '/big') response.end('x'.repeat(10_000));

@@ -1,4 +1,7 @@
-/** The properties in these tests are written by hand, as systemd 252 reports them. `../units/` replays real recordings. */
+/**
+ * The properties in these tests are written by hand, as systemd 252 reports them. `../units/` replays real
+ * recordings.
+ */
 import { expect, test } from 'vitest';
 import type { Sandbox } from '../../../checks/script/sandbox.ts';
 import { osServiceCheck } from '../../../checks/types/os-service.ts';
@@ -21,7 +24,10 @@ function unit(state: string, more: Properties = {}): Properties {
   return { Id: 'a.service', LoadState: 'loaded', ActiveState, SubState, ...service, ...more };
 }
 
-/** The times, in seconds, at which the process started and ended, and at which the unit left the state `active`. */
+/**
+ * The times, in seconds, at which the process started and ended, and at which the unit left the state
+ * `active`.
+ */
 function times(start: number, exit: number, leftActive: number): Properties {
   return {
     ExecMainStartTimestampMonotonic: start * 1e6,

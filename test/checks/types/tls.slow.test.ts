@@ -1,4 +1,7 @@
-/** Certificates and handshakes of the `tls`, `tcp` and `http` checks, against real TLS servers in this process. */
+/**
+ * Certificates and handshakes of the `tls`, `tcp` and `http` checks, against real TLS servers in this
+ * process.
+ */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import http from 'node:http';
@@ -221,7 +224,8 @@ test.each([
     else response.end(`${headers.authorization ?? 'none'} ${headers.cookie ?? 'none'}`);
   };
   const [plain, secure] = [http.createServer(handler), https.createServer(good, handler)];
-  // One port serves both protocols, as a host does with its default ports. A TLS handshake begins with the byte 22.
+  // One port serves both protocols, as a host does with its default ports. A TLS handshake begins with the
+  // byte 22.
   const port = await tcpServer((socket) =>
     socket.once('data', (first: Buffer) => {
       socket.pause().unshift(first);

@@ -1,4 +1,7 @@
-/** Timers and daemons that systemd does not call failed. The answers are built by hand, after those of systemd 252. */
+/**
+ * Timers and daemons that systemd does not call failed. The answers are built by hand, after those of
+ * systemd 252.
+ */
 import { expect, test } from 'vitest';
 import { Replay } from './replay.ts';
 

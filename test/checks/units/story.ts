@@ -1,6 +1,7 @@
 /**
- * Situations of systemd units, with the problems that rollcall must report. `test/hosts/scenarios/units.release.hosts.ts`
- * causes the situations on a real host, and `story.test.ts` replays the recorded answers of that host.
+ * Situations of systemd units, with the problems that rollcall must report.
+ * `test/hosts/scenarios/units.release.hosts.ts` causes the situations on a real host, and `story.test.ts`
+ * replays the recorded answers of that host.
  */
 const enabled = '\n[Install]\nWantedBy=multi-user.target';
 const daemon = '[Service]\nExecStart=sleep infinity';
@@ -56,13 +57,16 @@ export const unitFiles: Readonly<Record<string, string>> = {
 
 export interface Step {
   readonly title: string;
-  /** A shell script, in which `await UNIT STATE` waits for a state. The scripts sleep where a rule is about elapsed time. */
+  /**
+   * A shell script, in which `await UNIT STATE` waits for a state. The scripts sleep where a rule is about
+   * elapsed time.
+   */
   readonly script: string;
   /** Whether the host reboots before the script. Default: false. */
   readonly reboots?: boolean;
   /**
-   * The services whose status changes. `os_service: NAME` stands for the node's check that names the unit, and
-   * `instance: NAME` for such a check of a service.
+   * The services whose status changes. `os_service: NAME` stands for the node's check that names the unit,
+   * and `instance: NAME` for such a check of a service.
    */
   readonly changes: Readonly<Record<string, 'passing' | 'warning' | 'critical' | 'removed'>>;
 }

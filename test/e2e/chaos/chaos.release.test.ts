@@ -1,7 +1,7 @@
 /**
- * Kills servers, agents and connections at random while checks change and subscribers of all kinds read events. In the end, each
- * change that an agent has acknowledged must be in the event log once, and each subscriber must have all events.
- * `ROLLCALL_CHAOS_SECONDS=300` sets the duration.
+ * Kills servers, agents and connections at random while checks change and subscribers of all kinds read
+ * events. In the end, each change that an agent has acknowledged must be in the event log once, and each
+ * subscriber must have all events. `ROLLCALL_CHAOS_SECONDS=300` sets the duration.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';

@@ -1,6 +1,7 @@
 /**
- * Changes the status of an agent's checks. Each change has a unique output, so that it can be found in the event log. A change that
- * the agent has acknowledged must be there, unless the agent was killed shortly afterwards.
+ * Changes the status of an agent's checks. Each change has a unique output, so that it can be found in the
+ * event log. A change that the agent has acknowledged must be there, unless the agent was killed shortly
+ * afterwards.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { TestAgent } from '../agents.ts';

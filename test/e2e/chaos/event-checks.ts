@@ -10,7 +10,10 @@ export function findFirstDifference(received: readonly HealthEvent[], log: reado
   return `instead of ${log[at]!.Offset} came ${received[at]?.Offset ?? 'nothing'} (${received.length} of ${log.length})`;
 }
 
-/** Checks the schema, that offsets are consecutive and times increase, and that each status follows from the one before. */
+/**
+ * Checks the schema, that offsets are consecutive and times increase, and that each status follows from the
+ * one before.
+ */
 export function findInvalidEvents(log: readonly HealthEvent[]): string[] {
   const faults: string[] = [];
   const statuses = new Map<string, string>();

@@ -1,4 +1,7 @@
-/** Follows the tutorial and the guides about notifications, events and uptime. The tests share one cluster, and run in order. */
+/**
+ * Follows the tutorial and the guides about notifications, events and uptime. The tests share one cluster,
+ * and run in order.
+ */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
@@ -51,7 +54,10 @@ describeWithPeers('guides to notifications, events and uptime', ['curl'], () => 
     await cluster.stop();
   });
 
-  /** Replaces the configuration of the shop on the client, and waits until the servers know the status of its check. */
+  /**
+   * Replaces the configuration of the shop on the client, and waits until the servers know the status of its
+   * check.
+   */
   async function setShop(status: 'passing' | 'critical'): Promise<void> {
     const check = '{id: cart, file_age: /etc/shop, critical: 24h, interval: 1s, start_period: 0s}';
     const file = client.localized('/etc/rollcall.d/shop.yaml');

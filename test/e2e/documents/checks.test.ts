@@ -12,7 +12,10 @@ import { freePort } from '../../ports.ts';
 
 const guide = (name: string) => `docs/how-to/${name}`;
 
-/** Two checks as the Management API of Healthchecks lists them, without the fields that the guide does not use. */
+/**
+ * Two checks as the Management API of Healthchecks lists them, without the fields that the guide does not
+ * use.
+ */
 const healthchecks = [
   { slug: 'database-backup', grace: 1200, status: 'up', methods: '', schedule: '15 5 * * *', tz: 'UTC' },
   { slug: 'sync', grace: 600, status: 'up', methods: 'POST', timeout: 3600 },
@@ -89,7 +92,10 @@ async function runNightlyJob(server: EnrolledWalkthrough, web: EnrolledWalkthrou
   expect(web.host.read('runs')).toBe('run');
 }
 
-/** The read-only port must show nodes without a token only after the command that the reference gives for that. */
+/**
+ * The read-only port must show nodes without a token only after the command that the reference gives for
+ * that.
+ */
 async function openReadOnlyPort(server: EnrolledWalkthrough, port: number): Promise<void> {
   const nodes = async () => (await fetch(`http://127.0.0.1:${port}/v1/catalog/nodes`)).json();
   await expect.poll(nodes).toEqual([]);

@@ -1,6 +1,6 @@
 /**
- * Follows the guides to setting up, operating and repairing a cluster. Most tests share one cluster of three servers and a client
- * agent, and run in order. The guides that remove hosts come last.
+ * Follows the guides to setting up, operating and repairing a cluster. Most tests share one cluster of three
+ * servers and a client agent, and run in order. The guides that remove hosts come last.
  */
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { type EnrolledWalkthrough, GuideCluster } from '../../docs/enrolled-walkthrough.ts';
@@ -25,7 +25,10 @@ describeWithPeers('the guides to operating a cluster', ['curl', 'dig'], () => {
   let web: EnrolledWalkthrough;
   afterAll(() => cluster.stop());
 
-  /** Stands for the blocks with `rollcall enroll TOKEN`, because the hosts of this test need their own ports and folders. */
+  /**
+   * Stands for the blocks with `rollcall enroll TOKEN`, because the hosts of this test need their own ports
+   * and folders.
+   */
   async function enrollAgain(guide: EnrolledWalkthrough, role: 'client' | 'server') {
     expect(await guide.host.enroll(server.host, role)).toMatch(/^0 /);
     await guide.systemctl('start');

@@ -1,4 +1,7 @@
-/** The first server of an enrolled cluster returns with old images of its disk. The tests share one cluster, and run in order. */
+/**
+ * The first server of an enrolled cluster returns with old images of its disk. The tests share one cluster,
+ * and run in order.
+ */
 import { cpSync, rmSync } from 'node:fs';
 import { afterAll, expect, test } from 'vitest';
 import { blocksOf, read, sectionOf } from '../../docs/documents.ts';

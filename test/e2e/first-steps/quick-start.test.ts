@@ -1,4 +1,7 @@
-/** Follows the README and the quick start with real agents, as a new user would. The tests in ../documents/ follow the other pages. */
+/**
+ * Follows the README and the quick start with real agents, as a new user would. The tests in ../documents/
+ * follow the other pages.
+ */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
@@ -19,7 +22,9 @@ async function prepare(replacements: Readonly<Record<string, string | number>>) 
   return user;
 }
 
-/** Accepts messages as Slack does. Also stands in for the website of the README, which has no page `/missing`. */
+/**
+ * Accepts messages as Slack does. Also stands in for the website of the README, which has no page `/missing`.
+ */
 async function startSlack() {
   const messages: string[] = [];
   const server = createServer((request, response) => {

@@ -13,13 +13,18 @@ export const manifest: { version: string; dependencies: Record<string, string> }
   readFileSync(join(repository, 'package.json'), 'utf8'),
 );
 
-/** Runs a line of bash in `folder` and returns its standard output. Rejects with all output if the line fails. */
+/**
+ * Runs a line of bash in `folder` and returns its standard output. Rejects with all output if the line fails.
+ */
 export async function shell(folder: string, line: string, env: Record<string, string> = {}): Promise<string> {
   const { stdout } = await execa('bash', ['-eo', 'pipefail', '-c', line], { cwd: folder, env });
   return stdout;
 }
 
-/** Copies the files that Git does not ignore into a new folder, so that a test also sees changes that are not committed. */
+/**
+ * Copies the files that Git does not ignore into a new folder, so that a test also sees changes that are not
+ * committed.
+ */
 export async function copyWorkingTree(target: string): Promise<void> {
   await mkdir(target);
   await shell(
@@ -63,7 +68,10 @@ export function npmInstallation(prefix: string): Installation {
   };
 }
 
-/** Fails unless the installed `package.json` in `root` lists exactly the man pages there. npm installs only those that are listed. */
+/**
+ * Fails unless the installed `package.json` in `root` lists exactly the man pages there. npm installs only
+ * those that are listed.
+ */
 export function expectManPages(root: string): void {
   const pages = readdirSync(join(root, 'dist/share/man/man1')).sort();
   expect(pages).toContain('rollcall-members.1');
@@ -71,7 +79,10 @@ export function expectManPages(root: string): void {
   expect(man).toEqual(pages.map((name) => `dist/share/man/man1/${name}`));
 }
 
-/** Imports the parts of the program that are loaded on first use, so that a library missing from the package shows. */
+/**
+ * Imports the parts of the program that are loaded on first use, so that a library missing from the package
+ * shows.
+ */
 const importAllChunks = `
   import { readdirSync } from 'node:fs';
   for (const file of readdirSync('dist/agent/chunks')) await import('./dist/agent/chunks/' + file);`;
@@ -86,8 +97,9 @@ const readFirstEvent = `
   }`;
 
 /**
- * Sets up a cluster of one server with the installed program, and uses its command line, its web page and `rollcall/client`.
- * The files of the server go into a new folder below `parent`. Returns the names of the files that `init` wrote as configuration.
+ * Sets up a cluster of one server with the installed program, and uses its command line, its web page and
+ * `rollcall/client`. The files of the server go into a new folder below `parent`. Returns the names of the
+ * files that `init` wrote as configuration.
  */
 export async function expectWorkingServer(
   { command, root, node }: Installation,

@@ -1,6 +1,7 @@
 /**
- * Builds all packages once, unpacks them without root, and runs the program in them. The build works in a copy of the
- * sources, so it leaves `dist/` to the other tests. It needs the npm registry, for Node.js and the dependencies.
+ * Builds all packages once, unpacks them without root, and runs the program in them. The build works in a
+ * copy of the sources, so it leaves `dist/` to the other tests. It needs the npm registry, for Node.js and
+ * the dependencies.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';

@@ -1,4 +1,7 @@
-/** All proxies of the guide, also with a browser and with connections that are idle for longer than the proxies allow. */
+/**
+ * All proxies of the guide, also with a browser and with connections that are idle for longer than the
+ * proxies allow.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { describeWithPeers } from '../../peers.ts';

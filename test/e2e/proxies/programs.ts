@@ -1,4 +1,7 @@
-/** Runs reverse proxies with the configurations of the guide, on top of Debian's own. Only paths, ports and users differ. */
+/**
+ * Runs reverse proxies with the configurations of the guide, on top of Debian's own. Only paths, ports and
+ * users differ.
+ */
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { blocksOf, read, sectionOf } from '../../docs/documents.ts';
@@ -17,7 +20,10 @@ export interface ProxySetup {
   readonly name: string;
   /** The path under which the proxy serves the agent. Default: none. */
   readonly prefix?: string;
-  /** Whether the proxy is told only the agent's address. It then has no TLS, no WebSockets, and its own limits. */
+  /**
+   * Whether the proxy is told only the agent's address. It then has no TLS, no WebSockets, and its own
+   * limits.
+   */
   readonly hasDefaults?: boolean;
   /** Writes the configuration, and returns the command. */
   prepare(place: Place): [program: string, ...args: string[]];
@@ -100,13 +106,16 @@ export const otherSetups: readonly ProxySetup[] = [
         RUN_GROUP: 'www-data',
       };
       const defined = Object.entries(variables).map(([name, value]) => `Define APACHE_${name} ${value}\n`);
-      // With FOREGROUND, Apache would stay in the process group of the test, and send SIGTERM to that group at its end.
+      // With FOREGROUND, Apache would stay in the process group of the test, and send SIGTERM to that group
+      // at its end.
       return ['apache2', '-D', 'NO_DETACH', '-f', save('apache2.conf', defined.join('') + main)];
     },
   },
 ];
 
-/** Starts a proxy on `port` of loopback. `home` must contain the certificate and the key that the guide names. */
+/**
+ * Starts a proxy on `port` of loopback. `home` must contain the certificate and the key that the guide names.
+ */
 export function startProxy(setup: ProxySetup, home: string, port: number, agentPort: number): PeerProcess {
   const folder = mkdtempSync(join(home, 'proxy-'));
   const save = (name: string, text: string) => {

@@ -1,4 +1,7 @@
-/** A server that `rollcall init` has made, behind several proxies at once, and the tests that every proxy must pass. */
+/**
+ * A server that `rollcall init` has made, behind several proxies at once, and the tests that every proxy must
+ * pass.
+ */
 import { once } from 'node:events';
 import http, { type IncomingMessage } from 'node:http';
 import https from 'node:https';
@@ -64,7 +67,10 @@ export class ProxyClient {
     return socket;
   }
 
-  /** Opens every kind of stream and a blocking query, waits for `idle`, and expects that each then delivers a change. */
+  /**
+   * Opens every kind of stream and a blocking query, waits for `idle`, and expects that each then delivers a
+   * change.
+   */
   async expectDeliveries(idle: () => Promise<void> = async () => {}): Promise<void> {
     const name = `news-${crypto.randomUUID()}`;
     const events = `/v1/events/stream?check=${name}`;

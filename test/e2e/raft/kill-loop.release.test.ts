@@ -1,6 +1,7 @@
 /**
- * Kills servers at random, also a majority at once, while clients write and a subscriber reads. Each write has an Idempotency-Key
- * and is retried at any server until it succeeds. `ROLLCALL_KILL_ROUNDS=200` runs 200 rounds instead of two.
+ * Kills servers at random, also a majority at once, while clients write and a subscriber reads. Each write
+ * has an Idempotency-Key and is retried at any server until it succeeds. `ROLLCALL_KILL_ROUNDS=200` runs 200
+ * rounds instead of two.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
@@ -37,7 +38,10 @@ test('no write is lost or applied twice, and no event is missed, while servers a
   const received: HealthEvent[] = [];
   const abort = new AbortController();
   onTestFinished(() => abort.abort());
-  /** Why the subscriber ended before it was aborted. Not a rejection, because nobody awaits it if the test fails earlier. */
+  /**
+   * Why the subscriber ended before it was aborted. Not a rejection, because nobody awaits it if the test
+   * fails earlier.
+   */
   let failure: Error | undefined;
   const reading = (async () => {
     const client = connect(

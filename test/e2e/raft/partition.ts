@@ -1,7 +1,7 @@
 /**
- * A proxy that can partition a network of real processes on the loopback interface, without root. Each agent binds to 127.0.1.n and
- * advertises 127.0.2.n, which is an address of the proxy. In a partition, packets are dropped, and connections stay open without
- * data, as in a real one; they continue when it is healed.
+ * A proxy that can partition a network of real processes on the loopback interface, without root. Each agent
+ * binds to 127.0.1.n and advertises 127.0.2.n, which is an address of the proxy. In a partition, packets are
+ * dropped, and connections stay open without data, as in a real one; they continue when it is healed.
  */
 import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { once } from 'node:events';

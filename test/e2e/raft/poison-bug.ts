@@ -1,4 +1,7 @@
-/** A module to preload into a server. It adds a bug to the state machine, which then throws when a command stores the check `poison`. */
+/**
+ * A module to preload into a server. It adds a bug to the state machine, which then throws when a command
+ * stores the check `poison`.
+ */
 export const poisonBug = `
 Error.stackTraceLimit = 30;
 const { set } = Map.prototype;

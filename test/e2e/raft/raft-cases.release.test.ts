@@ -1,9 +1,10 @@
 /**
- * Crashes and network partitions of five real servers. `test/sim/servers/scenarios.slow.test.ts` has the same cases in virtual time. After
- * each test, all servers must have the same log, events and catalog.
+ * Crashes and network partitions of five real servers. `test/sim/servers/scenarios.slow.test.ts` has the same
+ * cases in virtual time. After each test, all servers must have the same log, events and catalog.
  *
- * Each write has an Idempotency-Key, so that the client can retry it at any server. The crash points are the steps of a write in the
- * leader: before it arrives, after it is on the leader's disk, on one follower, and on a majority.
+ * Each write has an Idempotency-Key, so that the client can retry it at any server. The crash points are the
+ * steps of a write in the leader: before it arrives, after it is on the leader's disk, on one follower, and
+ * on a majority.
  */
 import { request } from 'undici';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
@@ -195,8 +196,8 @@ test('after elections without a winner, a leader is elected as soon as there is 
 });
 
 /**
- * Without a majority, writes and consistent reads fail with Consul's error, and stale reads work unless the data is older than
- * `max_stale`.
+ * Without a majority, writes and consistent reads fail with Consul's error, and stale reads work unless the
+ * data is older than `max_stale`.
  */
 async function expectNoLeader(small: readonly [TestAgent, TestAgent], tag: string): Promise<void> {
   await untilNoLeader(small);

@@ -89,7 +89,10 @@ export class RaftCluster {
     return self?.Stats.raft;
   }
 
-  /** Tries once to write a check with this name and status. Retries with the same status are applied only once. */
+  /**
+   * Tries once to write a check with this name and status. Retries with the same status are applied only
+   * once.
+   */
   async write(server: TestAgent, status: string): Promise<WriteResult> {
     const body = {
       Node: 'ext',
@@ -128,8 +131,9 @@ export class RaftCluster {
   }
 
   /**
-   * Sends a write that cannot be committed, because `cut` partitions the network. `cut` returns the servers that should have the
-   * write on disk. A leader without a majority steps down after two seconds; if that is before the write arrives, it tries again.
+   * Sends a write that cannot be committed, because `cut` partitions the network. `cut` returns the servers
+   * that should have the write on disk. A leader without a majority steps down after two seconds; if that is
+   * before the write arrives, it tries again.
    */
   async writeUncommitted(
     name: string,
@@ -172,7 +176,10 @@ export class RaftCluster {
     );
   }
 
-  /** Starts all servers, heals the network, and resolves when all have the same leader, log, events and catalog. */
+  /**
+   * Starts all servers, heals the network, and resolves when all have the same leader, log, events and
+   * catalog.
+   */
   async converge(): Promise<void> {
     this.network.heal();
     for (const server of this.servers) {

@@ -1,4 +1,7 @@
-/** Three real servers with a bug in their state machine, which a preloaded module adds, and the repair with `operator skip-entry`. */
+/**
+ * Three real servers with a bug in their state machine, which a preloaded module adds, and the repair with
+ * `operator skip-entry`.
+ */
 import { chown, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -53,7 +56,8 @@ test('servers that stop at the record of an agent send an alarm, and run again a
     await chown(meta, 0, gid);
   }
 
-  // The operator follows the message of each server that exits. The agent may have sent its record to a second leader.
+  // The operator follows the message of each server that exits. The agent may have sent its record to a
+  // second leader.
   const skipped = new Set<string>();
   await fleet.until('the other check of the agent has arrived, and the alarm has ended', async () => {
     for (const server of servers.filter(({ process }) => !process.running)) {

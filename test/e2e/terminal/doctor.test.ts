@@ -39,7 +39,9 @@ function withClock(offset: string): string[] {
   ];
 }
 
-/** Repeats the command until it has all findings: an agent may still start, and a busy machine delays pings. */
+/**
+ * Repeats the command until it has all findings: an agent may still start, and a busy machine delays pings.
+ */
 async function expectFindings(
   host: TestHost,
   { before = [] as string[], flags = [] as string[] },

@@ -1,4 +1,7 @@
-/** A valid request for each Raft command that a caller can cause. Few names are used, so that requests meet each other's rows. */
+/**
+ * A valid request for each Raft command that a caller can cause. Few names are used, so that requests meet
+ * each other's rows.
+ */
 
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import { decode } from '../../../proto/encoding/codec.ts';

@@ -1,4 +1,6 @@
-/** Turns a valid request into a nearly valid or hostile one. It knows nothing about the meaning of any field. */
+/**
+ * Turns a valid request into a nearly valid or hostile one. It knows nothing about the meaning of any field.
+ */
 import { hasDepthAtMost } from '../../../server/state/fsm/plain-data.ts';
 import type { SeededRandom } from '../../sim/machine/random.ts';
 

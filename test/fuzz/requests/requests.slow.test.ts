@@ -1,6 +1,6 @@
 /**
- * No request may stop a server. `ROLLCALL_FUZZ_REQUESTS` is the number of requests, and `ROLLCALL_FUZZ_SEED` the seed of the first
- * sequence. A fault names its seed.
+ * No request may stop a server. `ROLLCALL_FUZZ_REQUESTS` is the number of requests, and `ROLLCALL_FUZZ_SEED`
+ * the seed of the first sequence. A fault names its seed.
  */
 import { expect, test } from 'vitest';
 import { tables } from '../../../server/state/fsm/state.ts';

@@ -1,4 +1,7 @@
-/** Runs one seeded sequence of requests against a real server in virtual time, and collects what must never happen. */
+/**
+ * Runs one seeded sequence of requests against a real server in virtual time, and collects what must never
+ * happen.
+ */
 
 import { rootCertificates } from 'node:tls';
 import { inspect } from 'node:util';
@@ -218,7 +221,8 @@ class Sequence {
         return { result: null, events: [], trimmedTo: null, gap: null };
       }
     };
-    // The schema of a request must refuse what that of its command would, and the leader's own commands must always pass.
+    // The schema of a request must refuse what that of its command would, and the leader's own commands must
+    // always pass.
     const propose = raftNode.propose.bind(raftNode);
     raftNode.propose = (body, key, bytesMax) => {
       const result = propose(body, key, bytesMax);
@@ -309,7 +313,10 @@ function textOf(state: Readonly<State>): string {
   return JSON.stringify([...captureState(state).records]);
 }
 
-/** The generators have applied definitions and the records of a snapshot as objects, so that their fields are mutated too. */
+/**
+ * The generators have applied definitions and the records of a snapshot as objects, so that their fields are
+ * mutated too.
+ */
 function withEncodedParts(body: {
   definitions?: unknown;
   notify?: unknown;

@@ -1,4 +1,7 @@
-/** The run of `npm run test:chaos`: sets up a cluster, causes random faults, and saves the files for the checker. */
+/**
+ * The run of `npm run test:chaos`: sets up a cluster, causes random faults, and saves the files for the
+ * checker.
+ */
 import { copyFile, mkdir } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
@@ -78,7 +81,10 @@ async function causeFaultsAndListen(driver: Driver): Promise<number> {
   return Math.max(...lengths);
 }
 
-/** The disks of the hosts are in memory. Without these copies, a run that is killed would leave nothing to check. */
+/**
+ * The disks of the hosts are in memory. Without these copies, a run that is killed would leave nothing to
+ * check.
+ */
 async function keepSaving(signal: AbortSignal): Promise<void> {
   while (true) {
     await sleep(30_000, null, { signal });

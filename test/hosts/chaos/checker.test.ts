@@ -1,4 +1,7 @@
-/** The checker of `npm run test:chaos` accepts a truthful run, and finds each kind of wrong report. Times are in seconds. */
+/**
+ * The checker of `npm run test:chaos` accepts a truthful run, and finds each kind of wrong report. Times are
+ * in seconds.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,7 +18,10 @@ import {
   save,
 } from './saved-run.ts';
 
-/** What rollcall says about a host or a check, from a time until a time. Without an end, the report stays open. */
+/**
+ * What rollcall says about a host or a check, from a time until a time. Without an end, the report stays
+ * open.
+ */
 type Told = readonly [nodeAndCheck: string, from: number, until?: number];
 
 const shop = 'web-1/service:shop-web-1';

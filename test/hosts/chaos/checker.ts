@@ -1,6 +1,6 @@
 /**
- * Compares what has really failed in a run with what the subscribers and the webhook were told. The checker is a pure function of the
- * saved files, and imports nothing of rollcall.
+ * Compares what has really failed in a run with what the subscribers and the webhook were told. The checker
+ * is a pure function of the saved files, and imports nothing of rollcall.
  */
 import {
   type Report,
@@ -72,7 +72,8 @@ function compare(
   const describe = ({ subject, cause, fromMs, repairBeganMs }: Failure) =>
     `${subject} (${cause} from ${timeOf(fromMs)} to ${timeOf(repairBeganMs)})`;
 
-  // Each report needs a real failure of its own, and must end when the subject has been healthy for long enough.
+  // Each report needs a real failure of its own, and must end when the subject has been healthy for long
+  // enough.
   const unused = new Set(failures);
   for (const report of reports) {
     const { subject, openedMs, closedMs, source } = report;

@@ -1,6 +1,7 @@
 /**
- * Causes the faults of a run, and saves what it did and when. Faults of hosts, clocks, services and cron jobs follow each other in
- * sequences of their own, which run at the same time. The seed fixes each sequence, but not how the sequences overlap.
+ * Causes the faults of a run, and saves what it did and when. Faults of hosts, clocks, services and cron jobs
+ * follow each other in sequences of their own, which run at the same time. The seed fixes each sequence, but
+ * not how the sequences overlap.
  */
 import { rm, writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -35,7 +36,10 @@ const hostFaults: ReadonlyArray<readonly [HostFaultKind, Victims]> = [
   ['split', 'the leader and a client'],
 ];
 
-/** The certificate of a host is valid from a day before it was signed. A clock that is further behind locks the host out, as intended. */
+/**
+ * The certificate of a host is valid from a day before it was signed. A clock that is further behind locks
+ * the host out, as intended.
+ */
 const clockStepsSeconds = [30, 600, 3_600, 43_200].flatMap((seconds) => [seconds, -seconds]);
 
 interface Action {
@@ -58,7 +62,9 @@ export class Driver {
     this.#hosts = [...cluster.servers, ...cluster.clients];
   }
 
-  /** Causes faults for this time, and resolves when all are repaired. Rejects if a host does not come back. */
+  /**
+   * Causes faults for this time, and resolves when all are repaired. Rejects if a host does not come back.
+   */
   async causeFaults(seed: number, durationMs: number): Promise<void> {
     this.#lastFaultMs = Date.now() + durationMs;
     const random = new SeededRandom(seed);
@@ -73,7 +79,10 @@ export class Driver {
     });
   }
 
-  /** Reports a success of the cron job every 10 seconds until the signal fires, each time at the next agent that is in order. */
+  /**
+   * Reports a success of the cron job every 10 seconds until the signal fires, each time at the next agent
+   * that is in order.
+   */
   async keepReporting(job: string, url: string, signal: AbortSignal): Promise<void> {
     const curl = `curl --silent --max-time 10 --output /dev/null --write-out '%{http_code}' --request POST ${url}`;
     for (let turn = 0; !signal.aborted; turn++) {
@@ -97,7 +106,10 @@ export class Driver {
     }
   }
 
-  /** The upgrade comes first, because the faults of hosts are meant to test this version, and not the previous release. */
+  /**
+   * The upgrade comes first, because the faults of hosts are meant to test this version, and not the previous
+   * release.
+   */
   async #failHosts(random: SeededRandom): Promise<void> {
     await this.#pause(random.between(5_000, 40_000));
     await this.#upgrade();
@@ -161,7 +173,10 @@ export class Driver {
     return servers.find((server) => server.name === name)!;
   }
 
-  /** Follows the guide: one server at a time while all are healthy, then the clients, then finalizes. Clocks, services and the job go on failing. */
+  /**
+   * Follows the guide: one server at a time while all are healthy, then the clients, then finalizes. Clocks,
+   * services and the job go on failing.
+   */
   async #upgrade(): Promise<void> {
     const first = this.#cluster.servers[0]!;
     const { version } = currentRelease;
@@ -234,7 +249,8 @@ export class Driver {
     const seconds = (ms: number) => `${Math.round(ms / 1000)} s`;
     const details = [note, lastsMs > 0 && `for ${seconds(lastsMs)}`].filter(Boolean).join(', ');
     console.log(`${seconds(beganMs - this.startedMs).padStart(6)}  ${kind}: ${names.join(' ')} (${details})`);
-    // Each time is saved at once, so that the checker knows the fault even if the run ends in the middle of it.
+    // Each time is saved at once, so that the checker knows the fault even if the run ends in the middle of
+    // it.
     const fault = { kind, names, note, beganMs };
     const record = (times: Partial<Fault>) =>
       save(this.#cluster.folder, 'faults', Object.assign(fault, times));
@@ -250,7 +266,10 @@ export class Driver {
   }
 }
 
-/** Resolves when the header `Date` of the agent's HTTP API shows the offset. If the agent is not running, that is after its next start. */
+/**
+ * Resolves when the header `Date` of the agent's HTTP API shows the offset. If the agent is not running, that
+ * is after its next start.
+ */
 async function stepClock(host: Host, seconds: number): Promise<void> {
   await setClockOffset(host, seconds);
   const errorSeconds = async () => {
@@ -262,7 +281,9 @@ async function stepClock(host: Host, seconds: number): Promise<void> {
   await expect.poll(errorSeconds, { message: `the clock of ${host.name}` }).toBeLessThan(5);
 }
 
-/** A short fault may go unreported, and tests the races around its detection. A long fault must be reported. */
+/**
+ * A short fault may go unreported, and tests the races around its detection. A long fault must be reported.
+ */
 function shortOrLongMs(random: SeededRandom): number {
   return random.chance(0.4) ? random.between(0, 20_000) : random.between(50_000, 120_000);
 }

@@ -1,4 +1,7 @@
-/** Runs the checker on the saved run in the folder that is its argument. Exits with 1 after a violation, or if the run has ended early. */
+/**
+ * Runs the checker on the saved run in the folder that is its argument. Exits with 1 after a violation, or if
+ * the run has ended early.
+ */
 import { check } from './checker.ts';
 import { readRun } from './saved-run.ts';
 

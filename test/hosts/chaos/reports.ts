@@ -1,4 +1,7 @@
-/** Reads what the subscribers and the webhook were told, and finds the faults of delivery that show without knowing the truth. */
+/**
+ * Reads what the subscribers and the webhook were told, and finds the faults of delivery that show without
+ * knowing the truth.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { Delivery, LogEvent, SavedRun } from './saved-run.ts';
 import { subjects } from './truth.ts';
@@ -29,7 +32,10 @@ export type HeardEvent = LogEvent & { readonly atMs: number };
 
 const stillOpen = Number.POSITIVE_INFINITY;
 
-/** Returns the events of the subscribers. Each subscriber and each server must have the same events, with the offsets 1, 2, 3 … */
+/**
+ * Returns the events of the subscribers. Each subscriber and each server must have the same events, with the
+ * offsets 1, 2, 3 …
+ */
 export function readEvents({ subscribers, logs, endedMs, lastOffset }: SavedRun) {
   const violations: Violation[] = [];
   const first = new Map<number, { event: LogEvent; atMs: number }>();
@@ -82,7 +88,9 @@ export function readProblemEvents(events: readonly HeardEvent[]): Reading {
   return { reports: [...reports.values()], violations };
 }
 
-/** Follows the state of each node and check. The `From` of each event must be the `To` of the event before. */
+/**
+ * Follows the state of each node and check. The `From` of each event must be the `To` of the event before.
+ */
 export function readStateEvents(events: readonly HeardEvent[]): Reading {
   const reports: Report[] = [];
   const violations: Violation[] = [];
@@ -111,7 +119,10 @@ export function readStateEvents(events: readonly HeardEvent[]): Reading {
   return { reports, violations };
 }
 
-/** Each alert of an incident is a report. A request with the key of an earlier one is a repetition, which receivers are told to drop. */
+/**
+ * Each alert of an incident is a report. A request with the key of an earlier one is a repetition, which
+ * receivers are told to drop.
+ */
 export function readWebhook(deliveries: readonly Delivery[]): Reading & { readonly repeated: number } {
   const reports: Report[] = [];
   const violations: Violation[] = [];

@@ -1,8 +1,8 @@
 /**
  * The files of a run, which are all that the checker knows. Each file has one JSON value on each line.
  *
- * All times are Unix milliseconds of this machine, taken by the driver or by the receiver. The checker uses no time that rollcall
- * has written, because the run makes the clocks of the agents wrong.
+ * All times are Unix milliseconds of this machine, taken by the driver or by the receiver. The checker uses
+ * no time that rollcall has written, because the run makes the clocks of the agents wrong.
  */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 
@@ -16,7 +16,10 @@ export interface Setup {
   readonly jobLateAfterMs: number;
 }
 
-/** Something that the driver did and undid. It was surely in effect from `doneMs` to `repairBeganMs`, and at most from `beganMs` to `repairedMs`. */
+/**
+ * Something that the driver did and undid. It was surely in effect from `doneMs` to `repairBeganMs`, and at
+ * most from `beganMs` to `repairedMs`.
+ */
 export interface Fault {
   readonly kind: 'kill' | 'power cut' | 'split' | 'clock step' | 'service failure' | 'job pause' | 'upgrade';
   /** The hosts, or the cron job. For a split, the hosts on the side that has no majority of the servers. */
@@ -79,7 +82,10 @@ export interface Delivery {
 export interface Progress {
   /** The checker ignores what has happened later. */
   readonly endedMs: number;
-  /** The offset that each server and subscriber must have reached. Null if the run has not reached its planned end. */
+  /**
+   * The offset that each server and subscriber must have reached. Null if the run has not reached its planned
+   * end.
+   */
   readonly lastOffset: number | null;
 }
 
@@ -118,7 +124,10 @@ function load<Name extends keyof Lines>(folder: string, name: Name): Lines[Name]
   return lines.map((line) => JSON.parse(line));
 }
 
-/** Returns the run up to `progress`, by default as far as it was saved. Throws if the run has ended before it could save anything. */
+/**
+ * Returns the run up to `progress`, by default as far as it was saved. Throws if the run has ended before it
+ * could save anything.
+ */
 export function readRun(folder: string, progress = load(folder, 'progress').at(-1)): SavedRun {
   const [setup] = load(folder, 'setup');
   if (setup === undefined || progress === undefined)

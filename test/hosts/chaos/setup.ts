@@ -1,4 +1,7 @@
-/** Installs the cluster of a run, with a service and a subscriber on each client host, cron jobs, and a webhook. */
+/**
+ * Installs the cluster of a run, with a service and a subscriber on each client host, cron jobs, and a
+ * webhook.
+ */
 import { copyFile, mkdir, rename, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
@@ -38,7 +41,9 @@ export const paths = {
   libfaketime: '/usr/local/lib/libfaketimeMT.so.1',
 };
 
-/** Installs the package, and makes a cluster with `init` and `enroll`. Resolves when all hosts are healthy. */
+/**
+ * Installs the package, and makes a cluster with `init` and `enroll`. Resolves when all hosts are healthy.
+ */
 export async function setUpCluster(cluster: Cluster): Promise<void> {
   const { servers, clients } = cluster;
   const first = servers[0]!;
@@ -46,7 +51,8 @@ export async function setUpCluster(cluster: Cluster): Promise<void> {
   await startWebhook(cluster);
   for (const host of clients) await startService(host);
 
-  // A certificate of a CA is valid from five minutes before `init`. The CA of this cluster is a day old, so that clocks can go back by hours.
+  // A certificate of a CA is valid from five minutes before `init`. The CA of this cluster is a day old, so
+  // that clocks can go back by hours.
   await first.run(
     `LD_PRELOAD=${paths.libfaketime} FAKETIME=-1d FAKETIME_DONT_FAKE_MONOTONIC=1 rollcall init`,
   );
@@ -66,7 +72,10 @@ export async function setUpCluster(cluster: Cluster): Promise<void> {
   for (const host of clients) await startSubscriber(host, SecretID);
 }
 
-/** Defines the cron jobs, and resolves with the URL of each, by its name. The first reports are due from now on. */
+/**
+ * Defines the cron jobs, and resolves with the URL of each, by its name. The first reports are due from now
+ * on.
+ */
 export async function applyJobs(server: Host): Promise<Map<string, string>> {
   await server.write('/root/jobs.json', JSON.stringify({ cron_jobs: jobs }));
   const printUrls = jobs.map(({ name }) => `rollcall cron-jobs ${name}`);
@@ -76,7 +85,10 @@ export async function applyJobs(server: Host): Promise<Map<string, string>> {
   );
 }
 
-/** Makes the wall clock of the agent wrong by this many seconds. The agent notices within a second, or when it starts. */
+/**
+ * Makes the wall clock of the agent wrong by this many seconds. The agent notices within a second, or when it
+ * starts.
+ */
 export async function setClockOffset(host: Host, seconds: number): Promise<void> {
   const path = `${host.disk}${paths.clockOffset}`;
   await writeFile(`${path}.new`, `${seconds < 0 ? '' : '+'}${seconds}\n`);
@@ -89,7 +101,8 @@ async function prepareHost(host: Host): Promise<void> {
   await mkdir(`${host.disk}/usr/local/lib`, { recursive: true });
   await copyFile(process.env.ROLLCALL_CHAOS_LIBFAKETIME!, `${host.disk}${paths.libfaketime}`);
   await setClockOffset(host, 0);
-  // Like a real step of the clock, an offset changes neither the monotonic clock nor the times of existing files.
+  // Like a real step of the clock, an offset changes neither the monotonic clock nor the times of existing
+  // files.
   const dropIn = `
     [Service]
     Environment=LD_PRELOAD=${paths.libfaketime} FAKETIME_TIMESTAMP_FILE=${paths.clockOffset} FAKETIME_CACHE_DURATION=1
@@ -107,7 +120,8 @@ async function startWebhook({ router, servers, folder }: Cluster): Promise<void>
     response.end();
   });
   await router.listen(server, 80);
-  // The route selects warnings too. With flap detection, most faults of a run would be hidden in a few incidents that never end.
+  // The route selects warnings too. With flap detection, most faults of a run would be hidden in a few
+  // incidents that never end.
   const notify = {
     receivers: [{ name: 'ops', type: 'webhook', url: 'http://hooks.example.com/' }],
     routes: [{ receiver: 'ops', flapping: false }],
@@ -115,7 +129,10 @@ async function startWebhook({ router, servers, folder }: Cluster): Promise<void>
   for (const host of servers) await host.write('/etc/rollcall.d/notify.json', JSON.stringify({ notify }));
 }
 
-/** After a boot, the service answers before the agent starts. So its check fails only when the driver wants it to. */
+/**
+ * After a boot, the service answers before the agent starts. So its check fails only when the driver wants it
+ * to.
+ */
 async function startService(host: Host): Promise<void> {
   const unit = `
     [Unit]
@@ -135,7 +152,10 @@ async function startService(host: Host): Promise<void> {
   await host.run('systemctl enable --now shop');
 }
 
-/** The subscriber loses power with its host, and then continues after the last offset in its file. It adds the real time to each line. */
+/**
+ * The subscriber loses power with its host, and then continues after the last offset in its file. It adds the
+ * real time to each line.
+ */
 async function startSubscriber(host: Host, token: string): Promise<void> {
   const script = `
     touch ${paths.subscriberOutput}

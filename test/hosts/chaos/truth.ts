@@ -1,13 +1,19 @@
 /**
- * Derives from the driver's record what has really failed, and when rollcall must have said so. All allowances of the checker are in
- * this file. README.md in this folder explains them.
+ * Derives from the driver's record what has really failed, and when rollcall must have said so. All
+ * allowances of the checker are in this file. README.md in this folder explains them.
  */
 import type { Fault, JobReport, SavedRun } from './saved-run.ts';
 
-/** A failure that lasts this long must be told within this time, and so must its end. A shorter failure may go unreported. */
+/**
+ * A failure that lasts this long must be told within this time, and so must its end. A shorter failure may go
+ * unreported.
+ */
 export const toldWithinMs = 45_000;
 
-/** Times that do not count towards `toldWithinMs`, because rollcall documents that it cannot know or that it waits. */
+/**
+ * Times that do not count towards `toldWithinMs`, because rollcall documents that it cannot know or that it
+ * waits.
+ */
 const waits = {
   /** From the loss of a server: the election. */
   electionMs: 15_000,
@@ -19,11 +25,17 @@ const waits = {
   startPeriodMs: 60_000,
   /** For the webhook, after a power cut of all hosts: the hosts that return are collected in one message. */
   afterPowerCutOfAllMs: 120_000,
-  /** For a host that is back already, after a power cut of all hosts: the election, and the time in which NTP may still set the clocks. */
+  /**
+   * For a host that is back already, after a power cut of all hosts: the election, and the time in which NTP
+   * may still set the clocks.
+   */
   unconfirmedClockMs: 15_000 + 120_000,
 };
 
-/** A server sends `quorum_lost` after a minute without progress. Its last sign of progress can be 10 s older than the fault. */
+/**
+ * A server sends `quorum_lost` after a minute without progress. Its last sign of progress can be 10 s older
+ * than the fault.
+ */
 const quorumLostAfterMs = { earliest: 50_000, latest: 60_000 };
 
 /** `node.*` and `check.*` events, `problem.*` events, or notifications. */
@@ -82,7 +94,10 @@ export function realFailures(run: SavedRun, channel: Channel): Failure[] {
   const unconfirmedClock = during(hostFaults.filter(isOfAll), waits.unconfirmedClockMs);
   const failures: Failure[] = [];
 
-  /** In `unseen`, nobody observes the subject. In `delayed`, the subject is observed, but the result cannot be told yet. */
+  /**
+   * In `unseen`, nobody observes the subject. In `delayed`, the subject is observed, but the result cannot be
+   * told yet.
+   */
   const add = (
     subject: string,
     cause: string,
@@ -119,7 +134,8 @@ export function realFailures(run: SavedRun, channel: Channel): Failure[] {
         add(subjects.service(`shop-${host}`), fault.kind, fault, 'optional', waitsOfChecks(host).delayed);
       else add(subjects.check(host, '_server_voter'), fault.kind, fault, 'optional', delays);
     }
-    // A server that is cut off cannot tell that from a lost quorum. After a power cut, each server that waits for the others may send it.
+    // A server that is cut off cannot tell that from a lost quorum. After a power cut, each server that waits
+    // for the others may send it.
     const senders = isQuorumLost(fault) ? servers : fault.kind === 'split' ? serversOf(fault) : [];
     for (const [index] of senders.entries()) {
       const beganMs = fault.beganMs + quorumLostAfterMs.earliest;
@@ -165,7 +181,8 @@ export function realFailures(run: SavedRun, channel: Channel): Failure[] {
     for (const [index, next] of arrived.entries()) {
       const last = arrived[index - 1];
       if (last === undefined || next.answeredMs - last.sentMs < jobLateAfterMs) continue;
-      // The other attempts may have arrived too. So the job was surely late only in the longest pause between two attempts.
+      // The other attempts may have arrived too. So the job was surely late only in the longest pause between
+      // two attempts.
       const between = attempts.slice(attempts.indexOf(last), attempts.indexOf(next) + 1);
       const pauses = between.slice(1).map(({ sentMs }, at): Span => [between[at]!.answeredMs, sentMs]);
       const [pauseFromMs, repairBeganMs] = pauses.reduce((a, b) => (b[1] - b[0] > a[1] - a[0] ? b : a));
@@ -193,7 +210,9 @@ export function lastDeadlineMs(run: SavedRun): number {
   );
 }
 
-/** Returns the moment at which `durationMs` has passed since `fromMs`, if the time in `spans` does not count. */
+/**
+ * Returns the moment at which `durationMs` has passed since `fromMs`, if the time in `spans` does not count.
+ */
 function after(fromMs: number, durationMs: number, spans: readonly Span[]): number {
   let nowMs = fromMs;
   let leftMs = durationMs;

@@ -1,4 +1,7 @@
-/** Hosts with several addresses choose the one that the others reach, keep it when bridges appear, and fit their gossip into a tunnel. */
+/**
+ * Hosts with several addresses choose the one that the others reach, keep it when bridges appear, and fit
+ * their gossip into a tunnel.
+ */
 import { expect } from 'vitest';
 import {
   aliveMembers,
@@ -68,7 +71,8 @@ step('a host that gets a new address from DHCP comes back with that address', as
 });
 
 step('gossip with full packets passes the tunnel in both directions', async () => {
-  // Gossip puts as many waiting user events into a packet as fit. Events of many sizes fill packets up to their limit.
+  // Gossip puts as many waiting user events into a packet as fit. Events of many sizes fill packets up to
+  // their limit.
   const before = await router.tunnelPackets();
   const options = `-fsS -H 'X-Consul-Token: ${await server.run('cat /etc/rollcall.d/operator.token')}'`;
   const url = 'http://127.0.0.1:8500/v1/event';

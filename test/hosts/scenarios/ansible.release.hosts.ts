@@ -1,6 +1,6 @@
 /**
- * The playbook of examples/ansible sets up three servers and a client agent with the previous release, over SSH. It then upgrades all
- * hosts to this version under load.
+ * The playbook of examples/ansible sets up three servers and a client agent with the previous release, over
+ * SSH. It then upgrades all hosts to this version under load.
  */
 import { mkdtempSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
@@ -130,7 +130,8 @@ step('the playbook upgrades one host after the other, the servers first', async 
     for (const property of ['ActiveExitTimestampMonotonic', 'ActiveEnterTimestampMonotonic'])
       times.push(Number(await host.run(`systemctl show --value --property=${property} rollcall`)));
   }
-  // The hosts share the clock of this machine. Each agent stopped only after the previous one was ready again.
+  // The hosts share the clock of this machine. Each agent stopped only after the previous one was ready
+  // again.
   expect(times).toEqual(times.toSorted((a, b) => a - b));
 });
 
@@ -209,9 +210,13 @@ function changedHosts(output: string): string[] {
   return counts.filter(([, , changed]) => changed !== '0').map(([, name]) => name!);
 }
 
-/** Samples the arguments of all processes, of Ansible and of the hosts, until `end` resolves. Resolves with one line for each. */
+/**
+ * Samples the arguments of all processes, of Ansible and of the hosts, until `end` resolves. Resolves with
+ * one line for each.
+ */
 async function commandLinesUntil(end: Promise<unknown>): Promise<string> {
-  // Other scenarios run at the same time, and do have tokens in their arguments. Their network namespaces tell them apart.
+  // Other scenarios run at the same time, and do have tokens in their arguments. Their network namespaces
+  // tell them apart.
   const namespaces = await Promise.all([
     run(router.inside(['readlink', '/proc/self/ns/net'])),
     ...hosts.map((host) => host.run('readlink /proc/self/ns/net')),

@@ -1,6 +1,7 @@
 /**
- * The `container` check with real engines, in all situations of `test/checks/containers/situations.ts`. The check runs in this
- * process. With ROLLCALL_RECORD=1, the answers of the engines and of systemd replace those in `test/fixtures/containers/`.
+ * The `container` check with real engines, in all situations of `test/checks/containers/situations.ts`. The
+ * check runs in this process. With ROLLCALL_RECORD=1, the answers of the engines and of systemd replace those
+ * in `test/fixtures/containers/`.
  */
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { expect } from 'vitest';
@@ -99,7 +100,10 @@ scenario.step(
   },
 );
 
-/** Returns a function that runs a check of all containers at a socket of the host. Its answers are not recorded. */
+/**
+ * Returns a function that runs a check of all containers at a socket of the host. Its answers are not
+ * recorded.
+ */
 function patternCheck(socket: string) {
   const spec = define({ container: '*', interval: '1s' }).spec as SpecOf<'container'>;
   const check = containerCheck(hostHttp(hostLookup()), hostClock(), [host.pathOf(socket)], async () => '');

@@ -56,7 +56,8 @@ step('builds, commands, a stop and a container that is not healthy yet cause no 
 step('a reboot does not end the failure of a job, and containers that stay down are critical', async () => {
   await host.attempt('systemctl start backup');
   await expectFailing([failedJob]);
-  // Podman 4.3.1 sometimes tries for 90 seconds to restart a container during a shutdown. The boot starts it again.
+  // Podman 4.3.1 sometimes tries for 90 seconds to restart a container during a shutdown. The boot starts it
+  // again.
   await host.run('podman stop slow');
   await host.reboot();
   await expectFailing([failedJob, ...lostContainers]);

@@ -1,4 +1,7 @@
-/** Mistakes during the setup show when they are made, and an enrolled host finds its way back after it has missed a new gossip key. */
+/**
+ * Mistakes during the setup show when they are made, and an enrolled host finds its way back after it has
+ * missed a new gossip key.
+ */
 import { expect } from 'vitest';
 import { enroll, get, init, type JoinTokens, start, waitUntilHealthy } from '../cluster.ts';
 import { documentedBlock, follow } from '../documents.ts';
@@ -114,7 +117,8 @@ step('on a client, a script can do what ordinary scripts do, and gets no secret 
     test ! -r /etc/rollcall.d/admin.token
     logger "finished as $(whoami) with the keys [$PAGER_KEY] [$AGENT_KEY]"`;
   await web.write('/etc/rollcall/subscribers/tools', script, '755');
-  // A unit that is not enabled would count as lost in the reboot below, unless `host-units` happens to run after its stop.
+  // A unit that is not enabled would count as lost in the reboot below, unless `host-units` happens to run
+  // after its stop.
   await web.run('systemctl enable --now rollcall-subscriber@tools');
   await expect.poll(() => get(server, '/v1/events/cursors')).toMatchObject([{ Name: 'tools', Taken: true }]);
 

@@ -1,6 +1,6 @@
 /**
- * An operator sets up a cluster by hand, as docs/how-to/set-up-a-cluster-by-hand.md#use-your-own-certificates describes it. The server is
- * installed from the tarball, and the client agent from the RPM package.
+ * An operator sets up a cluster by hand, as docs/how-to/set-up-a-cluster-by-hand.md#use-your-own-certificates
+ * describes it. The server is installed from the tarball, and the client agent from the RPM package.
  */
 import { expect } from 'vitest';
 import { agentPid, leaderName, waitUntilHealthy } from '../cluster.ts';

@@ -1,7 +1,8 @@
 /**
- * An operator follows the README on five hosts, and does routine work that must page nobody. Then a service fails and a host loses
- * power, and a webhook and a subscriber hear of each exactly once. Each host that returns says why it was gone. At the end, all servers
- * are lost, and a backup brings the cluster back on a new host.
+ * An operator follows the README on five hosts, and does routine work that must page nobody. Then a service
+ * fails and a host loses power, and a webhook and a subscriber hear of each exactly once. Each host that
+ * returns says why it was gone. At the end, all servers are lost, and a backup brings the cluster back on a
+ * new host.
  */
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { expect } from 'vitest';
@@ -90,7 +91,8 @@ step('a user without rights reports a job from a client host, with an empty envi
 });
 
 step('the check of the shop in the README passes while the shop runs', async () => {
-  // With --collect, systemd forgets the unit when it fails, so the check of all units does not report it as well.
+  // With --collect, systemd forgets the unit when it fails, so the check of all units does not report it as
+  // well.
   await web.run('systemd-run --collect --unit=shop --working-directory=/srv python3 -m http.server 8080');
   await expect.poll(() => web.run('curl --fail --silent http://127.0.0.1:8080/')).toContain('html');
   await web.write(

@@ -1,4 +1,7 @@
-/** The systemd service of the Debian package on a single host: its restrictions, the drop-ins of docs/how-to/install.md, and its watchdog. */
+/**
+ * The systemd service of the Debian package on a single host: its restrictions, the drop-ins of
+ * docs/how-to/install.md, and its watchdog.
+ */
 import { expect } from 'vitest';
 import { agentPid, get } from '../cluster.ts';
 import { follow } from '../documents.ts';

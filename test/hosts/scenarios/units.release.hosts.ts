@@ -1,6 +1,6 @@
 /**
- * Causes the situations of `test/checks/units/story.ts` with a real systemd, and judges the answers of systemctl.
- * With ROLLCALL_RECORD=1, it saves the answers for `npm test`.
+ * Causes the situations of `test/checks/units/story.ts` with a real systemd, and judges the answers of
+ * systemctl. With ROLLCALL_RECORD=1, it saves the answers for `npm test`.
  */
 import { writeFile } from 'node:fs/promises';
 import { expect } from 'vitest';

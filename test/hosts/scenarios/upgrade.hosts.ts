@@ -1,10 +1,11 @@
 /**
- * An operator follows the upgrade guide while the cluster is under load: from the previous release to this version, back, and up again.
- * The operator then follows the guide to hosts behind NAT. A client agent and a remote agent stay on the previous release. At the end all
- * servers are lost, and the remote agents return to a restored server.
+ * An operator follows the upgrade guide while the cluster is under load: from the previous release to this
+ * version, back, and up again. The operator then follows the guide to hosts behind NAT. A client agent and a
+ * remote agent stay on the previous release. At the end all servers are lost, and the remote agents return to
+ * a restored server.
  *
- * Both versions have the same command level, so there is nothing to finalize. `test/server/leader/finalize-upgrade.slow.test.ts` tests
- * an upgrade that raises the level.
+ * Both versions have the same command level, so there is nothing to finalize.
+ * `test/server/leader/finalize-upgrade.slow.test.ts` tests an upgrade that raises the level.
  */
 import { copyFile } from 'node:fs/promises';
 import { afterAll, expect } from 'vitest';
@@ -188,7 +189,10 @@ step(
   },
 );
 
-/** Installs and enrolls a host as the guide says, and waits until the checks of its package are in the catalog. */
+/**
+ * Installs and enrolls a host as the guide says, and waits until the checks of its package are in the
+ * catalog.
+ */
 async function addRemoteHost(host: Host, release: Release): Promise<void> {
   await install(host, 'deb', release);
   // The default of 60 s would make the scenario slow.

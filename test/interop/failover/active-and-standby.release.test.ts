@@ -1,6 +1,7 @@
 /**
- * Programs with an active instance and a standby, each with its own client agent, beside three servers. A client writes all the time.
- * After each failure, no confirmed write may be missing, and the two instances must never have been active together.
+ * Programs with an active instance and a standby, each with its own client agent, beside three servers. A
+ * client writes all the time. After each failure, no confirmed write may be missing, and the two instances
+ * must never have been active together.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
@@ -46,7 +47,10 @@ const programs: readonly Program[] = [
   },
 ];
 
-/** Longer than the sessions of these programs last without a renewal, and than the time that an agent has for a restart. */
+/**
+ * Longer than the sessions of these programs last without a renewal, and than the time that an agent has for
+ * a restart.
+ */
 const observationMs = 32_000;
 
 /** After these, the active instance must still have its lock. */

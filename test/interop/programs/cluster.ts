@@ -1,4 +1,7 @@
-/** Servers and client agents for programs that use keys and sessions. As in production, the programs talk to client agents. */
+/**
+ * Servers and client agents for programs that use keys and sessions. As in production, the programs talk to
+ * client agents.
+ */
 import { type TestAgent, TestFleet } from '../../e2e/agents.ts';
 
 export class Cluster {

@@ -38,7 +38,9 @@ export class Patroni implements Instance {
     this.#port = port;
   }
 
-  /** One instance for each client agent. They are not yet started. `consul` has more keys for that section. */
+  /**
+   * One instance for each client agent. They are not yet started. `consul` has more keys for that section.
+   */
   static async create(cluster: Cluster, consul: object = {}): Promise<Patroni[]> {
     const { uid, gid } = user();
     await chmod(cluster.fleet.folder, 0o711);

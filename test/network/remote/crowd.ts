@@ -1,6 +1,7 @@
 /**
- * Many remote hosts in one process. They enroll, connect and ping as agents do, but have no checks, and after a lost connection all
- * try again at the same moment. Prints each second how many are connected. Arguments: a join token, and the number of hosts.
+ * Many remote hosts in one process. They enroll, connect and ping as agents do, but have no checks, and after
+ * a lost connection all try again at the same moment. Prints each second how many are connected. Arguments: a
+ * join token, and the number of hosts.
  */
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';

@@ -1,4 +1,7 @@
-/** A stranger who opens up to 1,000 connections a second, and prints each new status. Arguments: `HOST:PORT`, and `websockets` or `silent`. */
+/**
+ * A stranger who opens up to 1,000 connections a second, and prints each new status. Arguments: `HOST:PORT`,
+ * and `websockets` or `silent`.
+ */
 import { connect } from 'node:net';
 
 const [address = '', kind] = process.argv.slice(2);

@@ -1,4 +1,7 @@
-/** An enrolled cluster whose remote hosts are behind NAT, with a subscriber and a webhook. It needs `prepareNamespaces`. */
+/**
+ * An enrolled cluster whose remote hosts are behind NAT, with a subscriber and a webhook. It needs
+ * `prepareNamespaces`.
+ */
 import assert from 'node:assert/strict';
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -112,7 +115,10 @@ export class Installation {
     return this.command(host, 'enroll', await this.joinToken(), ...this.#identity(host), ...flags);
   }
 
-  /** Starts the agent of an enrolled remote host with a TTL check `probe`, and waits until the servers have that check. */
+  /**
+   * Starts the agent of an enrolled remote host with a TTL check `probe`, and waits until the servers have
+   * that check.
+   */
   async startRemote(host: string, failedAfter = '15s'): Promise<void> {
     const checks = [{ id: 'probe', name: 'probe', ttl: '1h', status: 'passing' }];
     this.configure(host, { remote: { failed_after: failedAfter }, checks });
@@ -210,7 +216,10 @@ export class Installation {
     }
   }
 
-  /** Causes a fault, waits, and rejects if the servers have logged anything about the host itself or if it is not connected. */
+  /**
+   * Causes a fault, waits, and rejects if the servers have logged anything about the host itself or if it is
+   * not connected.
+   */
   async expectNothing(host: string, what: string, fault: () => unknown, waitMs = 22_000): Promise<void> {
     this.report.log(`--- ${what}`);
     const from = this.events.length;

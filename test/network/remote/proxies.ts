@@ -1,4 +1,7 @@
-/** Runs proxies with the configurations of the guide, on top of Debian's own. Only addresses, paths and users differ. */
+/**
+ * Runs proxies with the configurations of the guide, on top of Debian's own. Only addresses, paths and users
+ * differ.
+ */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { until } from '../../bench/support/program.ts';
@@ -73,7 +76,10 @@ const commands: Record<ReverseProxy, (blocks: string[]) => string[]> = {
   Caddy: ([site = '']) => ['caddy', 'run', '--config', save('Caddyfile', site)],
 };
 
-/** Starts the reverse proxy on `edge`, and lets the public name lead there. `edit` changes the configuration of the guide. */
+/**
+ * Starts the reverse proxy on `edge`, and lets the public name lead there. `edit` changes the configuration
+ * of the guide.
+ */
 export async function startReverseProxy(
   it: Installation,
   name: ReverseProxy,

@@ -1,4 +1,7 @@
-/** Needs root, Python, and the proxies. The report of a scenario and the logs of its programs are in `.rollcall/network/remote/`. */
+/**
+ * Needs root, Python, and the proxies. The report of a scenario and the logs of its programs are in
+ * `.rollcall/network/remote/`.
+ */
 import { once } from 'node:events';
 import { appendFileSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { expect, type TestContext, test } from 'vitest';

@@ -1,4 +1,7 @@
-/** Remote agents behind real NAT and proxies. Unless a scenario says otherwise, the round trip takes 150 ms and `failed_after` is 15 s. */
+/**
+ * Remote agents behind real NAT and proxies. Unless a scenario says otherwise, the round trip takes 150 ms
+ * and `failed_after` is 15 s.
+ */
 import assert from 'node:assert/strict';
 import { setTimeout as pause } from 'node:timers/promises';
 import { until } from '../../bench/support/program.ts';
@@ -324,7 +327,8 @@ async function crowd(it: Installation): Promise<void> {
       async () => it.log('crowd').endsWith(`connected ${wanted}\n`) || undefined,
       timeoutMs,
     );
-  // With HTTPS, the one process of the crowd would be the slowest part. For the servers, there is no difference.
+  // With HTTPS, the one process of the crowd would be the slowest part. For the servers, there is no
+  // difference.
   const startProxy = () =>
     startReverseProxy(it, 'nginx', (text) => text.replace('listen ', 'listen 80 backlog=4096; listen '));
   await it.startServers(3, `http://${publicName}`);

@@ -67,7 +67,10 @@ export async function openPort(certificates: PortCertificates, limit?: Connectio
   return { seen, port, url: `http://127.0.0.1:${port}` };
 }
 
-/** Listens until the end of the test, calls `onRequest` with the first data of each connection, and returns the port. */
+/**
+ * Listens until the end of the test, calls `onRequest` with the first data of each connection, and returns
+ * the port.
+ */
 export async function standIn(onRequest: (socket: net.Socket, request: string) => void): Promise<number> {
   const sockets: net.Socket[] = [];
   const server = net.createServer((socket) => {

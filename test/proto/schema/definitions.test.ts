@@ -606,7 +606,9 @@ const recorded = JSON.parse(
   readFileSync(new URL('../../fixtures/consul/registrations.json', import.meta.url), 'utf8'),
 ) as { entries: Registration[] };
 
-/** Refused by 1.8.7 and taken by us, on purpose: newer keys, second spellings, what the agent decides later. */
+/**
+ * Refused by 1.8.7 and taken by us, on purpose: newer keys, second spellings, what the agent decides later.
+ */
 const takenByUs = [
   /check_id|CheckID|an ID key inside|TLSServerName|output_max_size|success_before_passing/,
   /type udp|type h2ping|failures_before_warning|Namespace|scripts are disabled|unknown service/,

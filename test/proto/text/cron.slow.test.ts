@@ -57,7 +57,10 @@ test('a range of weekdays may end with Sunday, and the extensions of Quartz are 
   expect(expressions.map(hasExtensions)).toEqual([true, true, true, false, false]);
 });
 
-/** The runs of the real Debian cron in 2025, under a simulated clock. The script `debian-cron/record` made the file. */
+/**
+ * The runs of the real Debian cron in 2025, under a simulated clock. The script `debian-cron/record` made the
+ * file.
+ */
 const recorded = gunzipSync(readFileSync(new URL('debian-cron/runs.tsv.gz', import.meta.url)))
   .toString()
   .trimEnd()
@@ -80,7 +83,8 @@ test.each([
   const lines = recorded.filter(([name]) => name === zone);
   for (const [, expression, gaps] of lines) {
     let last = yearStart;
-    // A gap of 0 means that cron has made up for several skipped runs at once. One report counts for all of them.
+    // A gap of 0 means that cron has made up for several skipped runs at once. One report counts for all of
+    // them.
     const runs = gaps
       .split(' ')
       .map(Number)
@@ -93,7 +97,8 @@ test.each([
     };
     const { next, nextInFirstPass } = parsed(expression, zone);
     for (const [index, after] of [yearStart, ...runs].entries()) compare(next, after, runs[index]);
-    // A job reports at any time, not only at the start of a run. So also ask from other times around the repeated hour.
+    // A job reports at any time, not only at the start of a run. So also ask from other times around the
+    // repeated hour.
     const firstPass = runs.filter((time) => !isInSecondPass(time));
     for (let after = back - 150 * minuteMs; after < back + 150 * minuteMs; after += 7.4 * minuteMs) {
       const isLater = (time: number) => time > after;

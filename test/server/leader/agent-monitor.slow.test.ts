@@ -1,4 +1,7 @@
-/** Gossip events about stalls, in the simulation of the whole system. For `_agent_sync` see test/sim/system/blocked-port.slow.test.ts. */
+/**
+ * Gossip events about stalls, in the simulation of the whole system. For `_agent_sync` see
+ * test/sim/system/blocked-port.slow.test.ts.
+ */
 import { expect, test } from 'vitest';
 import { stalledEvent } from '../../../agent/gossip/runtime/main-thread-watchdog.ts';
 import { WholeSystem } from '../../sim/system/cluster.ts';

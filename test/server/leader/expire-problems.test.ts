@@ -5,7 +5,10 @@ import { allRows } from '../../../server/state/fsm/problems/state.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { ProblemsHarness } from '../state/fsm/problems/harness.ts';
 
-/** A cluster in which this many checks were registered as critical just now, so they are in their start period. */
+/**
+ * A cluster in which this many checks were registered as critical just now, so they are in their start
+ * period.
+ */
 function withFailingChecks(count: number): ProblemsHarness {
   const cluster = new ProblemsHarness();
   for (let node = 0; node < count / 10; node++) {

@@ -46,7 +46,10 @@ function slowLeader() {
   const propose = vi.fn(async (_body: CommandBody) => {});
   const events = { onAppend: () => () => {} };
   const context = { ...contextOf(clock, harness, gossip), state, propose, events };
-  /** Runs the due timers, and returns the number of reads in each turn of the event loop until the task is done. */
+  /**
+   * Runs the due timers, and returns the number of reads in each turn of the event loop until the task is
+   * done.
+   */
   const readsPerTurn = async (delayMs: number, begin = () => {}) => {
     const counts: number[] = [];
     let before = reads;
@@ -93,7 +96,8 @@ test('a session that is renewed after the search has found it expired does not e
   for (const id of ['renewed', 'forgotten']) small.commit({ kind: 'session.create', v: 1, id, session });
   const expiry = new SessionExpiry({ ...context, state: () => small.fsm.state }, signal);
   await readsPerTurn(200);
-  // Renew the first session when the next search reaches the second one, as a request between two slices would.
+  // Renew the first session when the next search reaches the second one, as a request between two slices
+  // would.
   Object.defineProperty(small.fsm.state.sessions.get('forgotten'), 'ttlMs', {
     get() {
       void expiry.renew('renewed');

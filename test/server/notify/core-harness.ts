@@ -1,4 +1,7 @@
-/** The core with a real state machine, in virtual time and without servers: the harness writes its records and answers as the receivers. */
+/**
+ * The core with a real state machine, in virtual time and without servers: the harness writes its records and
+ * answers as the receivers.
+ */
 import { encode } from '../../../proto/encoding/codec.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';

@@ -1,4 +1,7 @@
-/** The service `shop` has an instance with the labels of its team on `web`, and one with other labels on `app`, which sorts first. */
+/**
+ * The service `shop` has an instance with the labels of its team on `web`, and one with other labels on
+ * `app`, which sorts first.
+ */
 
 import { expect, test } from 'vitest';
 import { registeredSubjects } from '../../../server/notify/instance-subjects.ts';

@@ -13,7 +13,9 @@ const range = (count: number) => Array.from({ length: count }, (_, at) => at);
 const isAboutWeb = ({ alerts }: Notice) => alerts.some(({ node }) => node === 'web');
 const grouped = { receiver: 'ops', group: 'datacenter', group_interval: '1h' };
 
-/** Replaces the checks of `app` with critical ones. A check with a `serviceId` gets a service of that name. */
+/**
+ * Replaces the checks of `app` with critical ones. A check with a `serviceId` gets a service of that name.
+ */
 function flood(run: Scenario, count: number, fieldsOf: (at: number) => Partial<OwnCheck> = () => ({})): void {
   const checks = range(count).map((at) => {
     const fields = fieldsOf(at);

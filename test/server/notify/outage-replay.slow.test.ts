@@ -1,4 +1,7 @@
-/** An outage of 200 hosts with whole servers in virtual time, with the default settings: the messages that a person gets. */
+/**
+ * An outage of 200 hosts with whole servers in virtual time, with the default settings: the messages that a
+ * person gets.
+ */
 import { expect, test } from 'vitest';
 import type { CommandBody } from '../../../server/state/fsm/command.ts';
 import { TestCluster, until } from '../cluster.ts';

@@ -1,4 +1,6 @@
-/** An agent `web` with the receivers `ops` and `boss`. Everything that a test does not set has its default. */
+/**
+ * An agent `web` with the receivers `ops` and `boss`. Everything that a test does not set has its default.
+ */
 import type { OwnCheck, OwnService } from '../../../proto/schema/catalog.ts';
 import type { JournalRecord } from '../../../proto/schema/journal.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';

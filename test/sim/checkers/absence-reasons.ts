@@ -1,4 +1,7 @@
-/** Compares what each `node.recovered` and `node.joined` says about an absence, its reason and its duration, with what happened. */
+/**
+ * Compares what each `node.recovered` and `node.joined` says about an absence, its reason and its duration,
+ * with what happened.
+ */
 
 import { keepaliveMs } from '../../../proto/rpc/keepalive.ts';
 import type { AbsenceEvidence, AbsenceReason } from '../../../proto/schema/absence.ts';
@@ -14,12 +17,18 @@ import {
 
 /** A pause is measured from the next timer of gossip, so up to this much too short. */
 const timerMs = 1_000;
-/** An agent that finds no server waits up to this long before it starts gossip, and only then is the agent back. */
+/**
+ * An agent that finds no server waits up to this long before it starts gossip, and only then is the agent
+ * back.
+ */
 const startMs = 6_000;
 /** Agents do not record shorter pauses. */
 const pauseMsMin = 2_000 + timerMs;
 
-/** The first return of the node whose evidence is wrong, or is missing although nothing was in the way; '' if there is none. */
+/**
+ * The first return of the node whose evidence is wrong, or is missing although nothing was in the way; '' if
+ * there is none.
+ */
 export function wrongReason(history: NodeHistory, events: readonly HealthEvent[]): string {
   const states = events.filter(({ Node, Kind }) => Node === history.name && isNodeState(Kind));
   for (const [index, event] of states.entries()) {

@@ -37,8 +37,8 @@ export class DurableLogReader {
   }
 
   /**
-   * Reads what has changed. `committed` returns the hash of a compacted entry. Returns the range of new indexes, or null when
-   * there are none.
+   * Reads what has changed. `committed` returns the hash of a compacted entry. Returns the range of new
+   * indexes, or null when there are none.
    */
   sync(
     log: DurableLog,
@@ -51,7 +51,8 @@ export class DurableLogReader {
     while (common >= first && log.term(common) !== this.#entries.get(common)?.term) common--;
     if (common < first) common = first - 1;
     for (let index = common + 1; index <= this.#last; index++) this.#entries.delete(index);
-    // Compacted entries are committed. The hash that is stored here may belong to an entry that was truncated since.
+    // Compacted entries are committed. The hash that is stored here may belong to an entry that was truncated
+    // since.
     let link = common < first ? (committed(common) ?? this.#entries.get(common)) : this.#entries.get(common);
     if (link === undefined) return null;
     this.#entries.set(common, link);

@@ -1,4 +1,7 @@
-/** The key/value store as a sequential object, written from the description of Consul's verbs. It shares no code with `server/state/fsm/kv`. */
+/**
+ * The key/value store as a sequential object, written from the description of Consul's verbs. It shares no
+ * code with `server/state/fsm/kv`.
+ */
 import type { KeyOperation, KeyRow } from '../../../proto/rpc/rpc.ts';
 
 export type Rows = ReadonlyMap<string, KeyRow>;
@@ -22,7 +25,9 @@ export function rowsBelow(rows: Rows, prefix: string): KeyRow[] {
     .sort((a, b) => (a.key < b.key ? -1 : 1));
 }
 
-/** Every write must have a new value: the model does not know that a write of the same value keeps its index. */
+/**
+ * Every write must have a new value: the model does not know that a write of the same value keeps its index.
+ */
 export function runTransaction(
   before: Rows,
   operations: readonly KeyOperation[],

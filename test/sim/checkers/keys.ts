@@ -1,7 +1,8 @@
 /**
- * Keys and transactions are linearizable. No search for an order is needed: a write takes effect when the first server applies its entry,
- * and this checker runs it on the model at that moment. Its client must be told the result of the model, and not earlier. A read must
- * return what the model had at one moment between its call and its answer.
+ * Keys and transactions are linearizable. No search for an order is needed: a write takes effect when the
+ * first server applies its entry, and this checker runs it on the model at that moment. Its client must be
+ * told the result of the model, and not earlier. A read must return what the model had at one moment between
+ * its call and its answer.
  */
 import type { KeyOperation, KeyQuery, KeyRow, TransactionResult } from '../../../proto/rpc/rpc.ts';
 import { type Outcome, type Rows, rowsBelow, runTransaction, type TransactionContext } from './key-model.ts';

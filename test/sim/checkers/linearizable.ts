@@ -1,17 +1,24 @@
 /**
- * Checks whether a history is linearizable (Herlihy and Wing 1990): whether there is an order of all operations that explains
- * every answer, in which an operation that ended before another one started comes first. The search is Wing and Gong's, with
- * Lowe's cache of configurations. An operation without an answer may take effect at any later time, or never.
+ * Checks whether a history is linearizable (Herlihy and Wing 1990): whether there is an order of all
+ * operations that explains every answer, in which an operation that ended before another one started comes
+ * first. The search is Wing and Gong's, with Lowe's cache of configurations. An operation without an answer
+ * may take effect at any later time, or never.
  */
 
-/** `invoked` and `returned` are numbers of one counter, so all are different. `returned` is null when no answer came. */
+/**
+ * `invoked` and `returned` are numbers of one counter, so all are different. `returned` is null when no
+ * answer came.
+ */
 export interface Operation<Action> {
   readonly action: Action;
   readonly invoked: number;
   readonly returned: number | null;
 }
 
-/** A sequential object. `step` returns the next state, or undefined when this answer is impossible in this state. */
+/**
+ * A sequential object. `step` returns the next state, or undefined when this answer is impossible in this
+ * state.
+ */
 export interface Model<State, Action> {
   readonly initial: State;
   step(state: State, action: Action): State | undefined;
@@ -26,7 +33,10 @@ export type Linearizability = 'linearizable' | 'not linearizable' | 'undecided';
 /** After this number of steps the search returns `undecided`. */
 const stepsMax = 500_000;
 
-/** A call or a return, in the order of time. It is removed from the list while its operation is part of the tried order. */
+/**
+ * A call or a return, in the order of time. It is removed from the list while its operation is part of the
+ * tried order.
+ */
 interface HistoryPoint {
   readonly operation: number;
   readonly isReturn: boolean;
@@ -64,7 +74,8 @@ export function checkHistory<State, Action>(
         open++;
       }
       unlift(last.call);
-      // A read that is possible now may always come first. If no order follows it, there is none with the read at a later place.
+      // A read that is possible now may always come first. If no order follows it, there is none with the
+      // read at a later place.
       point = model.isRead(history[operation]!.action) ? null : last.call.next;
       continue;
     }

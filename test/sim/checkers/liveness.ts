@@ -1,11 +1,14 @@
 /**
- * An agent that kept running and could exchange messages with a majority of the servers is never logged as failed. One that is
- * gone is logged in time, also while the network has faults.
+ * An agent that kept running and could exchange messages with a majority of the servers is never logged as
+ * failed. One that is gone is logged in time, also while the network has faults.
  */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { explains, isNodeState, type NodeHistory, timeOf } from './node-history.ts';
 
-/** Time to log a host that is gone. Servers that have all restarted elect a leader, and then give the hosts a minute to join. */
+/**
+ * Time to log a host that is gone. Servers that have all restarted elect a leader, and then give the hosts a
+ * minute to join.
+ */
 const loggedMs = 80_000;
 
 /** Why this `node.failed` is false; '' if it is true. */
@@ -17,7 +20,10 @@ export function falseFailure({ absences, cutOff }: NodeHistory, event: HealthEve
     : `event ${Offset} says that ${Node} failed, but it ran and reached a majority of the servers`;
 }
 
-/** The first time at which the log had the host as alive although it was long gone; '' if there is none. Needs all events until now. */
+/**
+ * The first time at which the log had the host as alive although it was long gone; '' if there is none. Needs
+ * all events until now.
+ */
 export function missedFailure(
   { name, gone }: NodeHistory,
   events: readonly HealthEvent[],

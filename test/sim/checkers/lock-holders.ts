@@ -13,7 +13,10 @@ export interface Holding {
   untilMs: number;
 }
 
-/** `holdings` are in the order of `fromMs`. `reliableUntilMs` ends those of a session whose client hears nothing. */
+/**
+ * `holdings` are in the order of `fromMs`. `reliableUntilMs` ends those of a session whose client hears
+ * nothing.
+ */
 export function checkHolders(
   violations: Violations,
   holdings: readonly Holding[],

@@ -1,4 +1,7 @@
-/** Rolling hash of a Raft log: equal hashes mean equal logs up to that entry, except for a collision (1 in 2^32). */
+/**
+ * Rolling hash of a Raft log: equal hashes mean equal logs up to that entry, except for a collision (1 in
+ * 2^32).
+ */
 import type { Entry } from '../../../proto/raft/raft.ts';
 
 export const emptyLogHash = 0x811c9dc5;

@@ -1,8 +1,10 @@
 /**
- * Records what happened to one node and compares it with the event log: each absence must be there once, with its kind, and
- * each change of a check once and in order. Absences that were too short to be detected may be missing.
+ * Records what happened to one node and compares it with the event log: each absence must be there once, with
+ * its kind, and each change of a check once and in order. Absences that were too short to be detected may be
+ * missing.
  *
- * Everything that may be missing is listed in README.md of this folder, and in docs/reference/event-log.md, "What the log may leave out".
+ * Everything that may be missing is listed in README.md of this folder, and in docs/reference/event-log.md,
+ * "What the log may leave out".
  */
 import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
@@ -11,24 +13,38 @@ import { type Period, Periods } from './periods.ts';
 
 export interface Absence extends Period {
   readonly kind: 'failed' | 'left';
-  /** Why the agent ceased to run. `kill` is also a loss of power, and `error` is an exit of the agent by itself. */
+  /**
+   * Why the agent ceased to run. `kill` is also a loss of power, and `error` is an exit of the agent by
+   * itself.
+   */
   readonly cause: 'stop' | 'kill' | 'pause' | 'error';
   /** The host booted before the agent ran again. */
   hasBooted: boolean;
-  /** How long a slow disk needed to replace a file at the time of a kill. The kill loses a save that is not complete. */
+  /**
+   * How long a slow disk needed to replace a file at the time of a kill. The kill loses a save that is not
+   * complete.
+   */
   readonly saveMs: number;
 }
 
-/** A failure may be logged this long after its end: the last attempts to reach the host must time out first. */
+/**
+ * A failure may be logged this long after its end: the last attempts to reach the host must time out first.
+ */
 export const verdictMs = 10_000;
 
-/** An absence of this length must be in the event log: time for failure detection, confirmation and the leader's proposal. */
+/**
+ * An absence of this length must be in the event log: time for failure detection, confirmation and the
+ * leader's proposal.
+ */
 const detectedMs = { failed: 20_000, left: 5_000 } as const;
 /** The same for an agent that was killed, and that has reported the gap after its next start. */
 const killedMs = 8_000;
 /** A crash is dated by the agent's last save, which can be this long before the crash. */
 export const saveIntervalMs = 5_100;
-/** A leader whose host has a wrong clock uses the time that it got over the network, which is not exact to the millisecond. */
+/**
+ * A leader whose host has a wrong clock uses the time that it got over the network, which is not exact to the
+ * millisecond.
+ */
 const clockErrorMs = 10;
 
 interface Result {
@@ -41,11 +57,15 @@ export class NodeHistory {
   readonly absences: Absence[] = [];
   /** The network kept the host from a majority of the servers. They cannot tell that from a failure. */
   readonly cutOff = new Periods();
-  /** The servers had a quorum, and no message of this host could get to them, not even through other hosts. */
+  /**
+   * The servers had a quorum, and no message of this host could get to them, not even through other hosts.
+   */
   readonly gone = new Periods();
   /** The network had a fault somewhere, or a disk was full. The reason of an absence may then be unknown. */
   readonly disturbed = new Periods();
-  /** No running server could hear that this agent left, and neither could all of the other agents, if any ran. */
+  /**
+   * No running server could hear that this agent left, and neither could all of the other agents, if any ran.
+   */
   readonly unheard = new Periods();
   /** Rises with each change of `statuses`. */
   changes = 0;
@@ -55,9 +75,14 @@ export class NodeHistory {
   readonly #removedMs = new Map<string, number>();
   /** Time of the last result that differed from the one before. */
   changedMs = 0;
-  /** Records that were only in the journal when the agent ended. The servers get them when the host returns. */
+  /**
+   * Records that were only in the journal when the agent ended. The servers get them when the host returns.
+   */
   unsentRecords = 0;
-  /** The host was renamed or is a copy, so its agent starts with the results that were saved under another name. */
+  /**
+   * The host was renamed or is a copy, so its agent starts with the results that were saved under another
+   * name.
+   */
   hasSavedResults = false;
   /** First start under this name. */
   #startedMs: number | null = null;
@@ -121,7 +146,8 @@ export class NodeHistory {
     const own = events.filter(({ Node }) => Node === this.name);
     const joined = own.find(({ Kind }) => isNodeState(Kind));
     const firstGoneMs = this.absences[0]?.fromMs ?? Number.POSITIVE_INFINITY;
-    // A renamed host joins the catalog when the failure of its old name was detected. If it stops before that, it never joins.
+    // A renamed host joins the catalog when the failure of its old name was detected. If it stops before
+    // that, it never joins.
     if (joined === undefined && firstGoneMs - (this.#startedMs ?? 0) < detectedMs.failed) return '';
     const joinedMs = joined === undefined ? 0 : timeOf(joined);
     const difference = this.#brokenChain(own) || this.#compareAbsences(own, joinedMs, nowMs);
@@ -182,8 +208,8 @@ export class NodeHistory {
   }
 
   /**
-   * Whether the log has the host as absent already, and lacks only a short run while the servers were disturbed. Only the agent can
-   * report that run, and the agent is still off.
+   * Whether the log has the host as absent already, and lacks only a short run while the servers were
+   * disturbed. Only the agent can report that run, and the agent is still off.
    */
   #followsUnseenRun(absence: Absence, missing: ReadonlySet<Absence>): boolean {
     const earlier = this.absences[this.absences.indexOf(absence) - 1];
@@ -195,7 +221,10 @@ export class NodeHistory {
     );
   }
 
-  /** The length from which an absence must be in the event log. Only the agent can report a short absence, and only while it runs. */
+  /**
+   * The length from which an absence must be in the event log. Only the agent can report a short absence, and
+   * only while it runs.
+   */
   #loggedFromMs({ kind, cause, hasBooted }: Absence): number {
     if (this.absences.at(-1)!.untilMs === Number.POSITIVE_INFINITY) return detectedMs[kind];
     if (hasBooted) return 0;
@@ -217,8 +246,9 @@ export class NodeHistory {
       const isLoggedFrom = (from: number) =>
         from + logged.length >= results.length - this.unsentRecords &&
         statuses.slice(from, from + logged.length).join() === logged.join();
-      // An agent writes no journal record for a result that it has saved already, even under another name. The servers get that
-      // result only with the first sync, and so not at all if the check has changed or was removed by then, or if there was no sync.
+      // An agent writes no journal record for a result that it has saved already, even under another name.
+      // The servers get that result only with the first sync, and so not at all if the check has changed or
+      // was removed by then, or if there was no sync.
       const replacedMs = results[1]?.atMs ?? this.#removedMs.get(check) ?? Number.POSITIVE_INFINITY;
       const mayLackFirst = replacedMs < syncedMs || (first === undefined && hasEndedEarly);
       const isLogged = isLoggedFrom(0) || (this.hasSavedResults && mayLackFirst && isLoggedFrom(1));
@@ -230,8 +260,9 @@ export class NodeHistory {
 }
 
 /**
- * Finds the absence that an exit in the log stands for. That is the last one that had begun. But an absence that the agent reported
- * afterwards is logged together with its return, and is the one that ended closest to that return.
+ * Finds the absence that an exit in the log stands for. That is the last one that had begun. But an absence
+ * that the agent reported afterwards is logged together with its return, and is the one that ended closest to
+ * that return.
  */
 function absenceOf(
   exit: HealthEvent,
@@ -244,13 +275,19 @@ function absenceOf(
   return begun.toSorted((a, b) => distanceMs(a) - distanceMs(b))[0];
 }
 
-/** Whether the return after this exit says that the agent ran all the time. `absence-reasons.ts` checks that statement. */
+/**
+ * Whether the return after this exit says that the agent ran all the time. `absence-reasons.ts` checks that
+ * statement.
+ */
 function blamesNetwork(exit: HealthEvent, events: readonly HealthEvent[]): boolean {
   const returned = events.find(({ Offset, To }) => Offset > exit.Offset && To === 'alive');
   return (returned?.Evidence as AbsenceEvidence | null | undefined)?.Absence === 'unreachable';
 }
 
-/** Whether the whole absence lies in the 3 s after a logged recovery. The leader takes the agent's report for the absence before. */
+/**
+ * Whether the whole absence lies in the 3 s after a logged recovery. The leader takes the agent's report for
+ * the absence before.
+ */
 function endsJustAfterReturn(events: readonly HealthEvent[], { fromMs, untilMs }: Period): boolean {
   return events.some(
     (event) => event.Kind === 'node.recovered' && timeOf(event) <= fromMs && untilMs <= timeOf(event) + 3_000,

@@ -4,7 +4,10 @@ import type { Notification } from '../../../server/notify/notification.ts';
 import { NotificationsChecker } from './notifications.ts';
 import { Violations } from './violations.ts';
 
-/** Compares a receiver whose last notification about `web/disk` has this kind with a log in which the check fails, followed by `later`. */
+/**
+ * Compares a receiver whose last notification about `web/disk` has this kind with a log in which the check
+ * fails, followed by `later`.
+ */
 function agrees(kind: 'firing' | 'resolved', later: readonly string[]): boolean {
   const events = ['check.changed', 'problem.opened', ...later].map((Kind, at) => ({
     Offset: at + 1,

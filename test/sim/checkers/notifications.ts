@@ -1,6 +1,6 @@
 /**
- * What receivers of notifications must see: each problem of the event log once and in order, with its end. The same notification may
- * arrive twice only if the sender did not get the answer or was replaced.
+ * What receivers of notifications must see: each problem of the event log once and in order, with its end.
+ * The same notification may arrive twice only if the sender did not get the answer or was replaced.
  */
 
 import type { HealthEvent, ProblemEvidence } from '../../../proto/schema/event.ts';
@@ -26,8 +26,8 @@ export class NotificationsChecker {
   readonly #combinesReturns: boolean;
 
   /**
-   * `onFirst` gets the first arrival of each key. `combinesReturns` says that `outage.min` is low enough for the servers to report
-   * several nodes that are back already in one message.
+   * `onFirst` gets the first arrival of each key. `combinesReturns` says that `outage.min` is low enough for
+   * the servers to report several nodes that are back already in one message.
    */
   constructor(
     violations: Violations,
@@ -68,7 +68,8 @@ export class NotificationsChecker {
     const last = this.#incidents.get(name);
     this.#check(number === (last?.number ?? 0) + 1, () => `${where()} after ${last?.number ?? 'nothing'}`);
     this.#check(last?.kind !== 'resolved' && last?.kind !== 'steady', () => `${where()} after its end`);
-    // Nodes that were back before their failure was notified can be one message, which is about their recovery.
+    // Nodes that were back before their failure was notified can be one message, which is about their
+    // recovery.
     const isAboutReturns =
       this.#combinesReturns &&
       notification.alerts.every(({ status }) => status === 'alive') &&
@@ -82,7 +83,10 @@ export class NotificationsChecker {
     return answered;
   }
 
-  /** Returns a function to call when the deliveries until now must be in Raft. Afterwards no leader may repeat them. */
+  /**
+   * Returns a function to call when the deliveries until now must be in Raft. Afterwards no leader may repeat
+   * them.
+   */
   markerOfAnswered(): () => void {
     const answered = [...this.#arrivals.values()].filter(({ isAnswered }) => isAnswered);
     return () => {
@@ -91,8 +95,8 @@ export class NotificationsChecker {
   }
 
   /**
-   * After everything was delivered: the first difference between what a receiver of all problems knows and what the event log says; ''
-   * when there is none.
+   * After everything was delivered: the first difference between what a receiver of all problems knows and
+   * what the event log says; '' when there is none.
    */
   difference(receiver: string, events: readonly HealthEvent[]): string {
     const newest = [...this.#incidents.values()].filter((each) => each.receiver === receiver);
@@ -116,7 +120,10 @@ function nameOf({ node, check }: { readonly node: string; readonly check: string
   return `${node}/${check}`;
 }
 
-/** Failures that follow each other closely are one problem, which has the offset of the first and the end of the last. */
+/**
+ * Failures that follow each other closely are one problem, which has the offset of the first and the end of
+ * the last.
+ */
 function covers(alert: Alert, { Node, Check, Offset, ObservedAt, Time }: HealthEvent): boolean {
   if (alert.node !== Node || alert.check !== Check || alert.offset > Offset) return false;
   const failedMs = Math.min(Date.parse(ObservedAt || Time), Date.parse(Time));
@@ -126,7 +133,8 @@ function covers(alert: Alert, { Node, Check, Offset, ObservedAt, Time }: HealthE
 /**
  * Returns the events that start a failure, and the nodes and checks that have an open problem.
  *
- * The problem of a check stays open while its node is shut down. If a failing check is removed, or is not registered again when its
+ * The problem of a check stays open while its node is shut down. If a failing check is removed, or is not
+ * registered again when its
  * node returns, the servers end its problem after a timeout. The log has that moment as `problem.resolved`.
  */
 function problemsOf(events: readonly HealthEvent[]) {
@@ -155,7 +163,8 @@ function problemsOf(events: readonly HealthEvent[]) {
     } else if (Kind === 'check.removed') {
       if (failing.delete(name)) waiting.add(name);
     } else if (isFailure && check !== '' && left.has(node)) {
-      // A failure during a shutdown begins no problem. But a server keeps its checks, so the problem begins when the server returns.
+      // A failure during a shutdown begins no problem. But a server keeps its checks, so the problem begins
+      // when the server returns.
       if (!failing.has(name)) waiting.add(name);
     } else if (isFailure) {
       if (!(waiting.delete(name) ? opened : failing).has(name)) started.push(event);

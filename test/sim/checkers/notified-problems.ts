@@ -1,6 +1,7 @@
 /**
- * Compares notifications with the problems that a simulation has caused: each one once, none that is suppressed, and every start with its
- * end. It shares no logic with the server. Each node has one check, and each problem has a unique output.
+ * Compares notifications with the problems that a simulation has caused: each one once, none that is
+ * suppressed, and every start with its end. It shares no logic with the server. Each node has one check, and
+ * each problem has a unique output.
  */
 import type { Alert, Notification } from '../../../server/notify/notification.ts';
 import type { Violations } from './violations.ts';

@@ -1,6 +1,7 @@
 /**
- * When rollcall cannot record or deliver, a person learns it within two minutes: by a notification if any server can send one, and
- * otherwise because the heartbeat stops. This checker sees only what arrives outside of the cluster.
+ * When rollcall cannot record or deliver, a person learns it within two minutes: by a notification if any
+ * server can send one, and otherwise because the heartbeat stops. This checker sees only what arrives outside
+ * of the cluster.
  */
 import type { Notification } from '../../../server/notify/notification.ts';
 
@@ -37,7 +38,10 @@ export function untoldOutage(outside: Outside, situation: Situation): string {
   return untold(outside, situation, 'the servers could not record');
 }
 
-/** A check of a running agent was critical. A person must learn that, or why it does not arrive. Returns what is wrong, or ''. */
+/**
+ * A check of a running agent was critical. A person must learn that, or why it does not arrive. Returns what
+ * is wrong, or ''.
+ */
 export function untoldFailure(outside: Outside, failed: FailedCheck, receiver: string): string {
   const { node, check, reachable } = failed;
   const isTold = known(outside, failed).some((notification) => {

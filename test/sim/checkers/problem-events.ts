@@ -1,4 +1,7 @@
-/** A subscriber to `problem.*` and `alert.*`: applies the events to its own list of open problems, and says when an event does not fit that list. */
+/**
+ * A subscriber to `problem.*` and `alert.*`: applies the events to its own list of open problems, and says
+ * when an event does not fit that list.
+ */
 
 import type { HealthEvent, ProblemEvidence } from '../../../proto/schema/event.ts';
 import type { Progress } from '../../../server/notify/reconcile/types.ts';
@@ -36,8 +39,9 @@ export class ProblemSubscriber {
   }
 
   /**
-   * Compares the subscriber's list with the problems of the servers, and returns the first difference or ''. The problem of a node or its
-   * check must count once it is past its start period. `isSuppressed` says what notifications make of a problem, if that can be compared.
+   * Compares the subscriber's list with the problems of the servers, and returns the first difference or ''.
+   * The problem of a node or its check must count once it is past its start period. `isSuppressed` says what
+   * notifications make of a problem, if that can be compared.
    */
   difference(
     state: Readonly<State>,
@@ -54,7 +58,8 @@ export class ProblemSubscriber {
       if ((event !== undefined) !== state.announced.has(id))
         return `the subscriber and the servers disagree on whether ${key} counts`;
       if (event === undefined) {
-        // A restored snapshot can hold a check that was deregistered during a silence. Like its notification, it waits until it fails again.
+        // A restored snapshot can hold a check that was deregistered during a silence. Like its notification,
+        // it waits until it fails again.
         const wasRemovedSilenced = problem.paused === 'deregistered' && problem.isMarked;
         if (kind !== 'service' && !isStarting && !wasRemovedSilenced) return `${key} was not opened`;
       } else if (event.To !== severity) return `${key} is ${severity}, not ${event.To}`;

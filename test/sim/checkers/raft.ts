@@ -1,6 +1,7 @@
 /**
- * Checks the properties of Raft (figure 3 of the paper, docs/internals/raft.md) from outside: by what servers have on disk, send and apply. Section
- * numbers are those of the paper. After a crash, the last known disk content of a server still counts.
+ * Checks the properties of Raft (figure 3 of the paper, docs/internals/raft.md) from outside: by what servers
+ * have on disk, send and apply. Section numbers are those of the paper. After a crash, the last known disk
+ * content of a server still counts.
  */
 import type {
   AppendRequest,
@@ -175,8 +176,8 @@ export class RaftChecker {
   }
 
   /**
-   * The last entry that was committed in earlier terms. A server that was paused while its votes arrived may learn of its election
-   * when a later term has a leader already; it may lack what that leader has committed.
+   * The last entry that was committed in earlier terms. A server that was paused while its votes arrived may
+   * learn of its election when a later term has a leader already; it may lack what that leader has committed.
    */
   #committedBeforeTerm(term: number): number {
     const later = [...this.#committedAtElection].filter(([other]) => other > term).map(([, index]) => index);
@@ -184,7 +185,10 @@ export class RaftChecker {
     return Math.min(this.committedIndex, ...later);
   }
 
-  /** State machine safety (5.4.3). An entry that is applied for the first time must be on the disks of a majority. */
+  /**
+   * State machine safety (5.4.3). An entry that is applied for the first time must be on the disks of a
+   * majority.
+   */
   applied(server: WatchedServer, entry: Entry): void {
     const { id } = server;
     const expected = (this.#applied.get(id) ?? 0) + 1;
@@ -218,7 +222,8 @@ export class RaftChecker {
   #checkMajority(server: WatchedServer, { index, kind, data }: Entry): void {
     this.#sync(server);
     const { term } = server;
-    // A membership is valid from the time when its entry is in the log. The server may have a newer one when it applies the entry.
+    // A membership is valid from the time when its entry is in the log. The server may have a newer one when
+    // it applies the entry.
     const now = kind === 'membership' ? decodeMembership(data) : server.membership;
     const counted = kind === 'membership' ? [now] : [now, ...this.#earlierMemberships(server)];
     const { hash, term: ofEntry } = this.#committed[index]!;
@@ -251,7 +256,8 @@ export class RaftChecker {
       membership,
       counted: [...known, membership].slice(-membershipsMax),
     });
-    // The first commit index of a term comes from earlier leaders. After a membership change the older one may have counted.
+    // The first commit index of a term comes from earlier leaders. After a membership change the older one
+    // may have counted.
     if (before?.term !== term || before.membership !== membership) return;
     const { voters, outgoing } = membership;
     for (const group of outgoing === null ? [voters] : [voters, outgoing]) {
@@ -341,7 +347,9 @@ export class RaftChecker {
   }
 }
 
-/** The share of the voters that satisfy the condition; in a joint configuration, also of the outgoing ones. */
+/**
+ * The share of the voters that satisfy the condition; in a joint configuration, also of the outgoing ones.
+ */
 function shareOf({ voters, outgoing }: Membership, isSo: (id: ServerId) => boolean): string {
   const groups = outgoing === null ? [voters] : [voters, outgoing];
   return groups.map((group) => `${group.filter(isSo).length} of ${group.length}`).join(' and ');

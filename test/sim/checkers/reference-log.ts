@@ -1,6 +1,7 @@
 /**
- * The expected event log: the events in the order in which a server applied them first. Servers and subscribers are compared
- * with it. In addition, the `From` status of each event of a check must be the `To` status of the event before.
+ * The expected event log: the events in the order in which a server applied them first. Servers and
+ * subscribers are compared with it. In addition, the `From` status of each event of a check must be the `To`
+ * status of the event before.
  */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { Violations } from './violations.ts';
@@ -58,15 +59,19 @@ interface LastEvent {
 }
 
 /**
- * Returns the statuses from which the next event of a check may start. `service.deregistered` also removes the checks of the service. A check
- * can move to another service without an event, so its removal is certain only if both events name the deregistered service.
+ * Returns the statuses from which the next event of a check may start. `service.deregistered` also removes
+ * the checks of the service. A check can move to another service without an event, so its removal is certain
+ * only if both events name the deregistered service.
  */
 function statusesBefore(last: LastEvent | undefined, service: string): string[] {
   if (last === undefined || (last.service === service && last.deregistered.has(service))) return [''];
   return last.deregistered.size > 0 ? [last.status, ''] : [last.status];
 }
 
-/** Follows the status of each check from event to event, and knows when the catalog drops checks without an event. */
+/**
+ * Follows the status of each check from event to event, and knows when the catalog drops checks without an
+ * event.
+ */
 class CheckStatusChains {
   readonly #isServer: (node: string) => boolean;
   /** By node, then by check. */

@@ -17,9 +17,10 @@ export const register: Model<string | null, RegisterAction> = {
 };
 
 /**
- * Removes operations that cannot change the result, since the search would try each of them at every position: reads without an
- * answer; writes without an answer whose value no read returned; and writes whose value no read returned and during which another
- * write started and ended, because they can always be ordered right before that one.
+ * Removes operations that cannot change the result, since the search would try each of them at every
+ * position: reads without an answer; writes without an answer whose value no read returned; and writes whose
+ * value no read returned and during which another write started and ended, because they can always be ordered
+ * right before that one.
  */
 export function checkRegister(history: readonly Operation<RegisterAction>[]): Linearizability {
   const seen = new Set(

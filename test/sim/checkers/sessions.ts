@@ -1,6 +1,7 @@
 /**
- * What really happened to sessions, compared with what their clients were promised. A session ends only for a reason, a failed check is
- * always one, and nobody gets its keys during the lock delay. All times are those of the simulation, not of a server.
+ * What really happened to sessions, compared with what their clients were promised. A session ends only for a
+ * reason, a failed check is always one, and nobody gets its keys during the lock delay. All times are those
+ * of the simulation, not of a server.
  */
 import type { SessionDraft } from '../../../proto/rpc/rpc.ts';
 import type { Violations } from './violations.ts';

@@ -1,5 +1,6 @@
 /**
- * All servers must compute the same result and events for each entry, and the same state. The state is compared regularly.
+ * All servers must compute the same result and events for each entry, and the same state. The state is
+ * compared regularly.
  */
 import type { ServerId } from '../../../proto/raft/raft.ts';
 import type { Applied, Fsm } from '../../../server/state/fsm/fsm.ts';

@@ -1,4 +1,7 @@
-/** Compares the events of targets with what happened to the devices behind them. It knows nothing of agents, majorities or assignments. */
+/**
+ * Compares the events of targets with what happened to the devices behind them. It knows nothing of agents,
+ * majorities or assignments.
+ */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 
 /** Oldest first. */
@@ -11,7 +14,9 @@ export function wasEver(changes: DeviceChanges, isUp: boolean, fromMs: number, t
   );
 }
 
-/** Why an event that was written at `atMs` is false; '' if the device had that state within the last `lagMs`. */
+/**
+ * Why an event that was written at `atMs` is false; '' if the device had that state within the last `lagMs`.
+ */
 export function falseStatus(
   { Offset, Node, To }: HealthEvent,
   atMs: number,
@@ -24,7 +29,9 @@ export function falseStatus(
   return `event ${Offset} says that ${Node} is ${To}, which it has not been for ${lagMs / 1_000} s`;
 }
 
-/** What users know of one check of a target: its status, and whether they were told that its agents disagree. */
+/**
+ * What users know of one check of a target: its status, and whether they were told that its agents disagree.
+ */
 export function toldOf(
   events: readonly HealthEvent[],
   node: string,

@@ -1,6 +1,6 @@
 /**
- * Each status change that an agent has in its journal must be in the event log once and in order. Records that were lost in a crash
- * before they were synced must not be in the log.
+ * Each status change that an agent has in its journal must be in the event log once and in order. Records
+ * that were lost in a crash before they were synced must not be in the log.
  */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { Violations } from './violations.ts';

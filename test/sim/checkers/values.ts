@@ -1,7 +1,7 @@
 /**
- * Checks that each write takes effect exactly once, however often it is sent. A value must not have more events than operations
- * that wrote it, must have one if a write was acknowledged, and none if all were refused. A read at an offset must return what the
- * event log has up to that offset.
+ * Checks that each write takes effect exactly once, however often it is sent. A value must not have more
+ * events than operations that wrote it, must have one if a write was acknowledged, and none if all were
+ * refused. A read at an offset must return what the event log has up to that offset.
  */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { Violations } from './violations.ts';

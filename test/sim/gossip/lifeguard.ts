@@ -1,10 +1,11 @@
 /**
- * The interval experiment of "Lifeguard: Local Health Awareness for More Accurate Failure Detection" (Dadgar, Phillips, Currey,
- * 2018, section 5). Some members are blocked at the same times, run for a short while, and are blocked again, for two minutes.
- * Every other member that is declared failed is a false positive.
+ * The interval experiment of "Lifeguard: Local Health Awareness for More Accurate Failure Detection" (Dadgar,
+ * Phillips, Currey, 2018, section 5). Some members are blocked at the same times, run for a short while, and
+ * are blocked again, for two minutes. Every other member that is declared failed is a false positive.
  *
- * `messages` is the paper's block: messages wait for its end, while clocks and timers go on. `process` stops the whole process, like
- * SIGSTOP or a garbage collection; afterwards late timers fire before any message is read.
+ * `messages` is the paper's block: messages wait for its end, while clocks and timers go on. `process` stops
+ * the whole process, like SIGSTOP or a garbage collection; afterwards late timers fire before any message is
+ * read.
  */
 import type { GossipConfig } from '../../../agent/gossip/core/config.ts';
 import { GossipCluster } from './cluster.ts';

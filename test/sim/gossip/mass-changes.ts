@@ -1,6 +1,6 @@
 /**
- * Measures how long gossip needs when many members join, and then many stop answering at once. The same steps run on a simulated
- * cluster (`SimulatedMembers`) and on real sockets (`test/bench/gossip/`).
+ * Measures how long gossip needs when many members join, and then many stop answering at once. The same steps
+ * run on a simulated cluster (`SimulatedMembers`) and on real sockets (`test/bench/gossip/`).
  */
 import { localTags } from '../../../agent/gossip/runtime/member-tags.ts';
 import { GossipCluster } from './cluster.ts';
@@ -26,7 +26,9 @@ export interface Members {
   nowMs(): number;
   /** Lets time pass, and returns the observations since the last call. */
   wait(durationMs: number): Promise<readonly Observation[]>;
-  /** Starts a member, which joins member 0. Resolves when the join has succeeded, or at once in a simulation. */
+  /**
+   * Starts a member, which joins member 0. Resolves when the join has succeeded, or at once in a simulation.
+   */
   start(member: number): Promise<void>;
   /** The members keep their sockets open, but answer nothing. */
   freeze(members: readonly number[]): void;
@@ -69,7 +71,10 @@ export function everyNth(members: number, count: number): number[] {
   return Array.from({ length: count }, (_, index) => Math.ceil(((index + 1) * (members - 1)) / count));
 }
 
-/** Calls `onPhaseEnd` after the agreement and after the detection. Rejects if one of them takes more than ten minutes. */
+/**
+ * Calls `onPhaseEnd` after the agreement and after the detection. Rejects if one of them takes more than ten
+ * minutes.
+ */
 export async function measureMassChanges(
   cluster: Members,
   plan: Plan,

@@ -1,7 +1,8 @@
 /**
- * Simulates a gossip cluster with faults that are drawn from a seed. In the safety phase the network, hosts and operators cause
- * faults. In the liveness phase there are none, and the cluster must converge: all members see running nodes as alive and
- * stopped ones as failed or left, and no running node is declared failed any more.
+ * Simulates a gossip cluster with faults that are drawn from a seed. In the safety phase the network, hosts
+ * and operators cause faults. In the liveness phase there are none, and the cluster must converge: all
+ * members see running nodes as alive and stopped ones as failed or left, and no running node is declared
+ * failed any more.
  */
 import type { GossipConfig } from '../../../agent/gossip/core/config.ts';
 import type { SeededRandom } from '../machine/random.ts';

@@ -7,7 +7,10 @@ const failures = 5;
 const stepMs = 100;
 const detectionMsMax = 120_000;
 
-/** A Markdown row: members, idle traffic per member, and the median times until all members know of a killed agent and of a dead host. */
+/**
+ * A Markdown row: members, idle traffic per member, and the median times until all members know of a killed
+ * agent and of a dead host.
+ */
 export function sizingRow(seed: string | number, members: number): string {
   const cluster = new GossipCluster({ seed });
   const nodes = cluster.random.shuffle(cluster.startKnowingEachOther(members));

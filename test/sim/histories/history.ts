@@ -23,7 +23,10 @@ export interface Configuration {
 }
 
 export interface Check {
-  /** Also the id of its service instance. Those of a scheduler end in `#` and a number, which each deployment changes. */
+  /**
+   * Also the id of its service instance. Those of a scheduler end in `#` and a number, which each deployment
+   * changes.
+   */
   readonly id: string;
   /** Name of the service; '' for a check of the node. */
   readonly service: string;
@@ -54,7 +57,10 @@ export interface History {
   /** In order. */
   readonly steps: readonly Step[];
   readonly endS: number;
-  /** When all clocks are set. Whole days keep the `hours` of the routes, so the model expects no effect at all. */
+  /**
+   * When all clocks are set. Whole days keep the `hours` of the routes, so the model expects no effect at
+   * all.
+   */
   readonly clockSteps?: ReadonlyArray<{ readonly atS: number; readonly days: number }>;
 }
 

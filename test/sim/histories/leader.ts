@@ -1,4 +1,7 @@
-/** The real state machine and the real notify task in virtual time. There is no Raft: a command is applied at once. */
+/**
+ * The real state machine and the real notify task in virtual time. There is no Raft: a command is applied at
+ * once.
+ */
 
 import { encode } from '../../../proto/encoding/codec.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
@@ -36,7 +39,9 @@ export class SimLeader {
   readonly errors: string[] = [];
   /** What the subscribers to `problem.*` found wrong. */
   readonly subscriberErrors: string[] = [];
-  /** The first one reads from the first event. The second one starts from the open problems at each election. */
+  /**
+   * The first one reads from the first event. The second one starts from the open problems at each election.
+   */
   readonly #subscribers = [new ProblemSubscriber()];
   /** The state in the middle of the history, for `restore`. */
   #backup: readonly StateRecord[] = [];
@@ -73,8 +78,8 @@ export class SimLeader {
   }
 
   /**
-   * Restores the backup here, and then in a new cluster, which gets all of its problems from it. The model of notifications knows no
-   * restores, and ignores the messages after the end of the history.
+   * Restores the backup here, and then in a new cluster, which gets all of its problems from it. The model of
+   * notifications knows no restores, and ignores the messages after the end of the history.
    */
   async #restore(): Promise<void> {
     const records = encode(this.#backup.filter(isRestored));
@@ -111,7 +116,10 @@ export class SimLeader {
     if (text !== '') this.subscriberErrors.push(`at ${this.#clock.nowMs() / 1_000} s: ${text}`);
   }
 
-  /** The leader needs up to a second to notice a change, so a difference is an error if it is still there after 1.5 s. */
+  /**
+   * The leader needs up to a second to notice a change, so a difference is an error if it is still there
+   * after 1.5 s.
+   */
   #keepComparing(before = ''): void {
     if (this.#clock.nowMs() >= this.#history.endS * 1_000) return;
     const difference = this.#term.signal.aborted ? '' : this.#difference();
@@ -122,7 +130,8 @@ export class SimLeader {
   #difference(): string {
     const wallMs = this.#clock.wallMs();
     const { state } = this.#fsm;
-    // A problem that is paused keeps its last suppression, and that of a whole service follows from its causes.
+    // A problem that is paused keeps its last suppression, and that of a whole service follows from its
+    // causes.
     const isSuppressed = (problem: Problem) =>
       problem.kind === 'service' || problem.paused === 'deregistered'
         ? null

@@ -1,9 +1,10 @@
 /**
- * Judges the messages that rollcall sent during a history, by the rules in README.md. The model imports nothing of rollcall, so that it
- * cannot share a bug with it. `truth.ts` works out what is failing in each second; this file compares that with what each receiver was told.
+ * Judges the messages that rollcall sent during a history, by the rules in README.md. The model imports
+ * nothing of rollcall, so that it cannot share a bug with it. `truth.ts` works out what is failing in each
+ * second; this file compares that with what each receiver was told.
  *
- * The documents leave some timing open. So the model distinguishes what a receiver may be told from what it must be told, and accepts
- * everything in between. Points in time are seconds since the start of the history.
+ * The documents leave some timing open. So the model distinguishes what a receiver may be told from what it
+ * must be told, and accepts everything in between. Points in time are seconds since the start of the history.
  */
 import type { Configuration, Message, Route, Step } from './history.ts';
 import { type OwedFailure, ReceiverView } from './receiver-view.ts';
@@ -16,7 +17,10 @@ const defaultDelayS = 3;
 const retryS = 60;
 /** After a change, rollcall may take this long to correct its last message. */
 const correctionS = 60 + toleranceS;
-/** The same if rollcall may consider the subject to be flapping, because it then waits until the subject is steady. */
+/**
+ * The same if rollcall may consider the subject to be flapping, because it then waits until the subject is
+ * steady.
+ */
 const flappingCorrectionS = 360;
 /** A subject that has been critical for this long must be reported as failing, and no longer as flapping. */
 const flappingMaxS = 120;
@@ -25,7 +29,9 @@ const groupRecoveryFactor = 5;
 
 type Alert = Message['alerts'][number];
 
-/** For each second, set `nowS`, then call `apply` for its steps, `tick` once, and `receive` for its messages. */
+/**
+ * For each second, set `nowS`, then call `apply` for its steps, `tick` once, and `receive` for its messages.
+ */
 export class Model {
   nowS = 0;
   /** A description of the first violation of each rule, by the name of the rule. */
@@ -34,7 +40,10 @@ export class Model {
   /** By subject, then by the address of the receiver. */
   readonly #views = new Map<Subject, Map<string, ReceiverView>>();
   #configuration: Configuration;
-  /** The latest period in which messages could not be delivered, because there was no leader or the receivers refused them. */
+  /**
+   * The latest period in which messages could not be delivered, because there was no leader or the receivers
+   * refused them.
+   */
   #blocked = { fromS: 0, untilS: 0 };
 
   constructor(configuration: Configuration) {
@@ -83,7 +92,10 @@ export class Model {
     };
   }
 
-  /** For a subject that is failing in this second: records whether the receiver may be told, and checks what it must be told. */
+  /**
+   * For a subject that is failing in this second: records whether the receiver may be told, and checks what
+   * it must be told.
+   */
   #followFailure(subject: Subject, to: string): void {
     const { nowS } = this;
     const view = this.#view(subject, to);
@@ -106,7 +118,8 @@ export class Model {
     if (routes.length > 0 && isWaiting) view.lastExcusedS = nowS;
 
     if (directRoute === undefined || subject.severity !== 'critical') return;
-    // A receiver that is told why a service is down needs no second message, unless its route asks for services.
+    // A receiver that is told why a service is down needs no second message, unless its route asks for
+    // services.
     if (directRoute.match.kind === undefined && this.#getsCause(subject, to)) return;
     if (view.owed === null || view.owed.route !== directRoute || nowS - view.owed.lastS > shortBreakS)
       view.owed = { route: directRoute, firstS: nowS, lastS: nowS, durationS: 0 };
@@ -115,7 +128,10 @@ export class Model {
     this.#checkOwedMessages(subject, to, view.owed);
   }
 
-  /** Checks that the first message, the reminders and the escalation of a critical failure have arrived in time. */
+  /**
+   * Checks that the first message, the reminders and the escalation of a critical failure have arrived in
+   * time.
+   */
   #checkOwedMessages(subject: Subject, to: string, { route, durationS }: OwedFailure): void {
     const { nowS } = this;
     const view = this.#view(subject, to);
@@ -124,7 +140,8 @@ export class Model {
     if (overdueS < 0 || nowS < this.#blocked.untilS) return;
 
     const unbrokenS = nowS - subject.changedS - toleranceS;
-    // After a short break, a group may have reported the recovery and still be waiting to report the next failure.
+    // After a short break, a group may have reported the recovery and still be waiting to report the next
+    // failure.
     const isInformed = (other: ReceiverView) =>
       other.believesCritical() ||
       (unbrokenS < other.groupDelayS && other.lastKnownCriticalS >= view.owed!.firstS);
@@ -147,7 +164,10 @@ export class Model {
       this.#violate('critical escalates', subject, escalation.to);
   }
 
-  /** Once a subject has not changed for a while, every incident that is still open must show its true severity. */
+  /**
+   * Once a subject has not changed for a while, every incident that is still open must show its true
+   * severity.
+   */
   #checkLastMessage(subject: Subject, to: string): void {
     const view = this.#view(subject, to);
     if (view.openIncidents.size === 0) return;
@@ -167,7 +187,8 @@ export class Model {
   #receiveEnd(subject: Subject, { to, incident }: Message, alert: Alert | undefined): void {
     const view = this.#view(subject, to);
     const wasOpen = view.openIncidents.delete(incident);
-    // An incident also ends when its problem changes to a severity that this receiver does not get. That message claims no recovery.
+    // An incident also ends when its problem changes to a severity that this receiver does not get. That
+    // message claims no recovery.
     const claimsRecovery = alert?.status !== 'warning' && alert?.status !== 'critical';
     const wasHealthy = subject.lastHealthyS >= this.#oldestNewsS() - groupRecoveryFactor * view.groupDelayS;
     if (wasOpen && claimsRecovery && !wasHealthy) this.#violate('no false recovery', subject, to);
@@ -179,10 +200,12 @@ export class Model {
     const previous = view.openIncidents.get(incident);
     const oldestNewsS = this.#oldestNewsS();
 
-    // The problem of a check stays open for a while after its deregistration, and may be notified during that time.
+    // The problem of a check stays open for a while after its deregistration, and may be notified during that
+    // time.
     const mayBeRestarting = subject.mayNotify && subject.removedAfterFailureS >= oldestNewsS;
     const isAllowed = view.lastAllowedS >= oldestNewsS || mayBeRestarting;
-    // A reload may have added the route after the deregistration, when `#followFailure` no longer looked at the check.
+    // A reload may have added the route after the deregistration, when `#followFailure` no longer looked at
+    // the check.
     if (subject.severity === '' && alerts.length > 1)
       noteGroupDelay(
         view,
@@ -207,13 +230,19 @@ export class Model {
     if (kind !== 'repeat') view.failureMessages += 1;
   }
 
-  /** The earliest second that a message which arrives now may be about. The message may have waited while delivery was blocked. */
+  /**
+   * The earliest second that a message which arrives now may be about. The message may have waited while
+   * delivery was blocked.
+   */
   #oldestNewsS(): number {
     const { fromS, untilS } = this.#blocked;
     return (this.nowS <= untilS ? fromS : this.nowS) - longBreakS;
   }
 
-  /** The routes that can send the subject to the receiver, directly or by escalation, whatever their `hours` are. */
+  /**
+   * The routes that can send the subject to the receiver, directly or by escalation, whatever their `hours`
+   * are.
+   */
   #routes(subject: Subject, to: string): Route[] {
     return this.#configuration.routes.filter(
       (route) => (route.to === to || route.escalation?.to === to) && subject.isSelectedBy(route),

@@ -1,4 +1,7 @@
-/** One host with a disk, two instances of a service of its own, and an instance of `api` that a scheduler deploys as Nomad 1.11 does. */
+/**
+ * One host with a disk, two instances of a service of its own, and an instance of `api` that a scheduler
+ * deploys as Nomad 1.11 does.
+ */
 import type { SeededRandom } from '../machine/random.ts';
 import type { Check, NodeAction, Status, Step } from './history.ts';
 
@@ -95,7 +98,10 @@ export class RandomHost {
     }
   }
 
-  /** A scheduler tries a service of this host again after long pauses. Sometimes the last try works, and is stopped later. */
+  /**
+   * A scheduler tries a service of this host again after long pauses. Sometimes the last try works, and is
+   * stopped later.
+   */
   #slowCrashLoop(): void {
     const random = this.#random;
     const check: Check = { id: 'worker', service: `worker-${this.#node}`, status: 'critical' };

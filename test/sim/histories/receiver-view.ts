@@ -1,4 +1,7 @@
-/** What the model remembers about one receiver and one subject. Points in time are seconds since the start of the history. */
+/**
+ * What the model remembers about one receiver and one subject. Points in time are seconds since the start of
+ * the history.
+ */
 import type { Route } from './history.ts';
 import { never } from './subject.ts';
 
@@ -25,7 +28,10 @@ export class ReceiverView {
 
   /** The last second in which a message about a failure was allowed. */
   lastAllowedS = never;
-  /** The last second in which rollcall had a reason to hold back news of a failure, such as a silence or the `delay` of the route. */
+  /**
+   * The last second in which rollcall had a reason to hold back news of a failure, such as a silence or the
+   * `delay` of the route.
+   */
   lastExcusedS = 0;
   /** The most that any route so far could add by grouping: its `group_wait` plus its `group_interval`. */
   groupDelayS = 0;

@@ -22,7 +22,9 @@ export function withReceiver(history: History, to: string): History {
   return { ...history, configuration: add(history.configuration), steps };
 }
 
-/** Presents an `alert.*` event as a notification, so that the model can judge it by the rules for receivers. */
+/**
+ * Presents an `alert.*` event as a notification, so that the model can judge it by the rules for receivers.
+ */
 export function messageOf(
   { Offset, Ref, Node, Check, Service, To, Output }: HealthEvent,
   atS: number,
@@ -40,7 +42,10 @@ export function messageOf(
   };
 }
 
-/** Each failure of which one of the two is told must be known to the other at about that time, and both know the same in the end. */
+/**
+ * Each failure of which one of the two is told must be known to the other at about that time, and both know
+ * the same in the end.
+ */
 export function compareWithWebhook(messages: readonly Message[], endS: number): Violation[] {
   const all = [script, webhook].flatMap((to) =>
     periodsOf(messages.filter((each) => each.to === to && each.atS < endS)),

@@ -1,4 +1,7 @@
-/** What the model remembers about one node, check or whole service. Points in time are seconds since the start of the history. */
+/**
+ * What the model remembers about one node, check or whole service. Points in time are seconds since the start
+ * of the history.
+ */
 import type { Route, Status } from './history.ts';
 import { subjectOf } from './history.ts';
 
@@ -9,8 +12,9 @@ export const never = Number.NEGATIVE_INFINITY;
 export const toleranceS = 15;
 
 /**
- * The documents do not say exactly which break between two failures ends a problem, so the model accepts a range. A break of up to
- * `shortBreakS` must not end the problem, and a break of more than `longBreakS` must end it.
+ * The documents do not say exactly which break between two failures ends a problem, so the model accepts a
+ * range. A break of up to `shortBreakS` must not end the problem, and a break of more than `longBreakS` must
+ * end it.
  */
 export const shortBreakS = 5;
 export const longBreakS = 90;
@@ -22,7 +26,9 @@ export type Severity = '' | 'warning' | 'critical';
 
 /** Something that can have a problem: a node, a check or a whole service. */
 export class Subject {
-  /** The name in messages, such as `web-1/api`. It stays the same when a deployment changes the id of a check. */
+  /**
+   * The name in messages, such as `web-1/api`. It stays the same when a deployment changes the id of a check.
+   */
   readonly key: string;
   readonly kind: SubjectKind;
   /** The node name, or '' for a whole service. */
@@ -55,18 +61,28 @@ export class Subject {
   startPeriodLatestEndS = 0;
   /** When the check was last deregistered during a failure or soon after one. */
   removedAfterFailureS = never;
-  /** How many runs of the check in a row were deregistered without having passed, each more than 5 minutes after the one before. */
+  /**
+   * How many runs of the check in a row were deregistered without having passed, each more than 5 minutes
+   * after the one before.
+   */
   slowFailedStarts = 0;
 
   // Only for whole services.
 
-  /** How many instances, on any host, were deregistered without having passed since an instance last started in time. */
+  /**
+   * How many instances, on any host, were deregistered without having passed since an instance last started
+   * in time.
+   */
   failedStarts = 0;
-  /** The failing nodes and checks that keep all instances out of service discovery. Empty while the service is up. */
+  /**
+   * The failing nodes and checks that keep all instances out of service discovery. Empty while the service is
+   * up.
+   */
   causes: readonly Subject[] = [];
   /**
-   * Set if a failing instance was deregistered while the service was down, until an instance is healthy again. The service then
-   * stays down for certain if both had been critical for more than a start period, or after a slow crash loop. Otherwise both are allowed.
+   * Set if a failing instance was deregistered while the service was down, until an instance is healthy
+   * again. The service then stays down for certain if both had been critical for more than a start period, or
+   * after a slow crash loop. Otherwise both are allowed.
    */
   removal: { readonly check: Subject; readonly atS: number; isCertain: boolean } | null = null;
 
@@ -87,9 +103,14 @@ export class Subject {
   acknowledgedSeverity: Severity = '';
   /** When an operator last acknowledged the subject. */
   acknowledgedS = never;
-  /** Whether rollcall may notify a failure now: no silence, maintenance or start period forbids the message. */
+  /**
+   * Whether rollcall may notify a failure now: no silence, maintenance or start period forbids the message.
+   */
   mayNotify = false;
-  /** Whether rollcall must notify a failure now. If only `mayNotify` is true, the documents allow both a message and silence. */
+  /**
+   * Whether rollcall must notify a failure now. If only `mayNotify` is true, the documents allow both a
+   * message and silence.
+   */
   mustNotify = false;
 
   /** `id` is '' for a node, the check id for a check, and the service name for a whole service. */

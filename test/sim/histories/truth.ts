@@ -1,6 +1,7 @@
 /**
- * The first half of the model. It follows the steps of a history, and works out for each second what is really failing, and whether a
- * silence, maintenance or a start period holds the message back. It knows nothing about routes or messages.
+ * The first half of the model. It follows the steps of a history, and works out for each second what is
+ * really failing, and whether a silence, maintenance or a start period holds the message back. It knows
+ * nothing about routes or messages.
  */
 import type { Check, NodeStep } from './history.ts';
 import { subjectOf } from './history.ts';
@@ -17,12 +18,20 @@ import {
 /** The defaults of `start_period` and `missing_after`. Histories do not change them. */
 const startPeriodS = 60;
 const missingAfterS = 600;
-/** For this long after its deregistration, the problem of a check stays open and stands in for the problem of its service. */
+/**
+ * For this long after its deregistration, the problem of a check stays open and stands in for the problem of
+ * its service.
+ */
 const removedCheckS = 30;
 
-/** A check that has never passed may continue its old start period if it is registered again within this time. */
+/**
+ * A check that has never passed may continue its old start period if it is registered again within this time.
+ */
 const slowRestartS = 300 + toleranceS;
-/** When this many runs in a row are deregistered without having passed, they are a crash loop, however long the pauses are. */
+/**
+ * When this many runs in a row are deregistered without having passed, they are a crash loop, however long
+ * the pauses are.
+ */
 const crashLoopRuns = 4;
 
 export class Truth {
@@ -106,7 +115,8 @@ export class Truth {
 
   /** Removing a failed instance does not repair its service. Call this before the check is marked as gone. */
   #noteRemoval(service: Subject, check: Subject, nowS: number): void {
-    // The critical times of a problem add up. So a warning that becomes critical again in the second of its removal may count too.
+    // The critical times of a problem add up. So a warning that becomes critical again in the second of its
+    // removal may count too.
     const isCriticalAgain =
       check.status === 'critical' && check.severity === 'warning' && nowS - check.lastCriticalS <= longBreakS;
     const isFailing = isCritical(service) && this.#failuresOf(check).length > 0;
@@ -168,13 +178,19 @@ export class Truth {
     else if (causes.length === 0) service.mustNotify = isCertain && nowS > atS + removedCheckS;
   }
 
-  /** Whether the instance of this check counts for its service. After a shutdown it counts again once the host is missing. */
+  /**
+   * Whether the instance of this check counts for its service. After a shutdown it counts again once the host
+   * is missing.
+   */
   #counts(check: Subject): boolean {
     const host = this.#host(check.node);
     return !host.isInMaintenance && (host.hostState !== 'shutdown' || isCritical(host));
   }
 
-  /** What keeps the instance of this check out of service discovery: its host, checks of its host, or the check itself. */
+  /**
+   * What keeps the instance of this check out of service discovery: its host, checks of its host, or the
+   * check itself.
+   */
   #failuresOf(check: Subject): Subject[] {
     const host = this.#host(check.node);
     if (host.hostState === 'shutdown') return [host];
@@ -184,8 +200,9 @@ export class Truth {
   }
 
   /**
-   * Whether a failing instance of the service was removed recently, on any host. A new instance may then be the next run of a crash
-   * loop that moves from host to host, and the service need not wait for the start period of that instance.
+   * Whether a failing instance of the service was removed recently, on any host. A new instance may then be
+   * the next run of a crash loop that moves from host to host, and the service need not wait for the start
+   * period of that instance.
    */
   #mayBeCrashLoop({ service, changedS }: Subject): boolean {
     return this.subjects.some(
@@ -209,10 +226,14 @@ export class Truth {
   }
 }
 
-/** Sets the range in which the start period may end, when a check is registered, its host boots, or its agent starts. */
+/**
+ * Sets the range in which the start period may end, when a check is registered, its host boots, or its agent
+ * starts.
+ */
 function beginStartPeriod(check: Subject, kind: 'register' | 'boot' | 'start', nowS: number): void {
   const breakS = nowS - check.lastFailingS;
-  // In a crash loop the old start period has to continue. Otherwise runs of 15 s each would never be notified.
+  // In a crash loop the old start period has to continue. Otherwise runs of 15 s each would never be
+  // notified.
   const isCrashLoop = kind === 'register' && !check.hasPassed && breakS <= shortBreakS;
   if (!isCrashLoop) check.startPeriodLatestEndS = nowS + startPeriodS;
   // A whole start period is guaranteed only if the check cannot be continuing an earlier problem.
@@ -222,7 +243,10 @@ function beginStartPeriod(check: Subject, kind: 'register' | 'boot' | 'start', n
   check.hasPassed = false;
 }
 
-/** Counts a run that is deregistered without having passed. From the fourth in a row on, its start period may end with its removal. */
+/**
+ * Counts a run that is deregistered without having passed. From the fourth in a row on, its start period may
+ * end with its removal.
+ */
 function countFailedStart(service: Subject, check: Subject, nowS: number): void {
   if (check.hasPassed) return;
   service.failedStarts += 1;
@@ -231,7 +255,10 @@ function countFailedStart(service: Subject, check: Subject, nowS: number): void 
     check.startPeriodEarliestEndS = Math.min(check.startPeriodEarliestEndS, nowS);
 }
 
-/** Whether the run that is being removed is the fourth of a crash loop with long pauses, and the service has had no other runs. */
+/**
+ * Whether the run that is being removed is the fourth of a crash loop with long pauses, and the service has
+ * had no other runs.
+ */
 function isSlowCrashLoop(service: Subject, check: Subject): boolean {
   return check.slowFailedStarts === crashLoopRuns && service.failedStarts === crashLoopRuns;
 }

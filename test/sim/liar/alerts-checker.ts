@@ -1,4 +1,7 @@
-/** Compares what the receivers were told with the truth. It uses no code of the product. README.md lists the rules. */
+/**
+ * Compares what the receivers were told with the truth. It uses no code of the product. README.md lists the
+ * rules.
+ */
 import type { Alert, Notification } from '../../../server/notify/notification.ts';
 import type { WholeSystem } from '../system/cluster.ts';
 import { liarName } from './fleet.ts';
@@ -6,7 +9,9 @@ import type { Subject, Truth } from './truth.ts';
 
 /** The deadline for a change of a program, and for the return of a host. */
 export const programMs = 30_000;
-/** The deadline for the failure of a host: the bound in docs/reference/liveness.md, and the delay of a route. */
+/**
+ * The deadline for the failure of a host: the bound in docs/reference/liveness.md, and the delay of a route.
+ */
 export const hostMs = 125_000;
 /** The interval of the checks. */
 const intervalMs = 5_000;
@@ -132,7 +137,9 @@ export class AlertsChecker {
       this.#violate('no false recovery', tracked, text);
   }
 
-  /** Whether all working instances of a service have returned so recently that no check need have seen them. */
+  /**
+   * Whether all working instances of a service have returned so recently that no check need have seen them.
+   */
   #hasOnlyUncheckedInstances({ checks }: Subject): boolean {
     const isUnchecked = (key: string) => {
       const { state, sinceMs } = this.#tracked.get(key)!;

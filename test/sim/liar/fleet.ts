@@ -28,7 +28,10 @@ export const remoteHosts: Readonly<Record<string, RemoteHostOptions>> = {
   unlisted: { site: liarSite },
   p1: { site: 'porto' },
 };
-/** What a remote liar does not know and must never read: the host `unlisted`, and the outputs of the checks of other nodes. */
+/**
+ * What a remote liar does not know and must never read: the host `unlisted`, and the outputs of the checks of
+ * other nodes.
+ */
 export const secrets = /unlisted|\.a\d:80|printer:9100/;
 /** A device that only the servers check. */
 export const targetName = 'printer';
@@ -73,7 +76,10 @@ export interface Fleet {
   readonly remote: RemoteCluster | null;
 }
 
-/** Creates three servers, three honest client hosts and the host of the liar. With `isRemote`, the liar is one of four remote hosts. */
+/**
+ * Creates three servers, three honest client hosts and the host of the liar. With `isRemote`, the liar is one
+ * of four remote hosts.
+ */
 export async function createFleet(seed: number | string, isRemote: boolean): Promise<Fleet> {
   const hosts = { ...remoteHosts, [liarName]: { site: liarSite, services: liarServices } };
   // The remote hosts can fail in addition.
@@ -104,7 +110,8 @@ export async function startFleet(
       }),
     });
   }
-  // Most seeds save the CPU time for encryption and for frequent Raft heartbeats. The liar has the key anyway.
+  // Most seeds save the CPU time for encryption and for frequent Raft heartbeats. The liar has the key
+  // anyway.
   const isEncrypted = system.random.chance(0.1);
   const performance = { raft_multiplier: system.random.chance(0.1) ? 1 : 4 };
   if (remote !== null) await remote.start(clientFile);

@@ -1,11 +1,17 @@
-/** Generates a value that fits a zod schema. `Values` supplies the texts and numbers, so new methods and fields need no code here. */
+/**
+ * Generates a value that fits a zod schema. `Values` supplies the texts and numbers, so new methods and
+ * fields need no code here.
+ */
 import type { z } from 'zod';
 import type { Values } from './values.ts';
 
 /** How often a value is drawn again if a pattern, a range or a refinement rejects it. */
 const attemptsMax = 6;
 
-/** `field` is the path of the value, such as `.records.service.name`. The result can violate a rule that is rarely met by chance. */
+/**
+ * `field` is the path of the value, such as `.records.service.name`. The result can violate a rule that is
+ * rarely met by chance.
+ */
 export function fromSchema(schema: z.core.$ZodType, values: Values, field = ''): unknown {
   const { def } = (schema as z.core.$ZodTypes)._zod;
   const isLeaf = ['string', 'number', 'custom'].includes(def.type);

@@ -1,4 +1,7 @@
-/** Generates gossip messages from the codecs of memberlist, Serf and rollcall. The zero value of a codec gives its fields and their types. */
+/**
+ * Generates gossip messages from the codecs of memberlist, Serf and rollcall. The zero value of a codec gives
+ * its fields and their types.
+ */
 import { textToIp } from '../../../agent/gossip/core/members/addresses.ts';
 import { encodeStreamMessage } from '../../../proto/gossip/memberlist-codec.ts';
 import {

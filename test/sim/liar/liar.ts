@@ -1,4 +1,7 @@
-/** A program on a stolen client host or remote host, with the certificate, the tokens and the gossip key of that host, if it has one. This file decides when it lies. */
+/**
+ * A program on a stolen client host or remote host, with the certificate, the tokens and the gossip key of
+ * that host, if it has one. This file decides when it lies.
+ */
 import { decodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
 import { decodeTags } from '../../../proto/gossip/serf/tags.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';

@@ -1,4 +1,7 @@
-/** Sends the false gossip of the liar, and answers pings, queries and exchanges of member lists in the name of any member. */
+/**
+ * Sends the false gossip of the liar, and answers pings, queries and exchanges of member lists in the name of
+ * any member.
+ */
 import { ipToText } from '../../../agent/gossip/core/members/addresses.ts';
 import { type StreamReader, streamDone, streamMore } from '../../../agent/gossip/core/stream-transport.ts';
 import { noLabel } from '../../../proto/gossip/label.ts';
@@ -29,7 +32,10 @@ export class LyingGossip {
     this.#newValues = newValues;
   }
 
-  /** Sends one message to one member or to all members, and returns the message. The source address is always the liar's own. */
+  /**
+   * Sends one message to one member or to all members, and returns the message. The source address is always
+   * the liar's own.
+   */
   lie(values: Values): StreamMessage | PacketMessage {
     const { random, known } = values;
     const from = known.self.address;

@@ -1,4 +1,7 @@
-/** Sends the false RPC requests of the liar over its own connections, and gives false answers to the calls of the servers. */
+/**
+ * Sends the false RPC requests of the liar over its own connections, and gives false answers to the calls of
+ * the servers.
+ */
 import type { z } from 'zod';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import {
@@ -24,7 +27,10 @@ const wires: Readonly<Record<RpcMethod, WireMethod>> = Object.assign(
   ...Object.entries(subjects).flatMap(([name, value]) => (name.endsWith('Rpc') ? [value] : [])),
 );
 const allMethods = Object.keys(wires) as RpcMethod[];
-/** The methods with which an agent reports something. Most other methods only read, or refuse every client host. */
+/**
+ * The methods with which an agent reports something. Most other methods only read, or refuse every client
+ * host.
+ */
 const reportingMethods = allMethods.filter(
   (name) =>
     /^(journal|liveness|node|targets)\.|^catalog\.write|^events\.read/.test(name) &&

@@ -1,4 +1,7 @@
-/** One simulated run of an enrolled cluster in which one client host lies, while other hosts and their programs fail. See README.md. */
+/**
+ * One simulated run of an enrolled cluster in which one client host lies, while other hosts and their
+ * programs fail. See README.md.
+ */
 import { isExpected } from '../../../proto/errors.ts';
 import type { Violation } from '../checkers/violations.ts';
 import type { SeededRandom } from '../machine/random.ts';
@@ -21,7 +24,10 @@ import { Truth } from './truth.ts';
 
 export interface LiarRunOptions {
   readonly seed: number | string;
-  /** Virtual minutes with new failures. The run continues until the receivers know all of them, or a deadline has passed. */
+  /**
+   * Virtual minutes with new failures. The run continues until the receivers know all of them, or a deadline
+   * has passed.
+   */
   readonly minutes: number;
   /** The liar is a remote host. Default: a client host. */
   readonly isRemote?: boolean;
@@ -154,7 +160,10 @@ class LiarRun {
     }
   }
 
-  /** Counts the events and the changes of members that only a lie explains, as the first process of each host sees them. */
+  /**
+   * Counts the events and the changes of members that only a lie explains, as the first process of each host
+   * sees them.
+   */
   #countAcceptedGossip(honest: readonly SystemHost[]): void {
     for (const { api } of honest) {
       api!.gossip!.membership.onChange(({ member }) => {
@@ -219,11 +228,15 @@ class LiarRun {
     this.#truth.stopped.delete(host.name);
     host.start();
     await this.#hold(host.name, `${host.name} starts`);
-    // No receiver is told of the return after an orderly stop. A host that dies before it has reached a server still counts as shut down.
+    // No receiver is told of the return after an orderly stop. A host that dies before it has reached a
+    // server still counts as shut down.
     if (how === 'stop') await this.#sleep(programMs);
   }
 
-  /** Keeps a new state until the receivers know it, so that no change escapes its deadline, and then for a random time. */
+  /**
+   * Keeps a new state until the receivers know it, so that no change escapes its deadline, and then for a
+   * random time.
+   */
   async #hold(node: string, change: string): Promise<void> {
     this.#system.note(change);
     this.#checker.sample();

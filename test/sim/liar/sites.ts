@@ -1,6 +1,7 @@
 /**
- * The sites of the simulation in which the liar is a remote host. The liar shares `lisbon` with two honest hosts, and `porto` has one
- * honest host. This file lets these hosts fail, and compares the notifications with that. README.md lists the rules.
+ * The sites of the simulation in which the liar is a remote host. The liar shares `lisbon` with two honest
+ * hosts, and `porto` has one honest host. This file lets these hosts fail, and compares the notifications
+ * with that. README.md lists the rules.
  */
 import type { Alert } from '../../../server/notify/notification.ts';
 import type { RemoteCluster } from '../remote/cluster.ts';

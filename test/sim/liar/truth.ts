@@ -1,4 +1,7 @@
-/** What each receiver must and may be told, from the processes and programs of the simulator. It asks no agent for its opinion. */
+/**
+ * What each receiver must and may be told, from the processes and programs of the simulator. It asks no agent
+ * for its opinion.
+ */
 import type { WholeSystem } from '../system/cluster.ts';
 import { liarName, liarServices, programOf, type Service, services, targetName } from './fleet.ts';
 
@@ -14,7 +17,10 @@ export interface Subject {
   readonly checks?: readonly string[];
   /** Time in which a failure need not be told, in addition to the usual deadline. */
   readonly extraMs: number;
-  /** `either` if an alert is neither required nor wrong. `liar` if the operator lets the liar decide, even who is told. */
+  /**
+   * `either` if an alert is neither required nor wrong. `liar` if the operator lets the liar decide, even who
+   * is told.
+   */
   state(): 'healthy' | 'failing' | 'either' | 'liar';
 }
 

@@ -1,6 +1,7 @@
 /**
- * Chooses the texts and numbers of one lie by the name of their field. Random values would be refused at the first check, so most
- * values are real names, ids, addresses and indexes, and most fields of one lie describe the same member and the same service.
+ * Chooses the texts and numbers of one lie by the name of their field. Random values would be refused at the
+ * first check, so most values are real names, ids, addresses and indexes, and most fields of one lie describe
+ * the same member and the same service.
  */
 import type { Member } from '../../../agent/gossip/core/membership.ts';
 import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
@@ -145,7 +146,10 @@ export class Values {
     return numberRules.find(([pattern]) => pattern.test(field))![1](this);
   }
 
-  /** How often a field that may be null is null. The servers refuse the silence of a host if it has a start or a schedule. */
+  /**
+   * How often a field that may be null is null. The servers refuse the silence of a host if it has a start or
+   * a schedule.
+   */
   nullShare(field: string): number {
     return field.startsWith('.silence.') ? 0.9 : 0.3;
   }

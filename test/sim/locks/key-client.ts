@@ -1,4 +1,7 @@
-/** A client that reads and writes keys, alone and in transactions. Its conditions use the indexes that it has last seen. */
+/**
+ * A client that reads and writes keys, alone and in transactions. Its conditions use the indexes that it has
+ * last seen.
+ */
 import type { KeyOperation, KeyRow } from '../../../proto/rpc/rpc.ts';
 import { dataKeys, orNull, randomQuery, StoreClient } from './store-client.ts';
 

@@ -1,4 +1,7 @@
-/** A client that contends for locks. Each round has a new session, which it destroys or leaves to expire, with or without a lock. */
+/**
+ * A client that contends for locks. Each round has a new session, which it destroys or leaves to expire, with
+ * or without a lock.
+ */
 import type { SessionDraft } from '../../../proto/rpc/rpc.ts';
 import type { Holding } from '../checkers/lock-holders.ts';
 import { dataKeys, lockKeys, orNull, StoreClient } from './store-client.ts';
@@ -111,7 +114,9 @@ export class LockClient extends StoreClient {
     this.observer.count('locks acquired');
   }
 
-  /** Writes only while it has the lock, as Vault does. It also locks keys that other clients write and delete. */
+  /**
+   * Writes only while it has the lock, as Vault does. It also locks keys that other clients write and delete.
+   */
   async #work(session: OwnSession, key: string): Promise<void> {
     const own = { session: session.id };
     const change = this.operation(
@@ -124,7 +129,10 @@ export class LockClient extends StoreClient {
     await this.pause(100, 600);
   }
 
-  /** The session is not used again: a release with an unknown outcome could take effect after its next acquire. */
+  /**
+   * The session is not used again: a release with an unknown outcome could take effect after its next
+   * acquire.
+   */
   async #finish(session: OwnSession, key: string): Promise<void> {
     const { random } = this;
     if (random.chance(0.4)) {

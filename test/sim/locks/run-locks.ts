@@ -1,6 +1,7 @@
 /**
- * One simulated run of keys, transactions, sessions and locks, with the servers and faults of `../servers`. After the faults, blocking
- * queries must return at once, the sessions that nobody renews must end, and every lock must be free for a new client.
+ * One simulated run of keys, transactions, sessions and locks, with the servers and faults of `../servers`.
+ * After the faults, blocking queries must return at once, the sessions that nobody renews must end, and every
+ * lock must be free for a new client.
  */
 import { checkHolders } from '../checkers/lock-holders.ts';
 import { type Violation, Violations } from '../checkers/violations.ts';
@@ -33,7 +34,10 @@ export interface LocksRunResult {
 
 /** `TableReader` sends its calls in a real turn of the event loop, of which each step has one. */
 const stepMs = 50;
-/** After the faults, delayed packets and calls that wait for a leader still hold up blocking queries for this time. */
+/**
+ * After the faults, delayed packets and calls that wait for a leader still hold up blocking queries for this
+ * time.
+ */
 const recoveryMs = 7_000;
 /** Then they are checked under load for this time. */
 const calmMs = 3_000;

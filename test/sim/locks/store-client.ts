@@ -1,4 +1,7 @@
-/** What the simulated clients of the store have in common: connections, and calls whose answers go to the checkers. */
+/**
+ * What the simulated clients of the store have in common: connections, and calls whose answers go to the
+ * checkers.
+ */
 import { ServerPool } from '../../../agent/link/servers/server-pool.ts';
 import { isExpected } from '../../../proto/errors.ts';
 import type {

@@ -1,4 +1,7 @@
-/** Tells the checkers of keys, sessions and locks what really happened: each entry, when the first server applies it. */
+/**
+ * Tells the checkers of keys, sessions and locks what really happened: each entry, when the first server
+ * applies it.
+ */
 import type { Entry } from '../../../proto/raft/raft.ts';
 import type { KeyOperation, TransactionResult } from '../../../proto/rpc/rpc.ts';
 import { decodeCommand } from '../../../server/state/fsm/command.ts';
@@ -64,7 +67,8 @@ export class StoreObserver {
   }
 
   #observeSessions({ events }: Applied, { state }: Fsm): void {
-    // The leader announces problems and alerts in a later entry, when a new session may already use the recovered check.
+    // The leader announces problems and alerts in a later entry, when a new session may already use the
+    // recovered check.
     const changes = events.filter(({ Kind }) => !/^(problem|alert)\./.test(Kind));
     for (const session of this.sessions.alive) {
       const { id, draft } = session;

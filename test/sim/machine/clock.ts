@@ -1,6 +1,6 @@
 /**
- * Virtual time: the clock jumps from one timer to the next, so a simulation costs only its computing time. Timers of the same
- * time run in the order in which they were set, so the same seed gives the same run.
+ * Virtual time: the clock jumps from one timer to the next, so a simulation costs only its computing time.
+ * Timers of the same time run in the order in which they were set, so the same seed gives the same run.
  */
 
 import { type HeapEntry, TimerHeap } from '../../../agent/gossip/core/timer-heap.ts';
@@ -66,7 +66,8 @@ export class VirtualClock implements Clock {
   async settleFor(durationMs: number): Promise<void> {
     const endMs = this.#nowMs + durationMs;
     await turn();
-    // A `process.nextTick` of the last timer may set another one. If that stayed behind, the clock would later go back to it.
+    // A `process.nextTick` of the last timer may set another one. If that stayed behind, the clock would
+    // later go back to it.
     do await this.#settleUntil(endMs);
     while ((this.#heap.first?.dueMs ?? Number.POSITIVE_INFINITY) <= endMs);
     this.#nowMs = Math.max(this.#nowMs, endMs);
@@ -101,8 +102,8 @@ export class VirtualClock implements Clock {
 const done = Promise.resolve();
 
 /**
- * Runs the callback when all pending promises have settled: a `nextTick` that a microtask requests runs after all microtasks.
- * It is much faster than a turn of the event loop.
+ * Runs the callback when all pending promises have settled: a `nextTick` that a microtask requests runs after
+ * all microtasks. It is much faster than a turn of the event loop.
  */
 function whenSettled(run: () => void): void {
   void done.then(() => process.nextTick(run));

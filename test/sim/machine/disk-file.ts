@@ -1,4 +1,7 @@
-/** One file of the simulated disk: the content that a process reads, the durable content, and the changes between them. */
+/**
+ * One file of the simulated disk: the content that a process reads, the durable content, and the changes
+ * between them.
+ */
 import type { Random } from '../../../proto/runtime/host.ts';
 import type { CrashKind } from './disk.ts';
 

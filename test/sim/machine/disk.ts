@@ -1,7 +1,7 @@
 /**
- * A simulated disk. Writes are visible at once and durable after a sync; file names are durable after `syncFolder`. A crash
- * loses all other changes, random sectors of them, or the end of the last write. Faults can be injected: a full disk, errors of
- * operations, flipped bits, a slow disk, a disk that hangs.
+ * A simulated disk. Writes are visible at once and durable after a sync; file names are durable after
+ * `syncFolder`. A crash loses all other changes, random sectors of them, or the end of the last write. Faults
+ * can be injected: a full disk, errors of operations, flipped bits, a slow disk, a disk that hangs.
  */
 import type { Clock, Disk, DiskFile, DiskSpace, OpenOptions, Random } from '../../../proto/runtime/host.ts';
 import { SimFile } from './disk-file.ts';
@@ -20,8 +20,8 @@ export interface SimDiskOptions {
 }
 
 /**
- * Which unsynced changes a crash loses: `all`; `some`, chosen at random for each 512-byte sector and each file name; or, with
- * `torn`, the end of the last write and the last changes of file names.
+ * Which unsynced changes a crash loses: `all`; `some`, chosen at random for each 512-byte sector and each
+ * file name; or, with `torn`, the end of the last write and the last changes of file names.
  */
 export type CrashKind = 'all' | 'some' | 'torn';
 
@@ -81,7 +81,10 @@ export class SimDisk implements Disk {
     return this.#openFiles;
   }
 
-  /** The disk for the current process: after that process has ended, its operations have no effect and never resolve. */
+  /**
+   * The disk for the current process: after that process has ended, its operations have no effect and never
+   * resolve.
+   */
   ofProcess(): Disk {
     const generation = this.#generation;
     const ifRunning = <T>(operation: () => Promise<T>): Promise<T> =>
@@ -143,7 +146,10 @@ export class SimDisk implements Disk {
     this.#names.get(path)?.overwrite(position, bytes);
   }
 
-  /** Copies the visible content of another disk, as for a cloned virtual machine. Files that match `except` stay as they are. */
+  /**
+   * Copies the visible content of another disk, as for a cloned virtual machine. Files that match `except`
+   * stay as they are.
+   */
   copyFrom(source: SimDisk, except?: RegExp): void {
     const kept = [...this.#names].filter(([path]) => except?.test(path));
     const copied = source.paths().filter((path) => !except?.test(path));
@@ -220,7 +226,8 @@ export class SimDisk implements Disk {
   async syncFolder(folder: string): Promise<void> {
     const due = this.#nameChanges.filter((change) => change.folder === folder);
     await this.#operation('syncFolder', folder, this.#latency.durable);
-    // A later sync that finished earlier has already applied some: a second time they would undo newer changes.
+    // A later sync that finished earlier has already applied some: a second time they would undo newer
+    // changes.
     for (const change of due) if (this.#nameChanges.includes(change)) change.apply(this.#durableNames);
     this.#nameChanges = this.#nameChanges.filter((change) => !due.includes(change));
   }
@@ -289,7 +296,8 @@ export class SimDisk implements Disk {
         try {
           await operation('sync', this.#latency.durable);
         } catch (error) {
-          // As on Linux: the kernel marks the pages as clean although they were not written, and the next fsync succeeds.
+          // As on Linux: the kernel marks the pages as clean although they were not written, and the next
+          // fsync succeeds.
           for (const change of due) file.discard(change);
           throw error;
         }

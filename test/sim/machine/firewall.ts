@@ -21,8 +21,8 @@ export interface FirewallRule {
   /** Default: all. */
   readonly traffic?: readonly Traffic[];
   /**
-   * `reject` (ICMP port unreachable) and `prohibit` (ICMP host prohibited) fail new connections at once; established ones ignore
-   * them. `reset` also ends those. Default: `drop`.
+   * `reject` (ICMP port unreachable) and `prohibit` (ICMP host prohibited) fail new connections at once;
+   * established ones ignore them. `reset` also ends those. Default: `drop`.
    */
   readonly action?: 'drop' | 'reject' | 'prohibit' | 'reset';
   /** The rule applies to this share of the packets, 0 to 1. Default: all. */
@@ -94,7 +94,10 @@ export class Firewall {
     else this.#retransmit(attempt, waitMs, (nextMs) => this.transmit(flow, bytes, attempt, nextMs));
   }
 
-  /** Calls `pass` when the sender gets acknowledgements. Random loss does not delay them, since each one includes those before it. */
+  /**
+   * Calls `pass` when the sender gets acknowledgements. Random loss does not delay them, since each one
+   * includes those before it.
+   */
   acknowledge(flow: Flow, attempt: TcpAttempt, waitMs = retransmitMs.data): void {
     if (!this.#rules.some((rule) => blocksAll(rule) && applies(rule, reverse(flow)))) attempt.pass();
     else this.#retransmit(attempt, waitMs, (nextMs) => this.acknowledge(flow, attempt, nextMs));

@@ -1,6 +1,6 @@
 /**
- * One simulated host: an address, a disk, a clock that may drift or be set, and at most one process. The process can be killed or
- * paused. The host can lose power, and then its disk loses unsynced writes.
+ * One simulated host: an address, a disk, a clock that may drift or be set, and at most one process. The
+ * process can be killed or paused. The host can lose power, and then its disk loses unsynced writes.
  */
 import { assert } from '../../../proto/assert.ts';
 import type { Clock, Timer } from '../../../proto/runtime/host.ts';
@@ -94,7 +94,10 @@ export class SimHost {
     return this.#process;
   }
 
-  /** Calls the listener once when the current process has ended. Returns the function that removes the listener. */
+  /**
+   * Calls the listener once when the current process has ended. Returns the function that removes the
+   * listener.
+   */
   onEnd(listener: () => void): () => void {
     this.#onEnd.add(listener);
     return () => this.#onEnd.delete(listener);
@@ -198,7 +201,10 @@ class HostClock implements Clock {
     return this.#clock.wallMs() + Math.floor(this.wallOffsetMs);
   }
 
-  /** At least a microsecond, so that code that waits for the remaining time makes progress in spite of rounding. */
+  /**
+   * At least a microsecond, so that code that waits for the remaining time makes progress in spite of
+   * rounding.
+   */
   after(delayMs: number, run: () => void): Timer {
     return this.#clock.after(delayMs === 0 ? 0 : Math.max(0.001, delayMs / this.#rate), run);
   }

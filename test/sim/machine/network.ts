@@ -1,8 +1,9 @@
 /**
- * A simulated network. It loses, delays, reorders and duplicates datagrams, can be partitioned, and links can be cut in one
- * direction. All random choices come from one seed.
+ * A simulated network. It loses, delays, reorders and duplicates datagrams, can be partitioned, and links can
+ * be cut in one direction. All random choices come from one seed.
  *
- * A site is the IP address of a host. A host with power refuses connections to closed ports; one without power does not answer.
+ * A site is the IP address of a host. A host with power refuses connections to closed ports; one without
+ * power does not answer.
  */
 import type { StreamFailure, StreamReader } from '../../../agent/gossip/core/stream-transport.ts';
 import type { Clock, Endpoint } from '../../../proto/runtime/host.ts';

@@ -1,7 +1,8 @@
 /**
- * One process on a simulated host, with its timers and packets. While it is paused (SIGSTOP), its packets wait in the socket
- * buffer. When it is resumed, it first runs the timers that were due and then reads, as an event loop does. After `stop`
- * (SIGKILL) nothing runs any more. With blocked messages it runs, but receives and sends nothing.
+ * One process on a simulated host, with its timers and packets. While it is paused (SIGSTOP), its packets
+ * wait in the socket buffer. When it is resumed, it first runs the timers that were due and then reads, as an
+ * event loop does. After `stop` (SIGKILL) nothing runs any more. With blocked messages it runs, but receives
+ * and sends nothing.
  */
 import type { Clock, Timer } from '../../../proto/runtime/host.ts';
 

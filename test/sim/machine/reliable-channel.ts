@@ -1,4 +1,7 @@
-/** One direction of a simulated connection: everything arrives once and in order, unless the channel is closed. */
+/**
+ * One direction of a simulated connection: everything arrives once and in order, unless the channel is
+ * closed.
+ */
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { VirtualNetwork } from './network.ts';
 import type { VirtualProcess } from './process.ts';

@@ -6,7 +6,10 @@ import { SeededRandom } from './random.ts';
 import { VirtualTcp } from './tcp.ts';
 import { Trace } from './trace.ts';
 
-/** A connection from `a` to `b`. `seen` has the sizes of what arrives at `b`, and `closed` when it ends at `a`. */
+/**
+ * A connection from `a` to `b`. `seen` has the sizes of what arrives at `b`, and `closed` when it ends at
+ * `a`.
+ */
 async function connected() {
   const clock = new VirtualClock();
   const random = new SeededRandom(1);

@@ -1,6 +1,6 @@
 /**
- * Simulated TCP for the real RPC code with its frames, handshakes and keepalives. When a process ends, its host resets the
- * connections, unless the host has lost power.
+ * Simulated TCP for the real RPC code with its frames, handshakes and keepalives. When a process ends, its
+ * host resets the connections, unless the host has lost power.
  */
 import { ExpectedError } from '../../../proto/errors.ts';
 import type {

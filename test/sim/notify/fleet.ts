@@ -1,10 +1,16 @@
-/** The monitored nodes of the simulation: changes them through the servers, and knows what the receivers must have got. */
+/**
+ * The monitored nodes of the simulation: changes them through the servers, and knows what the receivers must
+ * have got.
+ */
 import type { CommandBody } from '../../../server/state/fsm/command.ts';
 import { setCheck, silenceNodes } from '../../server/notify/commands.ts';
 import type { NotifiedProblems, Reason } from '../checkers/notified-problems.ts';
 
 export const parent = 'switch';
-/** `app-*` depend on the switch, and `lab-*` are silenced at times. Few enough that a notification lists all of them. */
+/**
+ * `app-*` depend on the switch, and `lab-*` are silenced at times. Few enough that a notification lists all
+ * of them.
+ */
 export const nodes = [
   parent,
   ...['web', 'app', 'lab'].flatMap((name) => [1, 2, 3, 4].map((n) => `${name}-${n}`)),
@@ -73,7 +79,10 @@ export class Fleet {
     else await this.#write({ kind: 'silence.remove', v: 1, id: silenced }, 'the silence ends');
   }
 
-  /** What the receiver has not got yet; '' if it is up to date. `getsEach`: it gets a `firing` for every problem. It may have a warning about `downServer`. */
+  /**
+   * What the receiver has not got yet; '' if it is up to date. `getsEach`: it gets a `firing` for every
+   * problem. It may have a warning about `downServer`.
+   */
   difference(receiver: string, getsEach: boolean, downServer: string): string {
     const { failing } = this.#state;
     const known = this.#checker.nodes(receiver, false);

@@ -1,6 +1,7 @@
 /**
- * One simulated run of notifications. Checks fail and recover, with a silence and dependencies, while leaders are killed and cut off,
- * the quorum is lost and snapshots are restored. After each round, all receivers must be up to date.
+ * One simulated run of notifications. Checks fail and recover, with a silence and dependencies, while leaders
+ * are killed and cut off, the quorum is lost and snapshots are restored. After each round, all receivers must
+ * be up to date.
  */
 import { isExpected } from '../../../proto/errors.ts';
 import { type NotifySettings, notifyConfigOf } from '../../../proto/schema/notify/settings.ts';

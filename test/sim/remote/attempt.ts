@@ -1,4 +1,7 @@
-/** The steps of `proto/remote/attempt.ts` with the messages of `opening.ts`. The names and the texts of the failures are the real ones. */
+/**
+ * The steps of `proto/remote/attempt.ts` with the messages of `opening.ts`. The names and the texts of the
+ * failures are the real ones.
+ */
 
 import type { DialAttempt } from '../../../proto/remote/dial.ts';
 import { failureOfConnect, failureOfError, failureOfUpgrade } from '../../../proto/remote/failures.ts';

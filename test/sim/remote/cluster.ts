@@ -1,4 +1,7 @@
-/** A simulated enrolled cluster with remote hosts and sites. The agents and servers are the real ones. See README.md. */
+/**
+ * A simulated enrolled cluster with remote hosts and sites. The agents and servers are the real ones. See
+ * README.md.
+ */
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import { SimHost } from '../machine/host.ts';
 import type { VirtualProcess } from '../machine/process.ts';
@@ -21,7 +24,9 @@ export interface RemoteHostOptions {
   readonly file?: { readonly remote?: object; readonly [key: string]: unknown };
   /** The patterns of `--service`. Default: none. */
   readonly services?: string[];
-  /** Whether the host connects through the HTTP proxy of its site, or through one of its own. Default: false. */
+  /**
+   * Whether the host connects through the HTTP proxy of its site, or through one of its own. Default: false.
+   */
   readonly usesHttpProxy?: boolean;
 }
 
@@ -35,7 +40,10 @@ export interface RemoteClusterOptions {
   readonly isDirect?: boolean;
   /** The remote hosts, by name. */
   readonly hosts?: Readonly<Record<string, RemoteHostOptions>>;
-  /** Further keys of the configuration file of the servers. `notify` is merged with the default: all problems go to `ops`. */
+  /**
+   * Further keys of the configuration file of the servers. `notify` is merged with the default: all problems
+   * go to `ops`.
+   */
   readonly serverFile?: { readonly notify?: object; readonly [key: string]: unknown };
 }
 
@@ -65,7 +73,9 @@ export class RemoteCluster {
   readonly #joinSecrets = new Set<string>();
   readonly #sites = new Map<SystemHost, string>();
 
-  /** Resolves when all hosts have joined and their checks pass. The observer ignores everything before that. */
+  /**
+   * Resolves when all hosts have joined and their checks pass. The observer ignores everything before that.
+   */
   static async start(options: RemoteClusterOptions): Promise<RemoteCluster> {
     const cluster = await RemoteCluster.create(options);
     await cluster.start();
@@ -152,7 +162,10 @@ export class RemoteCluster {
     return uplink;
   }
 
-  /** Does what `join-token create --role remote` and `enroll` do, and starts no agent. A client agent of that name is converted. */
+  /**
+   * Does what `join-token create --role remote` and `enroll` do, and starts no agent. A client agent of that
+   * name is converted.
+   */
   async enroll(hosts: Readonly<Record<string, RemoteHostOptions>>): Promise<SystemHost[]> {
     const { system } = this;
     const enrolled: SystemHost[] = [];
@@ -184,7 +197,10 @@ export class RemoteCluster {
     return enrolled;
   }
 
-  /** Gives a host the configuration and the certificate of a remote agent with its name, and puts the host behind NAT. */
+  /**
+   * Gives a host the configuration and the certificate of a remote agent with its name, and puts the host
+   * behind NAT.
+   */
   async install(
     host: SystemHost,
     { site = '', file, services, usesHttpProxy }: RemoteHostOptions,

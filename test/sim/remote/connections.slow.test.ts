@@ -1,4 +1,7 @@
-/** Faults of links, NAT, proxies, names and servers that must fail no remote host. The numbers are those of the scenarios in README.md. */
+/**
+ * Faults of links, NAT, proxies, names and servers that must fail no remote host. The numbers are those of
+ * the scenarios in README.md.
+ */
 import { expect, test } from 'vitest';
 import { type RemoteCluster, sharedName, siteOf } from './cluster.ts';
 import { between, dayMs, minuteMs, started } from './scenario.ts';

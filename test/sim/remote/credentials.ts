@@ -1,4 +1,7 @@
-/** What `rollcall enroll` leaves on a remote host: the certificate that its agent renews, and the hashes of its tokens. */
+/**
+ * What `rollcall enroll` leaves on a remote host: the certificate that its agent renews, and the hashes of
+ * its tokens.
+ */
 import { rootCertificates } from 'node:tls';
 import { filesIn } from '../../../agent/config/enrollment-paths.ts';
 import { validityOf } from '../../../agent/link/enrollment/renewal.ts';

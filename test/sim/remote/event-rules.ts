@@ -1,4 +1,7 @@
-/** Compares the events of remote hosts and sites with the truth. Each rule returns its violations. README.md lists what they allow. */
+/**
+ * Compares the events of remote hosts and sites with the truth. Each rule returns its violations. README.md
+ * lists what they allow.
+ */
 import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { trueReason } from '../checkers/absence-reasons.ts';

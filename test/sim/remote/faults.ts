@@ -222,7 +222,10 @@ export class RemoteFaults {
     });
   }
 
-  /** Starts a fault unless `subject` has one. Many faults end near the moment of the verdict, and many last until `heal`. */
+  /**
+   * Starts a fault unless `subject` has one. Many faults end near the moment of the verdict, and many last
+   * until `heal`.
+   */
   #hold(subject: object | string, text: string, begin: () => () => void): void {
     if (this.#repairs.has(subject)) return;
     const random = this.#random;

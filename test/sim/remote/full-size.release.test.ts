@@ -1,4 +1,6 @@
-/** The scenarios of remote agents that take hours or thousands of hosts. The numbers are those in README.md. */
+/**
+ * The scenarios of remote agents that take hours or thousands of hosts. The numbers are those in README.md.
+ */
 import { test } from 'vitest';
 import { isLongRun } from '../../long-run.ts';
 import { hourMs } from './scenario.ts';

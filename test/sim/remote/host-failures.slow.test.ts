@@ -1,4 +1,6 @@
-/** When a remote host has failed, has left or is back. The numbers are those of the scenarios in README.md. */
+/**
+ * When a remote host has failed, has left or is back. The numbers are those of the scenarios in README.md.
+ */
 import { expect, test } from 'vitest';
 import { between, dayMs, minuteMs, started } from './scenario.ts';
 import { closeLaptop } from './stories.ts';

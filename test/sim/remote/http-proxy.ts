@@ -1,4 +1,7 @@
-/** An HTTP proxy inside a site, through which its hosts connect with CONNECT. It uses the link and the DNS of the site. */
+/**
+ * An HTTP proxy inside a site, through which its hosts connect with CONNECT. It uses the link and the DNS of
+ * the site.
+ */
 import type { SimHost } from '../machine/host.ts';
 import type { Internet } from './internet.ts';
 import { read, respond } from './opening.ts';
@@ -6,7 +9,9 @@ import { SimProxy } from './proxy.ts';
 import type { Owner, Socket } from './socket.ts';
 import type { Uplink } from './uplink.ts';
 
-/** The password that all hosts have. No log may contain it, whether as written here, in a URL or in a header. */
+/**
+ * The password that all hosts have. No log may contain it, whether as written here, in a URL or in a header.
+ */
 export const proxyPassword = 'pass/w0rd';
 const credentialsOf = (password: string) => btoa(`till:${password}`);
 export const proxySecrets = [proxyPassword, encodeURIComponent(proxyPassword), credentialsOf(proxyPassword)];

@@ -24,7 +24,10 @@ export class Internet {
   readonly unreachable = new Set<SimHost>();
   readonly #clock: Clock;
   readonly #random: SeededRandom;
-  /** By address: the hosts that have ever listened. They refuse connections while they have power and no listener. */
+  /**
+   * By address: the hosts that have ever listened. They refuse connections while they have power and no
+   * listener.
+   */
   readonly #hosts = new Map<string, SimHost>();
   readonly #listeners = new Map<string, Owner & { accept(socket: Socket): void }>();
   #addresses = 0;

@@ -1,4 +1,7 @@
-/** Compares the notifications about remote hosts and sites with the truth. Each rule returns its violations. README.md lists what they allow. */
+/**
+ * Compares the notifications about remote hosts and sites with the truth. Each rule returns its violations.
+ * README.md lists what they allow.
+ */
 import type { Alert } from '../../../server/notify/notification.ts';
 import { timeOf } from '../checkers/node-history.ts';
 import { wallStartMs } from '../machine/clock.ts';
@@ -9,7 +12,10 @@ const serversWarning = '_server_remote';
 /** Time from an event to its notification. */
 const deliveryMs = 5_000;
 
-/** A host in a site is notified only if the host itself was gone, and `_server_remote` only if no host could connect. */
+/**
+ * A host in a site is notified only if the host itself was gone, and `_server_remote` only if no host could
+ * connect.
+ */
 export function needlessPages(run: Run): string[] {
   const { truth, failedAfterMs } = run;
   return run.messages
@@ -42,7 +48,8 @@ export function wrongSiteReasons({ truth, events, messages, failedAfterMs }: Run
     const [alert] = alerts;
     if (kind !== 'resolved' || alerts.length > 1 || !truth.sites.includes(alert!.node)) return [];
     const untilMs = alert!.resolvedWallMs! - wallStartMs;
-    // Failures that follow each other closely are one problem, whose recovery gives the reason of the last one.
+    // Failures that follow each other closely are one problem, whose recovery gives the reason of the last
+    // one.
     const failures = events.filter(({ Kind, Node }) => Kind === 'node.failed' && Node === alert!.node);
     const fromMs = failures.map(timeOf).findLast((atMs) => atMs <= untilMs)!;
     const hosts = truth.hostsOf(alert!.node);
@@ -67,7 +74,10 @@ export function wrongSiteReasons({ truth, events, messages, failedAfterMs }: Run
   });
 }
 
-/** A host that has been silent for long enough must be told, itself or as part of its site or of `_server_remote`. */
+/**
+ * A host that has been silent for long enough must be told, itself or as part of its site or of
+ * `_server_remote`.
+ */
 export function untoldFailures(run: Run): string[] {
   return run.truth.hosts.flatMap(({ name, site, host, silent }) =>
     silent.list.flatMap((period) => {
@@ -96,7 +106,10 @@ export function untoldFailures(run: Run): string[] {
   );
 }
 
-/** When all faults have long ended: the first difference between the open problems at the receiver and the truth, or ''. */
+/**
+ * When all faults have long ended: the first difference between the open problems at the receiver and the
+ * truth, or ''.
+ */
 export function openProblemsDifference(run: Run, failed: ReadonlySet<string>): string {
   const { truth } = run;
   const open = openProblems(run, run.nowMs);

@@ -1,4 +1,7 @@
-/** What a subscriber and the receivers of a simulated cluster have learned, as short lines that a test can compare. */
+/**
+ * What a subscriber and the receivers of a simulated cluster have learned, as short lines that a test can
+ * compare.
+ */
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { Notification, Receiver } from '../../../server/notify/notification.ts';
@@ -29,7 +32,10 @@ export class Observer {
     this.#markMs = this.#system.clock.nowMs();
   }
 
-  /** Lines such as `node.failed r1` and `check.changed r1/shop critical`. By default without `problem.*` and `alert.*`. */
+  /**
+   * Lines such as `node.failed r1` and `check.changed r1/shop critical`. By default without `problem.*` and
+   * `alert.*`.
+   */
   logged(pattern = /^(?!problem|alert)/): string[] {
     return this.#events()
       .map(lineOfEvent)

@@ -1,6 +1,7 @@
 /**
- * The messages that stand for the opening of a connection: CONNECT, the outer TLS handshake, the WebSocket upgrade and the inner TLS handshake.
- * Each takes a round trip, as the real ones do, but nothing is encrypted or verified.
+ * The messages that stand for the opening of a connection: CONNECT, the outer TLS handshake, the WebSocket
+ * upgrade and the inner TLS handshake. Each takes a round trip, as the real ones do, but nothing is encrypted
+ * or verified.
  */
 import { STATUS_CODES } from 'node:http';
 import type { HttpAnswer } from '../../../proto/remote/failures.ts';

@@ -1,4 +1,7 @@
-/** HTTP proxies, and what the log and `rollcall doctor` say about proxies. The numbers are those of the scenarios in README.md. */
+/**
+ * HTTP proxies, and what the log and `rollcall doctor` say about proxies. The numbers are those of the
+ * scenarios in README.md.
+ */
 import { expect, test } from 'vitest';
 // The agent imports this when it needs it, and virtual time does not wait for `import()`.
 import '../../../agent/run/doctor/diagnose.ts';
@@ -8,7 +11,9 @@ import { proxySecrets } from './http-proxy.ts';
 import { between, minuteMs, started } from './scenario.ts';
 import { RemoteTruth } from './truth.ts';
 
-/** What the doctor of a running agent says about its connection. Its other examinations are of the real host. */
+/**
+ * What the doctor of a running agent says about its connection. Its other examinations are of the real host.
+ */
 async function findings(cluster: RemoteCluster, name: string): Promise<string[]> {
   const diagnosis = cluster.host(name).api!.diagnose();
   await cluster.run(0);

@@ -1,4 +1,7 @@
-/** What the simulated proxies share. Like the real ones, they keep the connection to a server open after the client has died. */
+/**
+ * What the simulated proxies share. Like the real ones, they keep the connection to a server open after the
+ * client has died.
+ */
 import type { Timer } from '../../../proto/runtime/host.ts';
 import type { SimHost } from '../machine/host.ts';
 import type { Internet } from './internet.ts';

@@ -1,4 +1,7 @@
-/** The `RemoteNetwork` of simulated agents and servers. The real one, with WebSocket and TLS, is tested with real sockets. */
+/**
+ * The `RemoteNetwork` of simulated agents and servers. The real one, with WebSocket and TLS, is tested with
+ * real sockets.
+ */
 import type { EnrollmentDialer } from '../../../agent/link/enrollment/connect-remote.ts';
 import { dial } from '../../../proto/remote/dial.ts';
 import { Names } from '../../../proto/remote/names.ts';

@@ -1,4 +1,7 @@
-/** What the servers say when a host or its site returns after the agent was killed, stopped, paused or suspended. */
+/**
+ * What the servers say when a host or its site returns after the agent was killed, stopped, paused or
+ * suspended.
+ */
 import { expect, test } from 'vitest';
 import { siteOf } from './cluster.ts';
 import { between, minuteMs, started } from './scenario.ts';

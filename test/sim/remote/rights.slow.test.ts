@@ -1,4 +1,7 @@
-/** What a stolen remote host and a stranger can do. The numbers are those of the scenarios in README.md; `../liar` tries random lies. */
+/**
+ * What a stolen remote host and a stranger can do. The numbers are those of the scenarios in README.md;
+ * `../liar` tries random lies.
+ */
 import { expect, test } from 'vitest';
 import { connectRpc, makeRpcHost, type RpcConnection } from '../../../proto/rpc/client.ts';
 import { refusalsPerAddressMax } from '../../../server/api/enrollment/exchanges.ts';
@@ -154,7 +157,8 @@ test('27: a flood of wrong join tokens is refused, fills neither the log nor Raf
   const logged = system.timeline.filter((line) => line.includes('did not enroll stranger'));
   expect(logged).toHaveLength(system.servers.length * refusalsPerAddressMax);
   expect(observer.everything()).toEqual([]);
-  // Behind the reverse proxy, this host has the same address as the flood. Its secret is the one that `enroll` gave `r1`.
+  // Behind the reverse proxy, this host has the same address as the flood. Its secret is the one that
+  // `enroll` gave `r1`.
   const valid = await outcome(cluster, flood(cluster, url, [{ secret: '{}', role: 'remote' }]));
   expect(String(valid)).toContain('grantedRemote');
   await run(70_000);

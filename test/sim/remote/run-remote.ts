@@ -135,7 +135,10 @@ class RemoteRun {
     await this.#cluster.run((2 / 3) * this.#failedAfterMs);
   }
 
-  /** A dead host of a site that has just recovered takes longest. After faults of the network, Raft may need a minute. */
+  /**
+   * A dead host of a site that has just recovered takes longest. After faults of the network, Raft may need a
+   * minute.
+   */
   async #converge(): Promise<void> {
     const { system } = this.#cluster;
     const endMs = system.clock.nowMs() + 2 * this.#failedAfterMs + 60_000;
@@ -148,7 +151,10 @@ class RemoteRun {
     system.note('end of the round');
   }
 
-  /** The first difference between the truth and the catalog, the event log or the receiver; '' if there is none. */
+  /**
+   * The first difference between the truth and the catalog, the event log or the receiver; '' if there is
+   * none.
+   */
   async #difference(): Promise<string> {
     const { system, observer } = this.#cluster;
     const last = system.leader?.api?.raftStatus()?.last_offset;

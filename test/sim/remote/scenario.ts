@@ -4,7 +4,10 @@ import { RemoteCluster, type RemoteClusterOptions } from './cluster.ts';
 
 export const [secondMs, minuteMs, hourMs, dayMs] = [1_000, 60_000, 3_600_000, 86_400_000];
 
-/** The test also fails if an agent ends or logs an internal error. A test that fails prints the end of the timeline. */
+/**
+ * The test also fails if an agent ends or logs an internal error. A test that fails prints the end of the
+ * timeline.
+ */
 export async function started(options: Partial<RemoteClusterOptions>) {
   const cluster = await RemoteCluster.create({ seed: 'remote agents', ...options });
   const { system, observer } = cluster;

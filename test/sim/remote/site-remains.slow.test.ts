@@ -1,4 +1,7 @@
-/** What is left of the failure of a site when some of its hosts do not return, or when an operator has planned the failure. */
+/**
+ * What is left of the failure of a site when some of its hosts do not return, or when an operator has planned
+ * the failure.
+ */
 import { expect, test } from 'vitest';
 import { apply, callLeader, targetOf } from '../system/applying.ts';
 import { siteOf } from './cluster.ts';

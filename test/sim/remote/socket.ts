@@ -1,6 +1,6 @@
 /**
- * A simulated TCP connection over the internet. Unlike in `VirtualTcp`, each connection has its own route, because a NAT can forget
- * one connection and pass the next. Each write arrives as one chunk.
+ * A simulated TCP connection over the internet. Unlike in `VirtualTcp`, each connection has its own route,
+ * because a NAT can forget one connection and pass the next. Each write arrives as one chunk.
  */
 
 import type { ByteStream, ByteStreamEvents, PeerCertificate } from '../../../proto/rpc/byte-stream.ts';

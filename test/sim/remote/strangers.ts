@@ -1,4 +1,7 @@
-/** Strangers at the remote port, who know the fingerprint of the CA and so get as far as the exchange of `rollcall enroll`. */
+/**
+ * Strangers at the remote port, who know the fingerprint of the CA and so get as far as the exchange of
+ * `rollcall enroll`.
+ */
 
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import { readMessage, sendMessage } from '../../../proto/enrollment/exchange.ts';
@@ -9,7 +12,9 @@ import { remoteNetwork } from './remote-network.ts';
 
 export type Attempt = Pick<EnrollmentRequest, 'secret'> & Pick<EnrollmentRequest['host'], 'role'>;
 
-/** Makes all attempts at once from one new address, and resolves with each answer as JSON, or with the error. */
+/**
+ * Makes all attempts at once from one new address, and resolves with each answer as JSON, or with the error.
+ */
 export async function flood(
   cluster: RemoteCluster,
   url: string,
@@ -36,7 +41,10 @@ export async function flood(
   return Promise.all(attempts.map((attempt) => enroll(attempt).catch(String)));
 }
 
-/** Attempts with guessed secrets, and with the valid join tokens of servers and client agents (see `../system/enrollment.ts`). */
+/**
+ * Attempts with guessed secrets, and with the valid join tokens of servers and client agents (see
+ * `../system/enrollment.ts`).
+ */
 export function badAttempts(guesses: number): Attempt[] {
   return [
     ...Array.from({ length: guesses }, (_, n) => ({ secret: `guess ${n}`, role: 'remote' as const })),

@@ -1,4 +1,7 @@
-/** Records which remote hosts ran and could reach the servers, from the processes and links of the simulator. It asks no agent. */
+/**
+ * Records which remote hosts ran and could reach the servers, from the processes and links of the simulator.
+ * It asks no agent.
+ */
 import { Periods } from '../checkers/periods.ts';
 import type { SystemHost } from '../system/host.ts';
 import type { RemoteCluster } from './cluster.ts';
@@ -92,7 +95,10 @@ export class RemoteTruth {
     }
   }
 
-  /** TCP retransmits the data of a closed tunnel, so the servers can hear a host although its proxy refuses it by now. */
+  /**
+   * TCP retransmits the data of a closed tunnel, so the servers can hear a host although its proxy refuses it
+   * by now.
+   */
   #noteContact(proxy: HttpProxy): void {
     const { httpProxies, system } = this.#cluster;
     for (const { host, name, silent } of this.hosts)

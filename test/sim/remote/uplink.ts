@@ -1,4 +1,7 @@
-/** The link of a site or of a single remote host to the internet, with its NAT router. No connection comes in through it. */
+/**
+ * The link of a site or of a single remote host to the internet, with its NAT router. No connection comes in
+ * through it.
+ */
 import type { SimHost } from '../machine/host.ts';
 import type { SeededRandom } from '../machine/random.ts';
 import type { Route } from './socket.ts';
@@ -23,7 +26,9 @@ export class Uplink {
   readonly #random: SeededRandom;
   readonly #newAddress: () => string;
   #address: string;
-  /** Shared by the connections that the router knows. `fate` is what happens to the packets of their clients. */
+  /**
+   * Shared by the connections that the router knows. `fate` is what happens to the packets of their clients.
+   */
   #table: { fate: ReturnType<Route['carry']> } = { fate: 'arrives' };
 
   constructor(random: SeededRandom, newAddress: () => string) {
@@ -32,13 +37,18 @@ export class Uplink {
     this.#address = newAddress();
   }
 
-  /** The router forgets all connections. It drops their packets, or answers those of the client with a reset. */
+  /**
+   * The router forgets all connections. It drops their packets, or answers those of the client with a reset.
+   */
   forget(how: 'lost' | 'reset' = 'lost'): void {
     this.#table.fate = how;
     this.#table = { fate: 'arrives' };
   }
 
-  /** The router gets a new public address. A client gets a reset at its next write, and the other end sees nothing. */
+  /**
+   * The router gets a new public address. A client gets a reset at its next write, and the other end sees
+   * nothing.
+   */
   changeAddress(): void {
     this.#address = this.#newAddress();
     this.forget('reset');

@@ -1,6 +1,6 @@
 /**
- * One simulated agent: the real journal, state, anti-entropy, server pool and event feed, with checks that change their status at
- * random and subscribers that resume after a restart.
+ * One simulated agent: the real journal, state, anti-entropy, server pool and event feed, with checks that
+ * change their status at random and subscribers that resume after a restart.
  */
 
 import { AntiEntropy } from '../../../agent/link/journal/anti-entropy.ts';

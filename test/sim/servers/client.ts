@@ -1,6 +1,7 @@
 /**
- * One simulated API client. It writes values, most of them with an idempotency key, and repeats some writes at the same or another
- * server. It reads in all three consistency modes. All operations and answers are recorded in the history.
+ * One simulated API client. It writes values, most of them with an idempotency key, and repeats some writes
+ * at the same or another server. It reads in all three consistency modes. All operations and answers are
+ * recorded in the history.
  */
 import { type ErrorCode, ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { IdempotencyKey, ReadMode, Rpc } from '../../../proto/rpc/rpc.ts';
@@ -161,7 +162,8 @@ export class SimClient {
     const { random, history, values } = this.#ports;
     const mode: ReadMode = random.pick(['default', 'consistent', 'stale']);
     const node = this.#pickKey();
-    // A stale read may return an older value, so it is not part of the history. Its value must match its offset.
+    // A stale read may return an older value, so it is not part of the history. Its value must match its
+    // offset.
     const ticket = mode === 'stale' ? null : history.invoke(node, { kind: 'read', value: null });
     try {
       const options = {
@@ -200,7 +202,10 @@ export class SimClient {
   }
 }
 
-/** Reads the value of an external node from one server. `offset` is that of the last event that the answer includes. */
+/**
+ * Reads the value of an external node from one server. `offset` is that of the last event that the answer
+ * includes.
+ */
 export async function readValue(
   server: Rpc,
   node: string,

@@ -1,5 +1,6 @@
 /**
- * A simulated cluster of servers, agents and clients, with the checkers that observe it. Faults are injected by `faults.ts`.
+ * A simulated cluster of servers, agents and clients, with the checkers that observe it. Faults are injected
+ * by `faults.ts`.
  */
 
 import type { KnownServer } from '../../../agent/link/servers/server-pool.ts';
@@ -201,7 +202,9 @@ export class ServerCluster {
     },
   };
 
-  /** The simulated disks never change synced data, so damage that a server finds is a fault of the program. */
+  /**
+   * The simulated disks never change synced data, so damage that a server finds is a fault of the program.
+   */
   #checkDisk({ name, endOfLastProcess }: SimServer, { storage, events, snapshots }: Consensus): void {
     const found = [storage.damage, ...events.damage, ...snapshots.damage].filter((damage) => damage !== null);
     this.violations.check(

@@ -1,6 +1,6 @@
 /**
- * The random configuration of one run: setup of the servers, kinds of faults and their frequency. Many limits are very small, so that
- * rare situations happen within a minute.
+ * The random configuration of one run: setup of the servers, kinds of faults and their frequency. Many limits
+ * are very small, so that rare situations happen within a minute.
  */
 
 import type { AutopilotLimits } from '../../../server/leader/autopilot.ts';
@@ -20,7 +20,9 @@ export interface ServerRunOptions {
   readonly transitionsPerSecond?: number;
   /** Number of subscribers to the event log, distributed over the agents. Default 3. */
   readonly subscribers?: number;
-  /** Number of commands that a leader appends without waiting for earlier ones. Default: that of production. */
+  /**
+   * Number of commands that a leader appends without waiting for earlier ones. Default: that of production.
+   */
   readonly earlyBatch?: number;
 }
 

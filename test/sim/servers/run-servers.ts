@@ -1,7 +1,8 @@
 /**
- * One simulated run of a cluster of servers, in two phases. The safety phase injects faults of networks, disks, clocks, hosts and
- * operators under load, while the checkers look for violated rules. In the liveness phase all faults end, and the cluster must
- * converge within a bounded time: one leader, equal logs and states, and no operation, journal record or event outstanding.
+ * One simulated run of a cluster of servers, in two phases. The safety phase injects faults of networks,
+ * disks, clocks, hosts and operators under load, while the checkers look for violated rules. In the liveness
+ * phase all faults end, and the cluster must converge within a bounded time: one leader, equal logs and
+ * states, and no operation, journal record or event outstanding.
  */
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import type { Violation } from '../checkers/violations.ts';
@@ -33,7 +34,10 @@ export interface ServerRunResult {
 }
 
 const minuteMs = 60_000;
-/** A run with less would prove little. The safety phase is extended until these numbers are reached, at most by `extensionMax`. */
+/**
+ * A run with less would prove little. The safety phase is extended until these numbers are reached, at most
+ * by `extensionMax`.
+ */
 const minimumPerMinute = { operations: 300, faults: 10, classes: 3 } as const;
 const extensionMax = 10;
 /** Maximum time until the cluster has converged. */

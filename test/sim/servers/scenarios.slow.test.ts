@@ -1,4 +1,7 @@
-/** Scripted faults: lost leaders, crashes at each step of a write, partitions (docs/internals/raft.md, Splits and crashes). */
+/**
+ * Scripted faults: lost leaders, crashes at each step of a write, partitions (docs/internals/raft.md, Splits
+ * and crashes).
+ */
 import { expect, test } from 'vitest';
 import { Scenario } from './scenario.ts';
 

@@ -49,8 +49,8 @@ export interface SimServerPorts {
   /** Messages of one batch are sent separately, so they may be reordered. */
   readonly splitBatches: boolean;
   /**
-   * Share of the append messages that are sent with fewer entries or none. Followers must work with every correct leader, not only
-   * with ours, which always sends as much as possible.
+   * Share of the append messages that are sent with fewer entries or none. Followers must work with every
+   * correct leader, not only with ours, which always sends as much as possible.
    */
   readonly shortAppendShare: number;
   /** Duration of one turn of the event loop. */
@@ -74,7 +74,10 @@ export class SimServer implements FakeMember {
   #running: Running | null = null;
   /** Called before each message is sent; may end the process. */
   onSend: (() => void) | null = null;
-  /** State of the last process when it ended: applied index, and first event that it had; null when events were missing. */
+  /**
+   * State of the last process when it ended: applied index, and first event that it had; null when events
+   * were missing.
+   */
   endOfLastProcess: { readonly applied: number; readonly first: number } | null = null;
   /** The current process has left the cluster. It joins again after a restart. */
   isLeaving = false;
@@ -201,7 +204,8 @@ export class SimServer implements FakeMember {
     const client: RpcClient = { host, site: host.site, process, peer: identity };
     const addresses = new Map<ServerId, Endpoint>();
     const rpcs = new Map<ServerId, PeerRpc>();
-    // Leases must hold whatever the connections say, so most processes take every silence for a lost connection.
+    // Leases must hold whatever the connections say, so most processes take every silence for a lost
+    // connection.
     const reportsDisconnects = random.fork('disconnects').chance(0.7);
     let close = () => {};
     const send = (to: ServerId, given: readonly RaftMessage[]) => {

@@ -46,8 +46,9 @@ export async function subscribe(ports: SubscriberPorts): Promise<void> {
 }
 
 /**
- * Ends the stream when the agent is killed, like the connection of a real client. Promises of a killed process never settle, so
- * `followEvents` would wait for ever when the agent was connecting to another server.
+ * Ends the stream when the agent is killed, like the connection of a real client. Promises of a killed
+ * process never settle, so `followEvents` would wait for ever when the agent was connecting to another
+ * server.
  */
 async function* untilReset<Item>(
   items: AsyncGenerator<Item, void, undefined>,

@@ -1,4 +1,7 @@
-/** What the event log says about hosts that were gone. Most scenarios are the causes of seeds that once failed. */
+/**
+ * What the event log says about hosts that were gone. Most scenarios are the causes of seeds that once
+ * failed.
+ */
 import { expect, test } from 'vitest';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
@@ -27,7 +30,8 @@ test('a clean stop is no failure while UDP is blocked', async () => {
 
 test('programs that end while their host shuts down do not make their checks fail', async () => {
   const { system, clock } = await start();
-  // The checks run every 5 s. With a shutdown each second, some check is due while its agent leaves the cluster.
+  // The checks run every 5 s. With a shutdown each second, some check is due while its agent leaves the
+  // cluster.
   for (const host of system.clients) {
     host.shutDown();
     for (const program of host.programs) program.isUp = false;

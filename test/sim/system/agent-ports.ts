@@ -14,7 +14,8 @@ import type { SeededRandom } from '../machine/random.ts';
 import type { VirtualTcp } from '../machine/tcp.ts';
 import { VirtualTransport } from './gossip-transport.ts';
 
-// The agent imports these when it needs them. They are loaded in advance, because virtual time does not wait for `import()`.
+// The agent imports these when it needs them. They are loaded in advance, because virtual time does not wait
+// for `import()`.
 await Promise.all([loadGossipHost(), loadGossipCluster(), loadRemoteCluster()]);
 await checkTypes({} as CheckHost).load('tcp');
 

@@ -1,4 +1,7 @@
-/** Certificates with dates in virtual time. Signing takes real time, so these have a wrong signature, which nothing here verifies. */
+/**
+ * Certificates with dates in virtual time. Signing takes real time, so these have a wrong signature, which
+ * nothing here verifies.
+ */
 import { X509Certificate } from 'node:crypto';
 import { rootCertificates } from 'node:tls';
 import { assert } from '../../../proto/assert.ts';

@@ -7,7 +7,10 @@ export const [minuteMs, hourMs, yearMs] = [60_000, 3_600_000, 365 * 86_400_000];
 export const periodMs = 2 * minuteMs;
 export const graceMs = 20_000;
 
-/** A cluster with one client agent, through which two jobs report every second minute until `isJobRunning` is false. */
+/**
+ * A cluster with one client agent, through which two jobs report every second minute until `isJobRunning` is
+ * false.
+ */
 export async function started(seed: string, servers: number) {
   const system = await WholeSystem.create({ seed, servers, agents: 1 });
   const { clock } = system;

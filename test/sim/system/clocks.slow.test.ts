@@ -276,8 +276,8 @@ test.each(stepCases)(
         .map(({ atMs }) => seconds(atMs));
     // A restart begins the TTL of a session again.
     const restartMs = isRestarted ? 25_000 : 0;
-    // After a step forward, the deadline of the check seems to have passed, which leaves the grace time of 30 s. After a
-    // step back, the 10 s between the last save and the restart do not count.
+    // After a step forward, the deadline of the check seems to have passed, which leaves the grace time of
+    // 30 s. After a step back, the 10 s between the last save and the restart do not count.
     const lateMs = stepMs > 0 ? 5_000 : 10_000;
     expect(seconds(seenMs.get('worker critical')!)).toEqual(about(50_000 + (isRestarted ? lateMs : 0)));
     expect(seconds(seenMs.get('session.ended')!)).toEqual(about(restartMs + 60_000));
@@ -292,7 +292,10 @@ function statements({ receivers, referenceLog }: WholeSystem): string {
   return [...messages, ...referenceLog.events.map(({ Output }) => Output)].join('\n');
 }
 
-/** The different lengths, in seconds, that subscribers and receivers were told for the failures of the program `web`. */
+/**
+ * The different lengths, in seconds, that subscribers and receivers were told for the failures of the program
+ * `web`.
+ */
 function lengthsOfWeb(system: WholeSystem): number[] {
   const found = statements(system).matchAll(/web.* recovered(?: after (\d+) (\w+))?/g);
   const seconds = Array.from(

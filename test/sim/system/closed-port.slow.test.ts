@@ -4,8 +4,8 @@ import { withoutProblems } from '../../server/fsm-harness.ts';
 import { WholeSystem } from './cluster.ts';
 
 /**
- * Starts a cluster whose servers test ports. The hosts in `closed` are behind a stateful firewall: they answer no new socket, but gossip
- * works, because their own pings keep the firewall open.
+ * Starts a cluster whose servers test ports. The hosts in `closed` are behind a stateful firewall: they
+ * answer no new socket, but gossip works, because their own pings keep the firewall open.
  */
 async function start(servers: number, agents: number) {
   const system = await WholeSystem.create({ seed: 'closed port', servers, agents });

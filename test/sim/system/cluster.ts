@@ -118,7 +118,9 @@ export class WholeSystem {
     return host;
   }
 
-  /** Creates a host that is not in `hosts`, so that the faults and checkers for gossip members leave it alone. */
+  /**
+   * Creates a host that is not in `hosts`, so that the faults and checkers for gossip members leave it alone.
+   */
   newHost(name: string, isServer: boolean): SystemHost {
     return new SystemHost({
       host: new SimHost(this, { name, site: this.newSite() }),

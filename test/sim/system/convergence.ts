@@ -21,9 +21,9 @@ export async function notConverged(system: WholeSystem): Promise<string> {
 }
 
 /**
- * As `notConverged`, without the subscribers, which may be behind at any moment. Every host that is up must be alive in every
- * member list and in the catalog of every server, with exactly its checks. Every host that is down must have failed or left
- * there. The event log must have each change once.
+ * As `notConverged`, without the subscribers, which may be behind at any moment. Every host that is up must
+ * be alive in every member list and in the catalog of every server, with exactly its checks. Every host that
+ * is down must have failed or left there. The event log must have each change once.
  */
 export async function stateDifference(system: WholeSystem): Promise<string> {
   const { hosts, servers, referenceLog, clock } = system;
@@ -104,7 +104,10 @@ function catalogDifference({ nodes, checks }: CatalogRows, host: SystemHost): st
   return isSame ? '' : `the checks of ${name} are ${expected.join(', ')}, not ${found.join(', ')}`;
 }
 
-/** A subscriber to `problem.*` has an open problem for each node that has failed, and none for a node that is alive. */
+/**
+ * A subscriber to `problem.*` has an open problem for each node that has failed, and none for a node that is
+ * alive.
+ */
 function problemDifference({ referenceLog: { events } }: WholeSystem): string {
   const subscriber = new ProblemSubscriber();
   const states = new Map<string, string>();

@@ -1,4 +1,7 @@
-/** Things without an agent, such as printers, in the simulation of the whole system. They record who connects to them. */
+/**
+ * Things without an agent, such as printers, in the simulation of the whole system. They record who connects
+ * to them.
+ */
 import type { Clock } from '../../../proto/runtime/host.ts';
 
 export interface Device {

@@ -1,6 +1,7 @@
 /**
- * Sets up a simulated cluster as `rollcall init` and `rollcall enroll` do: with a gossip key, access control, and a certificate and tokens for
- * each host. The servers run their real access checks. TLS is not simulated: `VirtualTcp` tells each side the certificate of the other side.
+ * Sets up a simulated cluster as `rollcall init` and `rollcall enroll` do: with a gossip key, access control,
+ * and a certificate and tokens for each host. The servers run their real access checks. TLS is not simulated:
+ * `VirtualTcp` tells each side the certificate of the other side.
  */
 import { rootCertificates } from 'node:tls';
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';

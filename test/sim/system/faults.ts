@@ -1,4 +1,7 @@
-/** Random faults in the simulation of the whole system: those of hosts and servers, mixed with those of `lasting-faults.ts`. */
+/**
+ * Random faults in the simulation of the whole system: those of hosts and servers, mixed with those of
+ * `lasting-faults.ts`.
+ */
 import type { SimDisk } from '../machine/disk.ts';
 import type { SeededRandom } from '../machine/random.ts';
 import type { WholeSystem } from './cluster.ts';
@@ -55,7 +58,10 @@ export class SystemFaults {
   /** The image that `restoreDisk` uses next. */
   #image: { readonly host: SystemHost; readonly disk: SimDisk } | null = null;
 
-  /** `kinds`: injects only these kinds, so that the run of a seed stays the same when new kinds are added. Default: all. */
+  /**
+   * `kinds`: injects only these kinds, so that the run of a seed stays the same when new kinds are added.
+   * Default: all.
+   */
   constructor(system: WholeSystem, kinds = systemFaultKinds) {
     this.#system = system;
     this.#random = system.random.fork('faults');
@@ -74,7 +80,10 @@ export class SystemFaults {
     if (text !== null) this.#system.note(text);
   }
 
-  /** Ends temporary faults at once. Stopped and killed hosts stay down. Returns the hosts that lasting faults have affected. */
+  /**
+   * Ends temporary faults at once. Stopped and killed hosts stay down. Returns the hosts that lasting faults
+   * have affected.
+   */
   heal(): SystemHost[] {
     for (const end of this.#endings) end();
     const affected = this.#affected ?? [];
@@ -82,7 +91,10 @@ export class SystemFaults {
     return affected;
   }
 
-  /** Kills the leader, or makes one of these hosts the leader: just after a repair, their member lists are wrong. */
+  /**
+   * Kills the leader, or makes one of these hosts the leader: just after a repair, their member lists are
+   * wrong.
+   */
   changeLeader(candidates: readonly SystemHost[]): void {
     const { leader } = this.#system;
     if (leader === undefined) return;
@@ -203,7 +215,10 @@ export class SystemFaults {
     return `${clone.name} starts with a copy of the disk of ${source.name}`;
   }
 
-  /** A host or server returns with the disk that it had some faults ago. The same image may be restored again later. */
+  /**
+   * A host or server returns with the disk that it had some faults ago. The same image may be restored again
+   * later.
+   */
   restoreDisk(): string | null {
     if (this.#image === null) return null;
     const { host, disk } = this.#image;
@@ -224,8 +239,9 @@ export class SystemFaults {
   }
 
   /**
-   * Whether the disk of this host can be lost without a loss for the cluster, so that the checkers may demand everything: the servers
-   * have all changes of its agent, and all other servers have its Raft entries and its term.
+   * Whether the disk of this host can be lost without a loss for the cluster, so that the checkers may demand
+   * everything: the servers have all changes of its agent, and all other servers have its Raft entries and
+   * its term.
    */
   #hasNothingUnique(host: SystemHost): boolean {
     if (host.api!.journalLength() > 0) return false;

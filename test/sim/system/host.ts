@@ -1,6 +1,6 @@
 /**
- * One host in the simulation of the whole system: the real agent, and on servers the real server, with simulated time, network, disk
- * and programs to check.
+ * One host in the simulation of the whole system: the real agent, and on servers the real server, with
+ * simulated time, network, disk and programs to check.
  */
 
 import { setMaxListeners } from 'node:events';
@@ -147,7 +147,8 @@ export class SystemHost {
     this.#stopping = true;
     this.history.unsentRecords = this.api?.journalLength() ?? 0;
     this.history.left('stop', clock.nowMs());
-    // If the agent fails while it leaves, `#runAgent` stops it too, which cancels the leave. `rollcall agent` stops it only once.
+    // If the agent fails while it leaves, `#runAgent` stops it too, which cancels the leave. `rollcall agent`
+    // stops it only once.
     const ended = Promise.resolve(this.#agent?.stop()).catch((error: unknown) => {
       if (!isExpected(error, 'STOPPING')) throw error;
     });
@@ -179,7 +180,10 @@ export class SystemHost {
     return image;
   }
 
-  /** Cuts the power, and replaces all files but `except` with an image from `takeImage`. Does not start the host. */
+  /**
+   * Cuts the power, and replaces all files but `except` with an image from `takeImage`. Does not start the
+   * host.
+   */
   restore(image: SimDisk, except?: RegExp): void {
     if (this.host.up) this.end('power');
     this.host.disk.copyFrom(image, except);
@@ -201,7 +205,10 @@ export class SystemHost {
     this.#ports.onReturn();
   }
 
-  /** The next start uses another `node_name`. Like every start, it must continue with the last results of the checks. */
+  /**
+   * The next start uses another `node_name`. Like every start, it must continue with the last results of the
+   * checks.
+   */
   rename(name: string): void {
     const renamed = new NodeHistory(name);
     renamed.hasSavedResults = true;

@@ -1,4 +1,6 @@
-/** Random faults of the network, of disks and of the way to the receivers. Each lasts until it is repaired. */
+/**
+ * Random faults of the network, of disks and of the way to the receivers. Each lasts until it is repaired.
+ */
 import type { FirewallRule } from '../machine/firewall.ts';
 import type { SeededRandom } from '../machine/random.ts';
 import type { WholeSystem } from './cluster.ts';

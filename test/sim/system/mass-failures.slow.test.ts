@@ -1,4 +1,7 @@
-/** How many notifications whole agents send with the default routes when many hosts lose power, and whether they are true. */
+/**
+ * How many notifications whole agents send with the default routes when many hosts lose power, and whether
+ * they are true.
+ */
 import { expect, test } from 'vitest';
 import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
 import type { Notification } from '../../../server/notify/notification.ts';
@@ -23,7 +26,10 @@ async function start(hosts: number) {
   for (const server of system.servers) server.configure = (config) => ({ ...config, notify });
   system.start();
   await system.clock.settleFor(20_000);
-  /** The host is silent at once: it does not even close its connections. It boots after `forMs`, if that is given. */
+  /**
+   * The host is silent at once: it does not even close its connections. It boots after `forMs`, if that is
+   * given.
+   */
   const cutPower = (host: SystemHost, forMs?: number) => {
     const repair = system.split([host]);
     host.end('power');

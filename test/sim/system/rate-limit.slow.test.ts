@@ -13,7 +13,8 @@ test('an agent at its rate limit keeps its changes, delivers each once, and gets
   const outputs = Array.from({ length: 600 }, (_, at) => `${at}`);
   for (const [at, output] of outputs.entries())
     local.agentChecks.report('config', output, at % 2 ? 'critical' : 'warning');
-  // Each change also writes a `problem.changed`. If those counted against the limit, the changes would need twice this time.
+  // Each change also writes a `problem.changed`. If those counted against the limit, the changes would need
+  // twice this time.
   await system.clock.settleFor(520_000);
   const events = withoutProblems(system.referenceLog.events.slice(last)).filter(({ To }) => To !== 'pending');
   expect(events.filter(({ Check }) => Check === '_agent_config').map(({ Output }) => Output)).toEqual(

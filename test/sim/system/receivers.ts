@@ -1,4 +1,7 @@
-/** Receivers of notifications outside of the cluster. They are slow, refuse some requests, and some of their answers are lost. */
+/**
+ * Receivers of notifications outside of the cluster. They are slow, refuse some requests, and some of their
+ * answers are lost.
+ */
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import type { DeliveryResult, Receiver } from '../../../server/notify/notification.ts';
@@ -10,7 +13,10 @@ export const receiverNames: readonly string[] = ['steady', 'unsteady'];
 /** A request that a firewall drops fails after this time. */
 const timeoutMs = 10_000;
 
-/** Every problem of a node or check is notified at once. `test/sim/notify` simulates groups, silences, dependencies, flapping and outages. */
+/**
+ * Every problem of a node or check is notified at once. `test/sim/notify` simulates groups, silences,
+ * dependencies, flapping and outages.
+ */
 export const notifySettings: NotifySettings = {
   routes: [
     { receiver: [...receiverNames], match: { kind: ['node', 'check'] }, delay: '0s', flapping: false },
@@ -36,7 +42,10 @@ export class SimReceivers {
     this.#checker = checker;
   }
 
-  /** These servers cannot reach these receivers, of which `heartbeat` is one. Returns the function that repairs it. */
+  /**
+   * These servers cannot reach these receivers, of which `heartbeat` is one. Returns the function that
+   * repairs it.
+   */
   block(servers: readonly object[], names = receiverNames): () => void {
     const block = { servers, names };
     this.#blocks.add(block);

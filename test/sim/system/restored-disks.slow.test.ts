@@ -1,4 +1,7 @@
-/** Servers and client agents that return with an old image of their disk. The seeds restore single hosts at random too. */
+/**
+ * Servers and client agents that return with an old image of their disk. The seeds restore single hosts at
+ * random too.
+ */
 import { describe, expect, test } from 'vitest';
 import { followEvents } from '../../../agent/link/servers/event-feed.ts';
 import { everyEvent } from '../../../proto/filter/event-filter.ts';
@@ -182,7 +185,8 @@ describe('several of three servers', () => {
       const { system, servers, ended, wait, put, keys, read } = await withImages(
         `forgot ${lost} ${hasVoted}`,
       );
-      // The agents must not write, so that the number of lost entries is known and only a server can show the loss.
+      // The agents must not write, so that the number of lost entries is known and only a server can show the
+      // loss.
       system.clients[0]!.end('power');
       await wait(30);
       let leader = system.leader!;
@@ -223,7 +227,9 @@ describe('several of three servers', () => {
 });
 
 describe.each([1, 3])('all of %i servers', (count) => {
-  /** The image lacks a failure on the client agent. `seen` is the last offset that a subscriber has received. */
+  /**
+   * The image lacks a failure on the client agent. `seen` is the last offset that a subscriber has received.
+   */
   async function withLostFailure(seed: string) {
     const run = await create(`${seed} ${count}`, count);
     const { system, wait, put } = run;
@@ -331,7 +337,8 @@ test.each(['a client agent', 'a follower', 'the leader'])(
     await toggle(3);
     const { events } = system.referenceLog;
     expect([system.violations.list, host.history.compare(events, clock.nowMs())]).toEqual([[], '']);
-    // The image says that the host has been gone since the image was taken. The event log must not repeat that.
+    // The image says that the host has been gone since the image was taken. The event log must not repeat
+    // that.
     expect(events.findLast(({ Kind }) => Kind === 'node.recovered')).toMatchObject({ Evidence: null });
     expect(system.subscribers.map(({ gaps }) => gaps)).toEqual([0, 0, 0]);
   },

@@ -1,6 +1,6 @@
 /**
- * One simulated run of the whole system. After each round of faults, the system must converge within a bounded time (see
- * `convergence.ts`) and remain so.
+ * One simulated run of the whole system. After each round of faults, the system must converge within a
+ * bounded time (see `convergence.ts`) and remain so.
  */
 import type { Violation } from '../checkers/violations.ts';
 import { SeededRandom } from '../machine/random.ts';
@@ -37,7 +37,10 @@ export interface SystemRunResult {
   };
 }
 
-/** How long lasting faults stay after the last fault of a round. The longest exceeds the time in which a person must be told. */
+/**
+ * How long lasting faults stay after the last fault of a round. The longest exceeds the time in which a
+ * person must be told.
+ */
 const holdMs = [0, 10_000, 25_000, 45_000, 65_000, 130_000, 130_000];
 /** After lasting faults, the next attempt to reach a failed member or a receiver may be this far away. */
 const backOffMs = 60_000;
@@ -46,7 +49,10 @@ const pollMs = 500;
 const slowMs = 10_000;
 /** The system must remain converged for this time. */
 const stableMs = 2_000;
-/** A ping that was sent before a repair has timed out and is in the catalog after this time; see docs/reference/liveness.md. */
+/**
+ * A ping that was sent before a repair has timed out and is in the catalog after this time; see
+ * docs/reference/liveness.md.
+ */
 const lastPingMs = 5_000;
 
 export async function runSystemSeed(options: SystemRunOptions): Promise<SystemRunResult> {
@@ -144,7 +150,8 @@ class SystemRun {
 
   async #converge(extraMs = 0): Promise<void> {
     const { clock, violations } = this.#system;
-    // A member that has missed a broadcast learns it with the next push/pull. Above 32 members, its interval is twice as long.
+    // A member that has missed a broadcast learns it with the next push/pull. Above 32 members, its interval
+    // is twice as long.
     const convergeMsMax = (this.#system.hosts.length > 32 ? 60_000 : 30_000) + extraMs;
     const fromMs = clock.nowMs();
     let missing = '';

@@ -1,7 +1,8 @@
 /**
- * One simulated run with targets: all faults of the whole system, while devices fail and recover and one host reaches none of them,
- * or two hosts cannot check at all.
- * No event may contradict a device, and whenever the cluster has had one leader for a while, the event log must have the state of each.
+ * One simulated run with targets: all faults of the whole system, while devices fail and recover and one host
+ * reaches none of them, or two hosts cannot check at all.
+ * No event may contradict a device, and whenever the cluster has had one leader for a while, the event log
+ * must have the state of each.
  */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { falseStatus, toldOf, wasEver } from '../checkers/targets.ts';
@@ -12,7 +13,10 @@ import { SystemFaults } from './faults.ts';
 import type { SystemRunOptions } from './run-system.ts';
 
 const targetsCount = 6;
-/** A result is up to an interval old when it is reported, and counts for 9 s after the last report. A write may take an election. */
+/**
+ * A result is up to an interval old when it is reported, and counts for 9 s after the last report. A write
+ * may take an election.
+ */
 const lagMs = targetIntervalMs + 9_000 + 6_000;
 /** For two takeovers, and the three intervals of a tie. */
 const learnMs = 45_000;

@@ -24,7 +24,10 @@ async function start(seed: string, onServer = false) {
     await rpc.call('kv.write', { operations: [operationOf('lock', name, { session: id })] });
   });
   await Promise.all([...acquired, clock.settleFor(500)]);
-  /** After this time: the keys that are still held, and the ends as `session cause (kind of the event behind it)`. */
+  /**
+   * After this time: the keys that are still held, and the ends as
+   * `session cause (kind of the event behind it)`.
+   */
   const after = async (seconds: number) => {
     await clock.settleFor(seconds * 1_000);
     const query = { of: 'tree', key: '', separator: '' } as const;

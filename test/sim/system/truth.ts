@@ -1,6 +1,6 @@
 /**
- * Records who could reach whom, from the processes, disks and firewall rules of the simulator, and gives that to the checkers. It
- * asks no agent for its opinion.
+ * Records who could reach whom, from the processes, disks and firewall rules of the simulator, and gives that
+ * to the checkers. It asks no agent for its opinion.
  */
 import { learnedMs, untoldFailure, untoldOutage } from '../checkers/own-failures.ts';
 import { Periods } from '../checkers/periods.ts';
@@ -30,8 +30,8 @@ export class Truth {
   }
 
   /**
-   * Call it before each fault, or a state that lasts less than the interval is missed. Call it also when a host returns or a fault is
-   * repaired, because the event log can have the return a few milliseconds later.
+   * Call it before each fault, or a state that lasts less than the interval is missed. Call it also when a
+   * host returns or a fault is repaired, because the event log can have the return a few milliseconds later.
    */
   sample(): void {
     if (!this.#isStarted) return;
@@ -72,8 +72,9 @@ export class Truth {
   }
 
   /**
-   * True if the servers may never learn of a leave of this host in time. That is so if its gossip reaches no running server, and
-   * servers that start later may get their member list from an agent that has not heard it either.
+   * True if the servers may never learn of a leave of this host in time. That is so if its gossip reaches no
+   * running server, and servers that start later may get their member list from an agent that has not heard
+   * it either.
    */
   #isUnheard(host: SystemHost): boolean {
     const others = this.#system.hosts.filter((other) => other !== host && runs(other));

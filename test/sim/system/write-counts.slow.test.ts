@@ -1,4 +1,7 @@
-/** Counts the writes to disks and sockets that a change of health causes. docs/internals/raft.md has a table of these counts. */
+/**
+ * Counts the writes to disks and sockets that a change of health causes. docs/internals/raft.md has a table
+ * of these counts.
+ */
 import { expect, test } from 'vitest';
 import { WholeSystem } from './cluster.ts';
 import type { SystemHost } from './host.ts';
@@ -39,7 +42,10 @@ async function start() {
 
 type Started = Awaited<ReturnType<typeof start>>;
 
-/** Returns the rounded writes per change, without those that the cluster makes in the same time when nothing changes. */
+/**
+ * Returns the rounded writes per change, without those that the cluster makes in the same time when nothing
+ * changes.
+ */
 async function countWrites({ system, leader, followers, agent, change }: Started, everyMs: number) {
   const changes = 40;
   const totals = { entries: 0, raftLogs: 0, eventLogs: 0, journal: 0, toFollowers: 0, toLeader: 0 };
@@ -89,7 +95,8 @@ const readers: Record<string, (server: SystemHost, node: string) => AsyncIterabl
 
 test('a single change and its problem event are two entries, and the message with a commit index is not answered', async () => {
   const counts = await countWrites(await start(), 310);
-  // A commit index sometimes goes with the next append or heartbeat. That makes 7.4 to 8 messages, which rounds either way.
+  // A commit index sometimes goes with the next append or heartbeat. That makes 7.4 to 8 messages, which
+  // rounds either way.
   const toFollowers = expect.toBeOneOf([7, 8]);
   expect(counts).toEqual({ journal: 2, entries: 2, raftLogs: 6, eventLogs: 6, toFollowers, toLeader: 4 });
 });
@@ -98,7 +105,8 @@ test('under steady load, the commit index needs no message', async () => {
   const started = await start();
   await started.change(30);
   const counts = await countWrites(started, stepMs);
-  // About six changes share one more entry for their problem events. That makes 3.5 writes to the three Raft logs, which rounds either way.
+  // About six changes share one more entry for their problem events. That makes 3.5 writes to the three Raft
+  // logs, which rounds either way.
   const raftLogs = expect.toBeOneOf([3, 4]);
   expect(counts).toEqual({ journal: 2, entries: 1, raftLogs, eventLogs: 3, toFollowers: 2, toLeader: 2 });
 });

@@ -1,11 +1,11 @@
 /**
- * Lets the agent of an enrolled host prove to a `rollcall` command that the command is connected to the real agent. Any
- * local user can listen on a free port, so a command asks for this proof before it sends a token that it has read from
- * the host's files.
- * The command sends a random challenge. The agent answers with an HMAC of the challenge and of the addresses and ports
- * of both ends of the connection. The HMAC key is the recovery token, which only the agent and the administrator of the
- * host can read. An impostor that forwards the challenge to the real agent needs a second connection with other ports,
- * so the agent's answer is not valid for the command's connection.
+ * Lets the agent of an enrolled host prove to a `rollcall` command that the command is connected to the real
+ * agent. Any local user can listen on a free port, so a command asks for this proof before it sends a token
+ * that it has read from the host's files.
+ * The command sends a random challenge. The agent answers with an HMAC of the challenge and of the addresses
+ * and ports of both ends of the connection. The HMAC key is the recovery token, which only the agent and the
+ * administrator of the host can read. An impostor that forwards the challenge to the real agent needs a
+ * second connection with other ports, so the agent's answer is not valid for the command's connection.
  */
 import { createHmac } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -18,8 +18,8 @@ export const proofHeader = 'x-rollcall-proof';
 export const enrolledHeader = 'x-rollcall-enrolled';
 
 /**
- * Computes the proof for one connection, in hexadecimal. `side` says whether `socket` is the agent's or the command's
- * end.
+ * Computes the proof for one connection, in hexadecimal. `side` says whether `socket` is the agent's or the
+ * command's end.
  */
 export function proofFor(key: string, challenge: string, socket: Socket, side: 'agent' | 'command'): string {
   const local = [plainAddress(socket.localAddress), socket.localPort];
@@ -36,10 +36,10 @@ function plainAddress(address = ''): string {
 }
 
 /**
- * Adds the agent's proof of identity to the response if the request has a challenge header. The proof is a header and
- * not a route, so that `http_config.block_endpoints` cannot lock the administrator out. Only hosts that were enrolled
- * with a join token send a proof. On other hosts a person has chosen the recovery token, which is the key of the proof,
- * and an attacker could use a proof to test guesses of that token.
+ * Adds the agent's proof of identity to the response if the request has a challenge header. The proof is a
+ * header and not a route, so that `http_config.block_endpoints` cannot lock the administrator out. Only hosts
+ * that were enrolled with a join token send a proof. On other hosts a person has chosen the recovery token,
+ * which is the key of the proof, and an attacker could use a proof to test guesses of that token.
  */
 export function answerChallenge(
   request: IncomingMessage,

@@ -7,8 +7,9 @@ import { ApiRequest, type RequestParts } from '../request.ts';
 import type { RouteContext } from '../route.ts';
 
 /**
- * Returns the ACL token of a request, looking in Consul's order: `?token`, `X-Consul-Token`, then `Authorization:
- * Bearer`. `Authorization: Basic` is not treated as a token, because Prometheus always sends that header.
+ * Returns the ACL token of a request, looking in Consul's order: `?token`, `X-Consul-Token`, then
+ * `Authorization: Bearer`. `Authorization: Basic` is not treated as a token, because Prometheus always sends
+ * that header.
  */
 export function secretOf({ query, headers }: Pick<ApiRequest, 'query' | 'headers'>): string {
   const header = headers['x-consul-token'];
@@ -17,8 +18,8 @@ export function secretOf({ query, headers }: Pick<ApiRequest, 'query' | 'headers
 }
 
 /**
- * Looks up the rights of the request's ACL token. Rejects with TOKEN_UNKNOWN for an unknown token, even if the route
- * needs no rights.
+ * Looks up the rights of the request's ACL token. Rejects with TOKEN_UNKNOWN for an unknown token, even if
+ * the route needs no rights.
  */
 export async function authenticate(
   { acl }: Pick<HttpContext, 'acl'>,
@@ -31,8 +32,8 @@ export async function authenticate(
 }
 
 /**
- * Throws PERMISSION_DENIED if the request lacks the permission that its route declares. Does nothing for routes that
- * filter their results by permission or that check permissions in their handler.
+ * Throws PERMISSION_DENIED if the request lacks the permission that its route declares. Does nothing for
+ * routes that filter their results by permission or that check permissions in their handler.
  */
 export function authorize(
   needed: RouteAccess,
@@ -52,9 +53,9 @@ export function authorize(
 }
 
 /**
- * Whether the request's connection is exempt from the limits for unauthenticated connections. It is exempt if the
- * request has a valid token, or if anonymous clients have a permission that the route needs (as they do when ACLs are
- * off).
+ * Whether the request's connection is exempt from the limits for unauthenticated connections. It is exempt if
+ * the request has a valid token, or if anonymous clients have a permission that the route needs (as they do
+ * when ACLs are off).
  */
 export function isTrusted(needed: RouteAccess, request: ApiRequest): boolean {
   return (
@@ -68,8 +69,9 @@ export function hasToken({ access }: ApiRequest): boolean {
 }
 
 /**
- * Checks permissions before the body is read, for routes whose handler finds the resource name (such as a service name)
- * in the body. Throws PERMISSION_DENIED if the token lacks the permission for every possible name.
+ * Checks permissions before the body is read, for routes whose handler finds the resource name (such as a
+ * service name) in the body. Throws PERMISSION_DENIED if the token lacks the permission for every possible
+ * name.
  */
 export function authorizeForAnyName(needed: RouteAccess, { access }: ApiRequest): void {
   if (typeof needed === 'string' || !('inHandler' in needed)) return;
@@ -86,8 +88,8 @@ export function permissionsOf(needed: RouteAccess): readonly Permission[] {
 }
 
 /**
- * Returns a context whose RPC calls carry the API client's token. The servers then check the client's rights too, so an
- * agent cannot give a client more rights than its token has.
+ * Returns a context whose RPC calls carry the API client's token. The servers then check the client's rights
+ * too, so an agent cannot give a client more rights than its token has.
  */
 export function forClient(context: RouteContext, { token }: ApiRequest): RouteContext {
   return { ...context, rpc: withToken(context.rpc, token) };

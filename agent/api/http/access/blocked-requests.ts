@@ -17,8 +17,8 @@ export type AccessRules = Pick<
 export const readMethods = new Set(['GET', 'HEAD', 'OPTIONS']);
 
 /**
- * Returns why the client may not send this request, or null if it may. `path` must be URL-decoded. If `writes` is true,
- * the request counts as a write even with a method such as GET.
+ * Returns why the client may not send this request, or null if it may. `path` must be URL-decoded. If
+ * `writes` is true, the request counts as a write even with a method such as GET.
  */
 export function deniedReason(
   request: IncomingMessage,
@@ -33,7 +33,10 @@ export function deniedReason(
   return isWithin(rules.writeNetworks, request.socket.remoteAddress) ? null : 'Access is restricted';
 }
 
-/** Whether `address` is in one of the CIDR `networks`. `address` is undefined when the client has disconnected. */
+/**
+ * Whether `address` is in one of the CIDR `networks`. `address` is undefined when the client has
+ * disconnected.
+ */
 function isWithin(networks: readonly string[], address: string | undefined): boolean {
   if (address === undefined) return false;
   const list = new BlockList();

@@ -1,9 +1,9 @@
 /**
- * Keeps a web page of another site from using the API through an operator's browser. Such a page can attack in two
- * ways, over both HTTP and WebSockets:
+ * Keeps a web page of another site from using the API through an operator's browser. Such a page can attack
+ * in two ways, over both HTTP and WebSockets:
  * - The page sends a request to the agent's address. The request's origin then differs from the agent's.
- * - The page makes its own host name resolve to the agent's address (DNS rebinding). The origins are then equal, but
- *   the `Host` header is not a name of the agent.
+ * - The page makes its own host name resolve to the agent's address (DNS rebinding). The origins are then
+ *   equal, but the `Host` header is not a name of the agent.
  */
 
 import { X509Certificate } from 'node:crypto';
@@ -21,8 +21,8 @@ import { secretOf } from './authorize.ts';
 type Context = Pick<HttpContext, 'config' | 'acl' | 'httpsCertificates' | 'appliedPageUrl'>;
 
 /**
- * Returns why a request is refused as a possible cross-site attack, or null. `route` can exempt the request from the
- * `Host` check (`anyHost`) or the origin check (`signed`).
+ * Returns why a request is refused as a possible cross-site attack, or null. `route` can exempt the request
+ * from the `Host` check (`anyHost`) or the origin check (`signed`).
  */
 export function otherSiteReason(
   { method, headers }: IncomingMessage,
@@ -30,7 +30,8 @@ export function otherSiteReason(
   context: Context,
   route?: Pick<Route, 'signed' | 'anyHost'>,
 ): string | null {
-  // A missing `Host` header is allowed: browsers always send one, but health checks of load balancers often do not.
+  // A missing `Host` header is allowed: browsers always send one, but health checks of load balancers often
+  // do not.
   const unknown = [headers.host, authority].find((host) => host && !isAllowedHost(host, context));
   if (
     unknown !== undefined &&
@@ -40,16 +41,17 @@ export function otherSiteReason(
     const name = JSON.stringify(nameOf(unknown).slice(0, 255));
     return `Host ${name} is not a known name of this agent: use its IP address, or add the name to http_config.allowed_hosts`;
   }
-  // Only POST requests and WebSockets need the origin check. Browsers send a CORS preflight before `PUT` and `DELETE`,
-  // and they hide the response to a `GET` from other sites.
+  // Only POST requests and WebSockets need the origin check. Browsers send a CORS preflight before `PUT` and
+  // `DELETE`, and they hide the response to a `GET` from other sites.
   const needsOwnOrigin = (method === 'POST' && !route?.signed) || headers.upgrade !== undefined;
   if (!needsOwnOrigin || !isOtherOrigin(headers)) return null;
   return 'Changes and WebSockets are not accepted from pages of other sites';
 }
 
 /**
- * Whether ACLs already protect this request against DNS rebinding. A page of another site knows no token, so ACLs stop
- * the page unless requests without a token have rights, through `default_policy: allow` or `acl.tokens.default`.
+ * Whether ACLs already protect this request against DNS rebinding. A page of another site knows no token, so
+ * ACLs stop the page unless requests without a token have rights, through `default_policy: allow` or
+ * `acl.tokens.default`.
  */
 function isProtectedByToken(secret: string, { acl, config }: Context): boolean {
   if (acl === null) return false;
@@ -58,8 +60,8 @@ function isProtectedByToken(secret: string, { acl, config }: Context): boolean {
 }
 
 /**
- * Whether a `Host` header is an IP address or a known name of this agent. The port is ignored, because tunnels and
- * proxies change it.
+ * Whether a `Host` header is an IP address or a known name of this agent. The port is ignored, because
+ * tunnels and proxies change it.
  */
 function isAllowedHost(host: string, { config, httpsCertificates, appliedPageUrl }: Context): boolean {
   const name = nameOf(host);
@@ -84,7 +86,10 @@ function nameOf(host: string): string {
   return host.replace(/:\d*$/, '').replace(/\.$/, '').toLowerCase();
 }
 
-/** Cache of parsed certificates. It cannot go stale, because each reload creates a new `HttpsCertificates` object. */
+/**
+ * Cache of parsed certificates. It cannot go stale, because each reload creates a new `HttpsCertificates`
+ * object.
+ */
 const parsedCertificates = new WeakMap<HttpsCertificates, X509Certificate>();
 
 /** Whether the agent's HTTPS certificate is valid for `name`. As in TLS clients, `*` matches one label. */
@@ -107,8 +112,8 @@ function isOtherOrigin(headers: IncomingHttpHeaders): boolean {
   if (origin === undefined) return false;
   const page = URL.parse(origin);
   if (page === null) return true;
-  // `X-Forwarded-Host` is safe to accept, because a page cannot set it in these requests. Parsing the hosts as URLs
-  // normalizes their case and default port.
+  // `X-Forwarded-Host` is safe to accept, because a page cannot set it in these requests. Parsing the hosts
+  // as URLs normalizes their case and default port.
   const ownHosts = [headers.host, headers['x-forwarded-host']];
   return !ownHosts.some((host) => host && URL.parse(`${page.protocol}//${host}`)?.host === page.host);
 }

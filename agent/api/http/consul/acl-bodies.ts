@@ -1,6 +1,6 @@
 /**
- * Request bodies of `/v1/acl/…`. This module is imported only when the first such request arrives, so that the agent
- * does not load zod earlier than needed.
+ * Request bodies of `/v1/acl/…`. This module is imported only when the first such request arrives, so that
+ * the agent does not load zod earlier than needed.
  */
 
 import { z } from 'zod';
@@ -80,7 +80,9 @@ export const bootstrapBody = z.strictObject({ bootstrap_secret: text });
 
 export const agentTokenBody = z.strictObject({ token: z.string().max(1_024) });
 
-/** Placeholder that responses show instead of a token's secret. The servers store only a hash of the secret. */
+/**
+ * Placeholder that responses show instead of a token's secret. The servers store only a hash of the secret.
+ */
 export const hiddenSecret = '<hidden>';
 
 export const expiryMsMin = 60_000;
@@ -99,15 +101,17 @@ export function parse<Schema extends z.ZodType>(
   }
 }
 
-/** A token from a request body. `secret` is '' if the request updates an existing token and names no secret. */
+/**
+ * A token from a request body. `secret` is '' if the request updates an existing token and names no secret.
+ */
 export interface ParsedToken {
   readonly token: TokenInput;
   readonly secret: string;
 }
 
 /**
- * Parses a request to create or update a token. `accessorId` comes from the path, and is '' for a new token. A new
- * token takes its accessor id from the body, or gets a random one.
+ * Parses a request to create or update a token. `accessorId` comes from the path, and is '' for a new token.
+ * A new token takes its accessor id from the body, or gets a random one.
  */
 export function parseToken(
   request: ApiRequest,
@@ -172,8 +176,8 @@ function expiryOf(ttlMs: number | null | undefined, time: string | null | undefi
 }
 
 /**
- * Returns the id from the path, or a new random id if the path has none. Throws BAD_REQUEST if the body names a
- * different id.
+ * Returns the id from the path, or a new random id if the path has none. Throws BAD_REQUEST if the body names
+ * a different id.
  */
 export function idOf(what: string, inPath: string, inBody: string | undefined, random: Random): string {
   if (!inBody || inBody === inPath) return inPath || makeUuid(random);
@@ -193,7 +197,10 @@ export function validName(what: string, name: string | undefined, lengthMax = 12
 /** The parser needs the yaml library, which a bootstrap or a login without a token should not load. */
 const rulesParser = lazyImport(() => import('../../acl/parse-rules.ts'));
 
-/** Converts the request into a command that updates the policy in its path, or creates one if the path has no id. */
+/**
+ * Converts the request into a command that updates the policy in its path, or creates one if the path has no
+ * id.
+ */
 export async function parsePolicy(request: ApiRequest, random: Random): Promise<WireBody<'acl.policy.put'>> {
   const { parseRules } = await rulesParser();
   const body = parse(request, 'Policy', policyBody);
@@ -208,7 +215,10 @@ export async function parsePolicy(request: ApiRequest, random: Random): Promise<
   return { kind: 'acl.policy.put', v: 1, create: request.param === '', policy };
 }
 
-/** Converts the request into a command that updates the role in its path, or creates one if the path has no id. */
+/**
+ * Converts the request into a command that updates the role in its path, or creates one if the path has no
+ * id.
+ */
 export function parseRole(request: ApiRequest, random: Random): WireBody<'acl.role.put'> {
   const body = parse(request, 'Role', roleBody);
   const role = {
@@ -224,7 +234,10 @@ export function parseAgentToken(request: ApiRequest): string {
   return parse(request, 'Token', agentTokenBody).token;
 }
 
-/** Returns the secret that the client wants for the bootstrap token, or '' if the client wants a random secret. */
+/**
+ * Returns the secret that the client wants for the bootstrap token, or '' if the client wants a random
+ * secret.
+ */
 export function parseBootstrap(request: ApiRequest): string {
   const { bootstrap_secret: secret } = parse(request, 'Bootstrap', bootstrapBody);
   if (secret && !isUuid(secret)) throw error500('Invalid Token: BootstrapSecret is not a valid UUID');

@@ -1,6 +1,6 @@
 /**
- * Request bodies of the routes in `acl-login.ts`. This module is imported only when the first such request arrives, so
- * that the agent does not load zod earlier than needed.
+ * Request bodies of the routes in `acl-login.ts`. This module is imported only when the first such request
+ * arrives, so that the agent does not load zod earlier than needed.
  */
 
 import { z } from 'zod';
@@ -22,8 +22,8 @@ export const authMethodBody = z.strictObject({
   description: text,
   max_token_ttl: duration.optional(),
   token_locality: authMethodInput.shape.tokenLocality.optional(),
-  // `config` is validated later, after `type`, so that an unsupported type is reported as such and not as a wrong
-  // `config`.
+  // `config` is validated later, after `type`, so that an unsupported type is reported as such and not as a
+  // wrong `config`.
   config: z.record(z.string(), z.unknown()).optional().describe('With the keys of `Config` in the response.'),
   ...ignoredKeys,
 });
@@ -83,8 +83,8 @@ function parseConfig(given: Record<string, unknown>) {
 }
 
 /**
- * Converts the request into a command that updates a binding rule, or creates one if the path has no id. `authMethod`
- * is '' if the body names no auth method.
+ * Converts the request into a command that updates a binding rule, or creates one if the path has no id.
+ * `authMethod` is '' if the body names no auth method.
  */
 export function parseBindingRule(request: ApiRequest, random: Random): WireBody<'acl.bindingRule.put'> {
   const body = parse(request, 'BindingRule', bindingRuleBody);

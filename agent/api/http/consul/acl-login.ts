@@ -1,4 +1,6 @@
-/** `/v1/acl/login` and `/logout`, and the auth methods and binding rules that decide which token a login gets. */
+/**
+ * `/v1/acl/login` and `/logout`, and the auth methods and binding rules that decide which token a login gets.
+ */
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import type { AclAuthMethod, AclBindingRule } from '../../../../proto/schema/acl.ts';
@@ -15,8 +17,8 @@ import { shapeToken } from './acl-shapes.ts';
 const bodies = lazyImport(() => import('./acl-login-bodies.ts'));
 
 export const aclLoginRoutes = defineRoutes(() => import('./acl-login-schemas.ts'), {
-  // The JWT in the body authenticates the login. An ACL token in the request is ignored, because Nomad sends its own
-  // agent's token.
+  // The JWT in the body authenticates the login. An ACL token in the request is ignored, because Nomad sends
+  // its own agent's token.
   'POST /v1/acl/login': {
     summary: 'Logs in: verifies a JSON Web Token (JWT) with an auth method, and returns a new ACL token.',
     access: 'anyone',
@@ -111,7 +113,8 @@ async function login(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRes
 }
 
 async function logout(request: ApiRequest, { rpc, acl }: RouteContext): Promise<ApiResponse<boolean>> {
-  // Do not fall back to `acl.tokens.default` here, or a logout without a token would delete the default token.
+  // Do not fall back to `acl.tokens.default` here, or a logout without a token would delete the default
+  // token.
   const secret = secretOf(request);
   if (secret === '') throw new ExpectedError('TOKEN_UNKNOWN');
   await rpc.call('acl.logout', { secret });

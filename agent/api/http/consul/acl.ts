@@ -1,4 +1,7 @@
-/** `/v1/acl/…`: tokens, policies and roles, with Consul's messages. Secrets are shown once, when a token is created. */
+/**
+ * `/v1/acl/…`: tokens, policies and roles, with Consul's messages. Secrets are shown once, when a token is
+ * created.
+ */
 
 import { hashSecret } from '../../../../proto/acl/secret.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
@@ -176,8 +179,8 @@ export const aclRoutes = defineRoutes(() => import('./acl-schemas.ts'), {
 });
 
 /**
- * Creates the first management token. The optional body `{"BootstrapSecret": UUID}` chooses the token's secret. If a
- * management token with that secret already exists, nothing changes.
+ * Creates the first management token. The optional body `{"BootstrapSecret": UUID}` chooses the token's
+ * secret. If a management token with that secret already exists, nothing changes.
  */
 async function bootstrap(request: ApiRequest, context: RouteContext): Promise<ApiResponse<BootstrapToken>> {
   const { random, rpc } = context;
@@ -215,8 +218,8 @@ export async function deleteRow(context: RouteContext, command: AclCommand): Pro
 }
 
 /**
- * Reads the policies and roles from the servers. Tokens are left out by default, because logins can create very many.
- * Pass `{}` for all tokens, or an `accessorId` for one token.
+ * Reads the policies and roles from the servers. Tokens are left out by default, because logins can create
+ * very many. Pass `{}` for all tokens, or an `accessorId` for one token.
  */
 async function read({ rpc }: RouteContext, tokens: { accessorId?: string } = { accessorId: '' }) {
   const { index, ...lists } = await rpc.call('acl.list', tokens);
@@ -229,8 +232,8 @@ function found<Row>(row: Row | undefined): Row {
 }
 
 /**
- * Returns the row that matches, or throws NOT_FOUND. Consul responds with 403 for unknown tokens and policies, but
- * with 404 for other ACL objects.
+ * Returns the row that matches, or throws NOT_FOUND. Consul responds with 403 for unknown tokens and
+ * policies, but with 404 for other ACL objects.
  */
 export function findOr404<Row>(what: string, rows: readonly Row[], matches: (row: Row) => boolean): Row {
   const row = rows.find(matches);
@@ -279,7 +282,8 @@ async function changeToken(request: ApiRequest, context: RouteContext): Promise<
 async function putToken(request: ApiRequest, context: RouteContext, id: string): Promise<ApiResponse<Token>> {
   const { random, rpc } = context;
   const { parseToken, hiddenSecret } = await bodies();
-  // An `ExpirationTime` is compared with the clock of the servers, because the clock of this host may be wrong.
+  // An `ExpirationTime` is compared with the clock of the servers, because the clock of this host may be
+  // wrong.
   const { wallMs: nowWallMs } = await rpc.call('leader.time', {});
   const { token, secret } = parseToken(request, id, { random, nowWallMs });
   return writeToken(context, token, id === '', secret || hiddenSecret);
@@ -304,7 +308,8 @@ async function cloneToken(
 ): Promise<ApiResponse<Token>> {
   const { random, rpc } = context;
   const row = found((await read(context, { accessorId: id })).tokens[0]);
-  // Deleting an auth method must delete all tokens from its logins, but a clone of such a token would survive.
+  // Deleting an auth method must delete all tokens from its logins, but a clone of such a token would
+  // survive.
   if (row.login !== undefined) throw error500('Cannot clone a token created from an auth method');
   const { wallMs: nowWallMs } = await rpc.call('leader.time', {});
   const { token, secret } = (await bodies()).parseToken(request, '', { random, nowWallMs });

@@ -77,8 +77,8 @@ export const agentCheckRoutes = defineRoutes(schemas, {
 });
 
 /**
- * Wraps a handler so that it responds only after its change is on disk. Otherwise a crash could undo a change that the
- * client believes is done.
+ * Wraps a handler so that it responds only after its change is on disk. Otherwise a crash could undo a change
+ * that the client believes is done.
  */
 export function persisted<Body>(handler: Handler<Body>): Handler<Body> {
   return async (request, context) => {
@@ -120,8 +120,9 @@ async function register(request: ApiRequest, context: RouteContext): Promise<Api
 }
 
 /**
- * Throws if a definition runs a program or reads containers, and `enable_script_checks` is off. Such checks let every
- * API client run programs on this host or use its Unix sockets, so the operator must allow them explicitly.
+ * Throws if a definition runs a program or reads containers, and `enable_script_checks` is off. Such checks
+ * let every API client run programs on this host or use its Unix sockets, so the operator must allow them
+ * explicitly.
  */
 export function rejectRestricted(definitions: readonly CheckDefinition[], context: RouteContext): void {
   const type = definitions.map(({ spec }) => spec.type).find(isRestrictedInApi);
@@ -132,7 +133,10 @@ export function rejectRestricted(definitions: readonly CheckDefinition[], contex
   );
 }
 
-/** Deregisters a check. Also succeeds for an unknown check, because clients that clean up may deregister twice. */
+/**
+ * Deregisters a check. Also succeeds for an unknown check, because clients that clean up may deregister
+ * twice.
+ */
 function deregister(request: ApiRequest, context: RouteContext): ApiResponse {
   const id = request.required('CheckID missing', 500);
   requireCheckWrite(request, context, id);

@@ -11,7 +11,8 @@ import { shapeLocalCheck, shapeLocalService } from './json-shapes.ts';
 import type { LocalHealth } from './row-schemas.ts';
 
 /**
- * The HTTP status for each aggregated status, from worst to best. A service has the worst status of any of its checks.
+ * The HTTP status for each aggregated status, from worst to best. A service has the worst status of any of
+ * its checks.
  */
 const httpStatuses = { maintenance: 503, critical: 503, warning: 429, passing: 200 } as const;
 type AggregatedStatus = keyof typeof httpStatuses;

@@ -1,4 +1,7 @@
-/** The agent's description of itself: `/v1/agent/self` in Consul's form, `/v1/agent/info` with everything that rollcall adds. */
+/**
+ * The agent's description of itself: `/v1/agent/self` in Consul's form, `/v1/agent/info` with everything that
+ * rollcall adds.
+ */
 import { availableParallelism } from 'node:os';
 import { formatAddress } from '../../../../proto/text/address.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
@@ -12,8 +15,8 @@ import { shapeCoordinate } from './coordinate.ts';
 import { shapeMember } from './json-shapes.ts';
 
 /**
- * Builds the response of `/v1/agent/self`. Clients read `Config.Datacenter`, `Config.NodeName` and `Member`. The values
- * of `Stats` are strings.
+ * Builds the response of `/v1/agent/self`. Clients read `Config.Datacenter`, `Config.NodeName` and `Member`.
+ * The values of `Stats` are strings.
  */
 export async function agentSelf(context: HttpContext): Promise<AgentSelf> {
   const { facts, gossip } = context;
@@ -35,7 +38,10 @@ export async function agentSelf(context: HttpContext): Promise<AgentSelf> {
   };
 }
 
-/** API clients of Consul read the name and the address of an agent from `Member`, so an agent that does not gossip fills it too. */
+/**
+ * API clients of Consul read the name and the address of an agent from `Member`, so an agent that does not
+ * gossip fills it too.
+ */
 function describeAsMember({ facts, config }: HttpContext): Member {
   return {
     name: facts.node,
@@ -49,8 +55,9 @@ function describeAsMember({ facts, config }: HttpContext): Member {
 }
 
 /**
- * Fields of Consul's `DebugConfig` that other tools need: `consul debug` requires `EnableDebug`, and Nomad 1.11 reads
- * the rest. The constant values say that rollcall has no Go profiling, no gRPC port and no service mesh.
+ * Fields of Consul's `DebugConfig` that other tools need: `consul debug` requires `EnableDebug`, and Nomad
+ * 1.11 reads the rest. The constant values say that rollcall has no Go profiling, no gRPC port and no service
+ * mesh.
  */
 function consulDebugFields({ ports, dnsHosts }: AgentConfig) {
   const addresses = ports.dns === -1 ? [] : dnsHosts.map((host) => formatAddress({ host, port: ports.dns }));
@@ -63,7 +70,10 @@ function consulDebugFields({ ports, dnsHosts }: AgentConfig) {
   };
 }
 
-/** Returns the configuration with "(hidden)" in place of the whole value of each setting that contains secrets. */
+/**
+ * Returns the configuration with "(hidden)" in place of the whole value of each setting that contains
+ * secrets.
+ */
 function withoutSecrets(config: AgentConfig): Readonly<Record<string, unknown>> {
   const shown = config.settingTable.map(({ field, secret }) => [
     field,
@@ -181,8 +191,8 @@ export async function agentInfo(context: HttpContext): Promise<AgentInfo> {
       states.map((state) => [state, members.filter((member) => member.state === state).length]),
     ),
     /**
-     * Counts of the events about check status changes that this agent has sent by gossip, and has received by gossip
-     * from all agents.
+     * Counts of the events about check status changes that this agent has sent by gossip, and has received by
+     * gossip from all agents.
      */
     LocalEvents: {
       Sent: sent.sent,

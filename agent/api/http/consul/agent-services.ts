@@ -80,8 +80,8 @@ async function list(
 async function register(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
   const definition = parseDefinition(request, (await schemas()).parseServiceDefinition);
   request.access.require('service:write', definition.name);
-  // Registering with the id of an existing service replaces that service, so the token also needs write access to the
-  // replaced service.
+  // Registering with the id of an existing service replaces that service, so the token also needs write
+  // access to the replaced service.
   const replaced = context.local.services().find(({ id }) => id === definition.id);
   if (replaced !== undefined) request.access.require('service:write', replaced.name);
   requireReplacedChecks(request.access, context, definition.checks);
@@ -104,7 +104,10 @@ function withTaggedAddresses(definition: ServiceDefinition): ServiceDefinition {
   return { ...definition, taggedAddresses: { lan_ipv4: own, wan_ipv4: own, ...taggedAddresses } };
 }
 
-/** Deregisters a service. Also succeeds for an unknown service, because clients that clean up may deregister twice. */
+/**
+ * Deregisters a service. Also succeeds for an unknown service, because clients that clean up may deregister
+ * twice.
+ */
 function deregister(request: ApiRequest, context: RouteContext): ApiResponse {
   const id = request.required('ServiceID missing', 500);
   requireServiceWrite(request, context, id);
@@ -125,8 +128,8 @@ function maintenance(request: ApiRequest, context: RouteContext): ApiResponse {
 }
 
 /**
- * Returns one local service. With `?hash=`, the request blocks until the service's `ContentHash` differs from that
- * value.
+ * Returns one local service. With `?hash=`, the request blocks until the service's `ContentHash` differs from
+ * that value.
  */
 async function show(
   request: ApiRequest,

@@ -115,8 +115,8 @@ async function members(
 }
 
 /**
- * Emulates Consul's WAN member list, because rollcall has no WAN pool. With one datacenter, that list consists of the
- * servers, named `NODE.DATACENTER`.
+ * Emulates Consul's WAN member list, because rollcall has no WAN pool. With one datacenter, that list
+ * consists of the servers, named `NODE.DATACENTER`.
  */
 function wanMembers(lan: readonly ApiMember[]) {
   return lan
@@ -147,9 +147,9 @@ async function forceLeave(
   const { membership } = requireGossip(context);
   const name = request.param;
   const state = membership.members().find((member) => member.name === name)?.state;
-  // Force-leave also revokes the certificate of an enrolled node, but normally not while the catalog shows the node as
-  // alive. The catalog learns of a failure a few seconds after gossip does, so revoke anyway if gossip already knows
-  // that the node is gone.
+  // Force-leave also revokes the certificate of an enrolled node, but normally not while the catalog shows
+  // the node as alive. The catalog learns of a failure a few seconds after gossip does, so revoke anyway if
+  // gossip already knows that the node is gone.
   const evenIfAlive =
     request.flag('revoke') || (Boolean(config().enrollment) && ['left', 'failed', undefined].includes(state));
   const isMember = await membership.forceLeave(name, { prune: request.has('prune') });
@@ -157,8 +157,8 @@ async function forceLeave(
   // A gossip pool without rollcall servers, as during a move from Serf, has no catalog to change.
   const hasServers = membership.members().some((member) => serverAddressFromTags(member) !== null);
   if (isMember && !hasServers && request.token === undefined) return empty();
-  // Only this call retires the node, that is, tells the servers to stop expecting it back. The leader does not take that
-  // from gossip, so the API client must see an error.
+  // Only this call retires the node, that is, tells the servers to stop expecting it back. The leader does
+  // not take that from gossip, so the API client must see an error.
   const retire = () => rpc.call('node.retire', params, { timeoutMs: 3_000 });
   let result = await retire();
   // The catalog may not have learned of the node's failure yet, so retry for a few seconds.

@@ -1,7 +1,7 @@
 /**
- * Reads the catalog, keys and sessions with Consul's consistency modes and blocking queries (`?stale`, `?consistent`,
- * `?index=`, `?wait=`). Every response also carries the offset of the last event that its rows reflect, so a client
- * that follows the event log from that offset misses nothing.
+ * Reads the catalog, keys and sessions with Consul's consistency modes and blocking queries (`?stale`,
+ * `?consistent`, `?index=`, `?wait=`). Every response also carries the offset of the last event that its rows
+ * reflect, so a client that follows the event log from that offset misses nothing.
  */
 
 import { anonymousId } from '../../../../proto/acl/access.ts';
@@ -29,8 +29,8 @@ import { type ApiResponse, type Headers, json } from '../response.ts';
 import { ResponseCache } from './response-cache.ts';
 
 /**
- * A response with at least this many rows counts as large. Only `largeBodiesMax` large responses are encoded at a time,
- * because encoding more at once would use more memory and delay every one of them.
+ * A response with at least this many rows counts as large. Only `largeBodiesMax` large responses are encoded
+ * at a time, because encoding more at once would use more memory and delay every one of them.
  */
 const manyRows = 2_000;
 const largeBodiesMax = 4;
@@ -42,9 +42,9 @@ export class CatalogReader {
   readonly #responses: ResponseCache;
   readonly #largeBodies: Admission;
   /**
-   * The Raft index at which each rows object was first seen. The response cache uses this index as the version of a
-   * body. When the index of a query rises but its rows do not change, the rows object stays the same, and so the cached
-   * body stays valid.
+   * The Raft index at which each rows object was first seen. The response cache uses this index as the
+   * version of a body. When the index of a query rises but its rows do not change, the rows object stays the
+   * same, and so the cached body stays valid.
    */
   readonly #firstIndexes = new WeakMap<CatalogRows, number>();
 
@@ -61,9 +61,9 @@ export class CatalogReader {
   }
 
   /**
-   * Reads catalog rows and responds with `toJson(rows)` as the body. Equal requests with equal rights share one cached
-   * body, so `toJson` may depend only on the rows, the request's parameters and `pending_status`. With `?near`, the
-   * cached order may be a few seconds old.
+   * Reads catalog rows and responds with `toJson(rows)` as the body. Equal requests with equal rights share
+   * one cached body, so `toJson` may depend only on the rows, the request's parameters and `pending_status`.
+   * With `?near`, the cached order may be a few seconds old.
    */
   async respond<Body>(
     request: ApiRequest,
@@ -72,7 +72,8 @@ export class CatalogReader {
   ): Promise<ApiResponse<Body>> {
     const isCached = isCacheable(request);
     const answer = await this.read(request, query, (found) => {
-      // The blocking query returns only when this digest changes. An empty list of checks gets a new index when its
+      // The blocking query returns only when this digest changes. An empty list of checks gets a new index
+      // when its
       // node or service is removed, so give empty results a constant digest to keep the query blocking.
       if (!isCached || !showsPart(request, query, found))
         return catalogRows.count(found.rows) === 0 ? '' : undefined;
@@ -95,8 +96,8 @@ export class CatalogReader {
   }
 
   /**
-   * Encodes a response body in time slices. A large response may have to wait for its turn, or is rejected with
-   * TOO_MANY_READS.
+   * Encodes a response body in time slices. A large response may have to wait for its turn, or is rejected
+   * with TOO_MANY_READS.
    */
   encode(request: ApiRequest, rows: CatalogRows, toJson: (rows: CatalogRows) => unknown): Promise<JsonBody> {
     const { clock } = this.#context;
@@ -112,8 +113,9 @@ export class CatalogReader {
 }
 
 /**
- * Runs a read with the request's consistency mode, and adds Consul's response headers. With `?index=`, the read blocks
- * until the result has a higher index and, if `digestOf` is given, also a different digest than at that index.
+ * Runs a read with the request's consistency mode, and adds Consul's response headers. With `?index=`, the
+ * read blocks until the result has a higher index and, if `digestOf` is given, also a different digest than
+ * at that index.
  */
 export async function readTable<Table extends ReadTable>(
   table: TableReader<Table>,
@@ -143,7 +145,10 @@ export function checkDatacenter(name: string, { facts }: Pick<HttpContext, 'fact
   if (name !== '' && name !== facts.datacenter) throw error500('No path to datacenter', 'NOT_FOUND');
 }
 
-/** Query parameters that only control how the rows are read. They do not change the response body for a given index. */
+/**
+ * Query parameters that only control how the rows are read. They do not change the response body for a given
+ * index.
+ */
 const readParams: ReadonlySet<string> = new Set([
   ...['index', 'wait', 'token', 'stale', 'consistent', 'leader', 'cached', 'max_stale', 'dc'],
 ]);
@@ -153,27 +158,27 @@ const selectionParams = ['passing', 'tag', 'filter', 'node-meta'];
 const cachedParams: ReadonlySet<string> = new Set([...readParams, ...selectionParams, 'near']);
 
 /**
- * Whether the response shows only part of the query's rows, because of filter parameters or ACLs. Such a response can
- * stay the same although the rows change.
+ * Whether the response shows only part of the query's rows, because of filter parameters or ACLs. Such a
+ * response can stay the same although the rows change.
  */
 function showsPart(request: ApiRequest, query: CatalogQuery, { rights }: CatalogAnswer): boolean {
   if (selectionParams.some((name) => request.has(name))) return true;
-  // A blocking query on `/v1/catalog/services` must return at every change, even if its body stays the same: some
-  // clients take a new index there as the sign that a service instance has changed.
+  // A blocking query on `/v1/catalog/services` must return at every change, even if its body stays the same:
+  // some clients take a new index there as the sign that a service instance has changed.
   return query.of !== 'serviceNames' && rights !== allRows && rights !== wholeService;
 }
 
 /**
- * Whether the response may be cached. A request with a parameter outside `cachedParams` is not cached, because its
- * response may depend on more than the catalog rows that it reads.
+ * Whether the response may be cached. A request with a parameter outside `cachedParams` is not cached,
+ * because its response may depend on more than the catalog rows that it reads.
  */
 function isCacheable({ query }: ApiRequest): boolean {
   return [...query.keys()].every((name) => cachedParams.has(name));
 }
 
 /**
- * Builds the key for the response cache. The key contains the ACL rights with which the server filtered the rows, and
- * not this agent's cached copy of the token's rights, which may be outdated.
+ * Builds the key for the response cache. The key contains the ACL rights with which the server filtered the
+ * rows, and not this agent's cached copy of the token's rights, which may be outdated.
  */
 function cacheKey({ path, query }: ApiRequest, { rights }: CatalogAnswer): string {
   // Encode the path, because a decoded path can contain `?` and could then collide with another key.
@@ -214,8 +219,8 @@ const effectiveConsistency: Readonly<Record<ReadMode, string>> = {
 };
 
 /**
- * Returns how long a blocking query waits. As in Consul, it adds a random jitter of up to 1/16, so that many queries do
- * not end at once.
+ * Returns how long a blocking query waits. As in Consul, it adds a random jitter of up to 1/16, so that many
+ * queries do not end at once.
  */
 export function blockingWaitMs(request: ApiRequest, random: Random): number {
   return request.waitMs() * (1 + random.unit() / 16);

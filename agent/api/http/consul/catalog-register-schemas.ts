@@ -160,8 +160,8 @@ function addressesOf(given: NonNullable<z.output<typeof serviceInput>['tagged_ad
 }
 
 /**
- * Returns the weights of a service. As in Consul, `Passing: 0` selects the default weights, because current clients
- * send both keys even when they are not set.
+ * Returns the weights of a service. As in Consul, `Passing: 0` selects the default weights, because current
+ * clients send both keys even when they are not set.
  */
 function weightsOf({ passing = 0, warning = 0 }: z.output<typeof serviceInput>['weights'] = {}) {
   return passing === 0 ? { passing: 1, warning: 1 } : { passing, warning };
@@ -186,7 +186,8 @@ function checkOf(input: z.output<typeof checkInput>, node: string): Register['ch
 }
 
 /**
- * The keys of a check definition that hold durations. They are stored as strings, even if they arrive as nanoseconds.
+ * The keys of a check definition that hold durations. They are stored as strings, even if they arrive as
+ * nanoseconds.
  */
 const durationKeys = ['Interval', 'Timeout', 'TTL', 'DeregisterCriticalServiceAfter'];
 
@@ -197,8 +198,8 @@ const spelling = new Map([
 ]);
 
 /**
- * Validates the `Definition` of a check. Unknown keys are ignored, as in Consul. Throws BAD_REQUEST with the field's
- * name if a value has the wrong type or size.
+ * Validates the `Definition` of a check. Unknown keys are ignored, as in Consul. Throws BAD_REQUEST with the
+ * field's name if a value has the wrong type or size.
  */
 function definitionOf(given: Readonly<Record<string, unknown>>): CatalogDefinition {
   const entries = Object.entries(given).flatMap(([givenKey, givenValue]) => {

@@ -1,6 +1,6 @@
 /**
- * `/v1/catalog/register` and `deregister`: nodes without an agent, which API clients maintain. With an `Idempotency-Key` header, a client may
- * repeat a request without a second effect.
+ * `/v1/catalog/register` and `deregister`: nodes without an agent, which API clients maintain. With an
+ * `Idempotency-Key` header, a client may repeat a request without a second effect.
  */
 
 import { ExpectedError } from '../../../../proto/errors.ts';
@@ -14,8 +14,8 @@ import { defineRoutes, type RouteContext } from '../route.ts';
 const idempotencyKeyLengthMax = 256;
 
 /**
- * The request schemas. They are imported only when the first request arrives, so that the agent does not load zod
- * earlier than needed.
+ * The request schemas. They are imported only when the first request arrives, so that the agent does not load
+ * zod earlier than needed.
  */
 const schemas = lazyImport(() => import('./catalog-register-schemas.ts'));
 

@@ -82,8 +82,8 @@ async function nodes(request: ApiRequest, context: RouteContext): Promise<ApiRes
 }
 
 /**
- * Lists the names of all services, each with the tags of its instances. `?filter` may use the same fields as on
- * `/v1/catalog/service`.
+ * Lists the names of all services, each with the tags of its instances. `?filter` may use the same fields as
+ * on `/v1/catalog/service`.
  */
 async function services(
   request: ApiRequest,
@@ -141,8 +141,9 @@ async function nodeServices(
 }
 
 /**
- * Builds the `select` part of a catalog query, which tells the servers how to filter the rows. Only the request
- * parameters that are listed in `supported` are used. Returns `{}` if the request has none of these parameters.
+ * Builds the `select` part of a catalog query, which tells the servers how to filter the rows. Only the
+ * request parameters that are listed in `supported` are used. Returns `{}` if the request has none of these
+ * parameters.
  */
 export function selectionOf(
   request: ApiRequest,

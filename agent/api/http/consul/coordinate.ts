@@ -62,8 +62,8 @@ function shapeNodeCoordinate([Node, coordinate]: readonly [string, Coordinate]) 
 }
 
 /**
- * Validates a coordinate update but does not store it, because `?near` uses only coordinates from gossip. The route
- * exists for consul-esm, which sends the coordinates of nodes without an agent.
+ * Validates a coordinate update but does not store it, because `?near` uses only coordinates from gossip. The
+ * route exists for consul-esm, which sends the coordinates of nodes without an agent.
  */
 async function update(request: ApiRequest): Promise<ApiResponse> {
   const { coord } = await parseBody(request, (await schemas()).coordinateUpdate);
@@ -71,7 +71,10 @@ async function update(request: ApiRequest): Promise<ApiResponse> {
   return empty();
 }
 
-/** Returns the coordinates of the servers. The list has one entry, because rollcall knows only its own datacenter. */
+/**
+ * Returns the coordinates of the servers. The list has one entry, because rollcall knows only its own
+ * datacenter.
+ */
 async function datacenters(
   _request: ApiRequest,
   { facts, gossip }: RouteContext,
@@ -105,8 +108,8 @@ async function node(request: ApiRequest, context: RouteContext): Promise<ApiResp
 }
 
 /**
- * Implements `?near=NODE`: sorts rows by the estimated round-trip time from that node. `_agent` means this agent's
- * node. Nodes without a coordinate come last. If NODE is unknown, the order does not change.
+ * Implements `?near=NODE`: sorts rows by the estimated round-trip time from that node. `_agent` means this
+ * agent's node. Nodes without a coordinate come last. If NODE is unknown, the order does not change.
  */
 export async function sortByDistance<Row>(
   request: ApiRequest,

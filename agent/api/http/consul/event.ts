@@ -83,8 +83,8 @@ async function fire(request: ApiRequest, context: RouteContext): Promise<ApiResp
 }
 
 /**
- * Lists the recent user events. With `?index=`, the request blocks while the newest event is the one that the client
- * already knows.
+ * Lists the recent user events. With `?index=`, the request blocks while the newest event is the one that the
+ * client already knows.
  */
 async function list(request: ApiRequest, context: RouteContext): Promise<ApiResponse<ApiUserEvent[]>> {
   const { clock } = context;
@@ -106,7 +106,10 @@ async function list(request: ApiRequest, context: RouteContext): Promise<ApiResp
   }
 }
 
-/** Sends a plain Serf user event. With `?coalesce`, Serf's event handlers may combine several events with this name. */
+/**
+ * Sends a plain Serf user event. With `?coalesce`, Serf's event handlers may combine several events with this
+ * name.
+ */
 async function fireSerfEvent(request: ApiRequest, context: RouteContext): Promise<ApiResponse<SerfEvent>> {
   const name = request.required('Missing name');
   const reserved = [ownEventPrefix, consulPrefix].find((prefix) => name.startsWith(prefix));

@@ -1,6 +1,6 @@
 /**
- * Applies `?filter=` to data that only the agent has, such as its members. Catalog rows are filtered by the servers
- * instead.
+ * Applies `?filter=` to data that only the agent has, such as its members. Catalog rows are filtered by the
+ * servers instead.
  */
 import { compileFilter, type Fields } from '../../../../proto/filter/filter.ts';
 import { TimeSlices } from '../../../../proto/filter/time-slices.ts';
@@ -24,7 +24,10 @@ export const memberFields: Fields = {
 /** Maximum CPU time that the filter of one request may use. */
 const filterMsMax = 10_000;
 
-/** Returns the rows that match the request's filter. Rejects with BAD_REQUEST if the filter is wrong or takes too much CPU time. */
+/**
+ * Returns the rows that match the request's filter. Rejects with BAD_REQUEST if the filter is wrong or takes
+ * too much CPU time.
+ */
 export async function applyFilter<Row>(
   request: ApiRequest,
   clock: Clock,
@@ -33,7 +36,8 @@ export async function applyFilter<Row>(
 ): Promise<readonly Row[]> {
   const expression = request.get('filter');
   if (expression === '') return rows;
-  // Compiling a filter can be expensive, so only a caller with credentials has it validated for an empty list.
+  // Compiling a filter can be expensive, so only a caller with credentials has it validated for an empty
+  // list.
   if (rows.length === 0 && !request.access.hasCredentials) return rows;
   const matches = compileFilter(expression, fields);
   const slices = new TimeSlices(clock, filterMsMax);

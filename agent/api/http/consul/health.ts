@@ -54,9 +54,9 @@ export const healthRoutes = defineRoutes(() => import('./row-schemas.ts'), {
 });
 
 /**
- * Lists the checks with a given status. rollcall has two statuses that Consul lacks: `pending` (no result yet) and
- * `stale` (result too old). The API shows each of them as one of Consul's statuses (`consulStatus`), so the query must
- * also select the pending and stale checks that appear under the wanted status.
+ * Lists the checks with a given status. rollcall has two statuses that Consul lacks: `pending` (no result
+ * yet) and `stale` (result too old). The API shows each of them as one of Consul's statuses (`consulStatus`),
+ * so the query must also select the pending and stale checks that appear under the wanted status.
  */
 function state(request: ApiRequest, context: RouteContext): Promise<ApiResponse<readonly ApiCheck[]>> {
   const wanted = request.required('Missing check state');

@@ -1,6 +1,6 @@
 /**
- * Builds the response of `/v1/agent/host`: memory, CPUs and disk of this host, with Consul's keys. `consul debug` saves
- * it.
+ * Builds the response of `/v1/agent/host`: memory, CPUs and disk of this host, with Consul's keys.
+ * `consul debug` saves it.
  */
 import { statfs } from 'node:fs/promises';
 import os from 'node:os';

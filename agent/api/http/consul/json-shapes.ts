@@ -1,6 +1,6 @@
 /**
- * Converts gossip members, and the agent's own checks and services, to Consul's JSON. Catalog rows are converted in
- * `proto/schema/consul-shapes.ts`.
+ * Converts gossip members, and the agent's own checks and services, to Consul's JSON. Catalog rows are
+ * converted in `proto/schema/consul-shapes.ts`.
  */
 
 import { withKeys } from '../../../../proto/runtime/with-keys.ts';
@@ -15,8 +15,8 @@ import type { ApiCheckRun } from './agent-checks-schemas.ts';
 import type { ApiLocalCheck, ApiLocalService, ApiMember } from './row-schemas.ts';
 
 /**
- * Converts one of the agent's own checks to JSON. Unlike a catalog check, it has an interval and a timeout, and its
- * indexes are 0.
+ * Converts one of the agent's own checks to JSON. Unlike a catalog check, it has an interval and a timeout,
+ * and its indexes are 0.
  */
 export function shapeLocalCheck(check: LocalCheck, node: string, pending: PendingStatus): ApiLocalCheck {
   return {
@@ -44,8 +44,8 @@ export function shapeLocalCheck(check: LocalCheck, node: string, pending: Pendin
 }
 
 /**
- * Converts one run of a check to JSON: its result, and the check's status before and after the run. Consul has no such
- * response.
+ * Converts one run of a check to JSON: its result, and the check's status before and after the run. Consul
+ * has no such response.
  */
 export function shapeRun(
   id: string,
@@ -73,8 +73,8 @@ export function shapeRun(
 }
 
 /**
- * Converts one of the agent's own services to JSON. Unlike in the catalog, `Meta` is never null, and there are no
- * indexes.
+ * Converts one of the agent's own services to JSON. Unlike in the catalog, `Meta` is never null, and there
+ * are no indexes.
  */
 export function shapeLocalService(service: OwnService, datacenter: string): ApiLocalService {
   return withKeys(service.kind === '' ? {} : { Kind: service.kind }, {
@@ -91,7 +91,9 @@ export function shapeLocalService(service: OwnService, datacenter: string): ApiL
   });
 }
 
-/** Serf's status number for each member state. Serf has no status for suspect members, so they count as alive. */
+/**
+ * Serf's status number for each member state. Serf has no status for suspect members, so they count as alive.
+ */
 const memberStatus = { alive: 1, suspect: 1, leaving: 2, left: 3, failed: 4 } as const;
 
 export function shapeMember(member: Member): ApiMember {
@@ -119,8 +121,8 @@ export function shapeMember(member: Member): ApiMember {
 }
 
 /**
- * Returns a member's tags for the API. For a server, it adds the tags that Consul servers have. These tags are not
- * gossiped, because a real Consul leader would then treat the server as a Consul server.
+ * Returns a member's tags for the API. For a server, it adds the tags that Consul servers have. These tags
+ * are not gossiped, because a real Consul leader would then treat the server as a Consul server.
  */
 function consulTags({ tags }: Member): Readonly<Record<string, string>> {
   const { rc_port: port, rc_expect: expect = '0' } = tags;

@@ -65,8 +65,8 @@ export const keyringRoutes = defineRoutes(() => import('./keyring-schemas.ts'), 
 });
 
 /**
- * Lists the gossip keys in the cluster. With `?rings`, the response also has the keys of each member, primary key
- * first.
+ * Lists the gossip keys in the cluster. With `?rings`, the response also has the keys of each member, primary
+ * key first.
  */
 async function list(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Keyrings[]>> {
   parseRelayFactor(request.get('relay-factor'));

@@ -73,8 +73,8 @@ export function parseOperations(body: Buffer): KeyOperation[] {
     const { verb = '', key = '', index = 0, session = '' } = kv;
     const flags = parseUint64(String(kv.flags ?? 0));
     if (flags === null) throw unreadable(`operation ${at}: Flags must be an unsigned 64-bit number`);
-    // Node.js silently skips invalid base64 characters, which would store a different value. Encode the value again to
-    // detect that.
+    // Node.js silently skips invalid base64 characters, which would store a different value. Encode the value
+    // again to detect that.
     const written = (kv.value ?? '').replace(/[\r\n]/g, '');
     const value = Buffer.from(written, 'base64').toString('base64');
     if (value !== written) throw unreadable(`operation ${at}: Value: illegal base64 data`);

@@ -18,8 +18,8 @@ import { defineRoutes, type RouteContext } from '../route.ts';
 import { checkDatacenter, readOptions, readTable } from './blocking-query.ts';
 
 /**
- * The request schemas. They are imported only when the first transaction arrives, so that the agent does not load zod
- * earlier than needed.
+ * The request schemas. They are imported only when the first transaction arrives, so that the agent does not
+ * load zod earlier than needed.
  */
 const schemas = lazyImport(() => import('./kv-schemas.ts'));
 
@@ -83,7 +83,8 @@ export const kvRoutes = defineRoutes(schemas, {
 });
 
 /**
- * Headers for `?raw` responses. They keep a browser from running a stored value as a web page with the agent's origin.
+ * Headers for `?raw` responses. They keep a browser from running a stored value as a web page with the
+ * agent's origin.
  */
 const rawHeaders = {
   'Content-Type': 'text/plain',
@@ -97,8 +98,9 @@ async function read(request: ApiRequest, context: RouteContext): Promise<ApiResp
   // Consul also accepts the misspelling `seperator` from its first releases.
   const separator = of === 'names' ? request.get('separator') || request.get('seperator') : '';
   const query: KeyQuery = { of, key, separator };
-  // The digest keeps the query blocking until the visible keys really change. The index is not enough for that: it also
-  // rises when a key changes that the token may not read, and when the servers drop the tombstones of deleted keys.
+  // The digest keeps the query blocking until the visible keys really change. The index is not enough for
+  // that: it also rises when a key changes that the token may not read, and when the servers drop the
+  // tombstones of deleted keys.
   const { rows, headers } = await readTable(context.readers.kv, request, context, query, ({ rows }) =>
     of === 'key' ? `${rows.entries[0]?.modifyIndex}` : rows.digest,
   );
@@ -150,8 +152,8 @@ async function write(
   checkDatacenter(request.get('dc'), context);
   const [error] = (await sendWrite(context, [operation])).errors;
   if (error?.kind === 'denied') throw new ExpectedError('PERMISSION_DENIED', error.what);
-  // Leave out Consul's prefix `rpc error making call`, because Patroni (a Consul client for PostgreSQL failover)
-  // matches the beginning of the message.
+  // Leave out Consul's prefix `rpc error making call`, because Patroni (a Consul client for PostgreSQL
+  // failover) matches the beginning of the message.
   if (error?.kind === 'invalid') throw error500(error.what);
   return json<boolean>(error === undefined ? yes : no);
 }
@@ -213,7 +215,10 @@ async function jsonWithFlags(
   return json<never>(await encodeJson(clock, body, request.has('pretty'), unquoteFlags), headers);
 }
 
-/** Parses a query parameter as an unsigned 64-bit number and returns its digits, or '0' if the parameter is missing. */
+/**
+ * Parses a query parameter as an unsigned 64-bit number and returns its digits, or '0' if the parameter is
+ * missing.
+ */
 function uint64(request: ApiRequest, name: string): string {
   return String(request.uint64(name, (reason) => reason, 500) ?? 0);
 }

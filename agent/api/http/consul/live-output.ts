@@ -1,6 +1,7 @@
 /**
- * `?output=live`: the newest output of each check. The catalog has only the output of the last status change, so the newest one is read from
- * the agent that runs the check. If that agent does not respond, the check keeps the output from the catalog and has `OutputLive: false`.
+ * `?output=live`: the newest output of each check. The catalog has only the output of the last status change,
+ * so the newest one is read from the agent that runs the check. If that agent does not respond, the check
+ * keeps the output from the catalog and has `OutputLive: false`.
  */
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import type { RpcCalls } from '../../../../proto/rpc/rpc.ts';
@@ -10,8 +11,8 @@ import type { HttpContext } from '../context.ts';
 import type { ApiRequest } from '../request.ts';
 
 /**
- * Maximum number of agents that are asked for their newest check outputs for one response. The checks of any further
- * agents keep the output from the catalog.
+ * Maximum number of agents that are asked for their newest check outputs for one response. The checks of any
+ * further agents keep the output from the catalog.
  */
 const agentsMax = 256;
 const concurrentCallsMax = 32;
@@ -22,16 +23,16 @@ type Outputs = RpcCalls['agent.output']['answer']['outputs'];
 type CheckJson = ReturnType<typeof shapeCheck> & { OutputLive?: boolean; OutputTime?: string };
 
 /**
- * Whether the request combines `?output=live` with a `?filter` that may refer to the output. The servers do not know
- * the newest outputs, so this agent must then apply the filter itself.
+ * Whether the request combines `?output=live` with a `?filter` that may refer to the output. The servers do
+ * not know the newest outputs, so this agent must then apply the filter itself.
  */
 export function filtersLiveOutput(request: ApiRequest): boolean {
   return request.get('output') === 'live' && request.get('filter').includes('Output');
 }
 
 /**
- * Returns a function that converts the checks of a response to JSON, with live outputs if the request asks for them.
- * Rejects with BAD_REQUEST if `?output` has a value other than `live`.
+ * Returns a function that converts the checks of a response to JSON, with live outputs if the request asks
+ * for them. Rejects with BAD_REQUEST if `?output` has a value other than `live`.
  */
 export async function checkSerializer(
   request: ApiRequest,

@@ -4,8 +4,9 @@ import { parseDuration } from '../../../../proto/text/duration.ts';
 import type { ApiRequest } from '../request.ts';
 
 /**
- * Returns `?for=` of a maintenance route in milliseconds, or undefined without that parameter. Throws BAD_REQUEST for an invalid
- * value. That includes an empty value, so that an unset variable in a script does not start maintenance without an end.
+ * Returns `?for=` of a maintenance route in milliseconds, or undefined without that parameter. Throws
+ * BAD_REQUEST for an invalid value. That includes an empty value, so that an unset variable in a script does
+ * not start maintenance without an end.
  */
 export function parseTimeLimit({ query }: ApiRequest, enable: boolean): number | undefined {
   const text = query.get('for');

@@ -1,5 +1,6 @@
 /**
- * `/metrics`: text for Prometheus. `/v1/agent/metrics`: the same metrics in Consul's form, or with `format=prometheus` as text.
+ * `/metrics`: text for Prometheus. `/v1/agent/metrics`: the same metrics in Consul's form, or with
+ * `format=prometheus` as text.
  */
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import { runSliced, runStep } from '../../../../proto/runtime/slices/scheduler.ts';
@@ -32,13 +33,14 @@ const clusterPart = lazyImport(() => import('../metrics/cluster-metrics.ts'));
 
 async function readableMetrics({ access }: ApiRequest, context: RouteContext): Promise<Metric[]> {
   const [{ agentMetrics }, { clusterMetrics }] = await Promise.all([agentPart(), clusterPart()]);
-  // Only the leader has cluster metrics. They are read with the agent's own token and not with the API client's,
-  // because totals over only the rows that the client may read would hide failures from alert rules.
+  // Only the leader has cluster metrics. They are read with the agent's own token and not with the API
+  // client's, because totals over only the rows that the client may read would hide failures from alert
+  // rules.
   const cluster = await clusterMetrics({ rpc: context.agentRpc, raftStatus: context.raftStatus });
   const all = [...(await agentMetrics(context)), ...cluster];
   if (access.readsAll) return all;
-  // `agent:read` covers only this node. The leader's metrics about other nodes and about services need their own read
-  // permissions.
+  // `agent:read` covers only this node. The leader's metrics about other nodes and about services need their
+  // own read permissions.
   const isReadable = ({ labels: { node, service } }: MetricValue) =>
     (!node || node === context.facts.node || access.allows('node:read', node)) &&
     (!service || access.allows('service:read', service));

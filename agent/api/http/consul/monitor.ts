@@ -24,7 +24,9 @@ export const monitorRoutes = defineRoutes(noSchemas, {
 
 /** Interval at which an open log stream checks again that its ACL token is valid and has the permission. */
 const recheckMs = 5_000;
-/** Time without a message after which the stream sends white space, so that proxies keep the connection open. */
+/**
+ * Time without a message after which the stream sends white space, so that proxies keep the connection open.
+ */
 const keepaliveMs = 40_000;
 
 const levels = new Map<string, LogLevel>([
@@ -72,8 +74,8 @@ function monitor(request: ApiRequest, { followLog, clock, facts }: RouteContext)
 }
 
 /**
- * Returns a function that writes log records to the response. It drops records while the client reads too slowly, so
- * that the agent does not have to buffer them.
+ * Returns a function that writes log records to the response. It drops records while the client reads too
+ * slowly, so that the agent does not have to buffer them.
  */
 function lineWriter(response: ServerResponse, format: (record: LogRecord) => string) {
   let omitted = 0;

@@ -5,8 +5,8 @@ import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
 import { duration } from '../../../../proto/schema/definitions/duration.ts';
 
 /**
- * Request body with the autopilot configuration. The defaults are those of `server/leader/autopilot.ts`. Keys of Consul
- * Enterprise are accepted but ignored.
+ * Request body with the autopilot configuration. The defaults are those of `server/leader/autopilot.ts`. Keys
+ * of Consul Enterprise are accepted but ignored.
  */
 export const autopilotConfig = z.strictObject({
   cleanup_dead_servers: z.boolean().default(true),

@@ -158,8 +158,8 @@ async function health(_request: ApiRequest, context: RouteContext): Promise<ApiR
 
 async function serverHealth({ rpc, gossip }: RouteContext) {
   const { servers, failureTolerance, term } = await rpc.call('server.health', {});
-  // A renamed server appears in the gossip member list under both names, with the same node id. Sort reachable members
-  // last, so that their entries overwrite the outdated ones in the map.
+  // A renamed server appears in the gossip member list under both names, with the same node id. Sort
+  // reachable members last, so that their entries overwrite the outdated ones in the map.
   const members = (gossip?.membership.members() ?? []).toSorted(
     (a, b) => Number(isReachable(a)) - Number(isReachable(b)),
   );
@@ -239,8 +239,8 @@ async function autopilotConfiguration(
 }
 
 /**
- * Changes the autopilot configuration. With `?cas=INDEX`, it responds `false` and changes nothing if the current
- * `ModifyIndex` differs.
+ * Changes the autopilot configuration. With `?cas=INDEX`, it responds `false` and changes nothing if the
+ * current `ModifyIndex` differs.
  */
 async function configureAutopilot(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<boolean>> {
   const cas = request.uint64('cas', (reason) => `Bad request: Error parsing cas value: ${reason}`);

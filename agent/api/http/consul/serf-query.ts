@@ -37,8 +37,8 @@ export const queryRoutes = defineRoutes(() => import('./serf-query-schemas.ts'),
 });
 
 /**
- * Sends the query with the request body as its payload. `node=NAME` and `tag=KEY=REGEX` select members and can be
- * repeated. The other parameters are `ack`, `relay-factor=` and `timeout=`.
+ * Sends the query with the request body as its payload. `node=NAME` and `tag=KEY=REGEX` select members and
+ * can be repeated. The other parameters are `ack`, `relay-factor=` and `timeout=`.
  */
 async function query(request: ApiRequest, context: RouteContext): Promise<ApiResponse<QueryResponses>> {
   const name = request.required('Missing name');
@@ -80,8 +80,8 @@ export function parseRelayFactor(value: string): number {
 }
 
 /**
- * Parses `?timeout=` into milliseconds. Returns 0 if it is missing, which selects Serf's default for the cluster's
- * size.
+ * Parses `?timeout=` into milliseconds. Returns 0 if it is missing, which selects Serf's default for the
+ * cluster's size.
  */
 function parseTimeout(request: ApiRequest): number {
   const message = `Invalid timeout: it must be a duration of at most ${timeoutMsMax / 1_000}s`;

@@ -73,8 +73,8 @@ export function parseSession({ body }: ApiRequest, ownNode: string): SessionDraf
   const behavior = input.behavior || 'release';
   if (behavior !== 'release' && behavior !== 'delete')
     throw error500(`Invalid Behavior setting '${behavior}'`);
-  // An empty or null list of checks turns off the default `serfHealth` check. Patroni sends an empty list, so that only
-  // the TTL frees its lock.
+  // An empty or null list of checks turns off the default `serfHealth` check. Patroni sends an empty list, so
+  // that only the TTL frees its lock.
   const hasNoChecks = Object.entries(given).some(
     ([key, list]) => /^(?:node_?)?checks$/i.test(key) && (list === null || (list as string[]).length === 0),
   );

@@ -18,8 +18,8 @@ import { checkDatacenter, readTable } from './blocking-query.ts';
 import type { SessionJson } from './session-schemas.ts';
 
 /**
- * The request schemas. They are imported only when the first session is created, so that the agent does not load zod
- * earlier than needed.
+ * The request schemas. They are imported only when the first session is created, so that the agent does not
+ * load zod earlier than needed.
  */
 const schemas = lazyImport(() => import('./session-schemas.ts'));
 
@@ -86,8 +86,8 @@ export const sessionRoutes = defineRoutes(schemas, {
 });
 
 async function list(request: ApiRequest, context: RouteContext, query: SessionQuery) {
-  // All session lists share one index, so a digest decides whether this list has changed. A new session raises the
-  // highest `createIndex`, and an ended session lowers the count.
+  // All session lists share one index, so a digest decides whether this list has changed. A new session
+  // raises the highest `createIndex`, and an ended session lowers the count.
   const { rows, headers } = await readTable(
     context.readers.session,
     request,

@@ -12,7 +12,8 @@ import { readHeaders } from './blocking-query.ts';
 import { withDatacenterCheck } from './operator.ts';
 
 /**
- * Errors after which a restore step is retried. They occur during an election, a server restart or a burst of writes.
+ * Errors after which a restore step is retried. They occur during an election, a server restart or a burst of
+ * writes.
  */
 const temporaryErrors: readonly ErrorCode[] = [
   'NO_LEADER',
@@ -59,8 +60,8 @@ async function save(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResp
   );
   return stream({ ...headers, 'Content-Type': 'application/x-gzip' }, async (response) => {
     const archive = writeArchive({ meta, size, sha256, bytes: bytesOf(items) });
-    // After an error, destroy the response instead of ending it, so that the client notices that the archive is
-    // incomplete.
+    // After an error, destroy the response instead of ending it, so that the client notices that the archive
+    // is incomplete.
     await pipeline(archive, response).catch(() => response.destroy());
   });
 }
@@ -74,9 +75,9 @@ async function* bytesOf(
 }
 
 /**
- * Restores a snapshot. The archive is written to the Raft log in chunks while it is uploaded. If the archive turns out
- * to be intact, a last Raft entry replaces the catalog. With an `Idempotency-Key` header, a client may repeat the
- * request without restoring twice.
+ * Restores a snapshot. The archive is written to the Raft log in chunks while it is uploaded. If the archive
+ * turns out to be intact, a last Raft entry replaces the catalog. With an `Idempotency-Key` header, a client
+ * may repeat the request without restoring twice.
  */
 async function restore(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
   const { readArchive } = await archives();
@@ -99,8 +100,8 @@ async function restore(request: ApiRequest, context: RouteContext): Promise<ApiR
 }
 
 /**
- * Sends one restore step to the servers, and retries after temporary errors. Retrying is safe because the steps are
- * idempotent.
+ * Sends one restore step to the servers, and retries after temporary errors. Retrying is safe because the
+ * steps are idempotent.
  */
 async function runStep(
   { rpc, clock }: RouteContext,

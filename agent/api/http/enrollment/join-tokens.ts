@@ -1,6 +1,6 @@
 /**
- * Creates join tokens, the secrets with which new hosts enroll. The agent generates the secret and sends only its hash to
- * the servers, so this route is not forwarded.
+ * Creates join tokens, the secrets with which new hosts enroll. The agent generates the secret and sends only
+ * its hash to the servers, so this route is not forwarded.
  */
 
 import { hashSecret } from '../../../../proto/acl/secret.ts';

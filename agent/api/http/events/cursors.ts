@@ -1,6 +1,6 @@
 /**
- * `/v1/events/cursors`: a cursor is a named position in the event log. The servers store it, so that a subscriber can
- * continue after the last event that it has acknowledged.
+ * `/v1/events/cursors`: a cursor is a named position in the event log. The servers store it, so that a
+ * subscriber can continue after the last event that it has acknowledged.
  */
 
 import { ExpectedError } from '../../../../proto/errors.ts';
@@ -57,8 +57,8 @@ async function show(request: ApiRequest, context: RouteContext): Promise<ApiResp
 }
 
 /**
- * Moves a cursor forward. The body `{"Offset": N}` says that the subscriber has handled all events up to N, so they are
- * not delivered again. `WarnAfter` changes when the servers warn about the cursor.
+ * Moves a cursor forward. The body `{"Offset": N}` says that the subscriber has handled all events up to N,
+ * so they are not delivered again. `WarnAfter` changes when the servers warn about the cursor.
  */
 async function acknowledge(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<CursorOffset>> {
   const name = parseCursorName(request.param);

@@ -1,6 +1,6 @@
 /**
- * Encodes the records of an event stream (events, gaps, positions and errors) as text. The same record goes to many
- * subscribers, so its JSON is cached until the record is garbage collected.
+ * Encodes the records of an event stream (events, gaps, positions and errors) as text. The same record goes
+ * to many subscribers, so its JSON is cached until the record is garbage collected.
  */
 import type { StreamRecord } from '../../../../proto/schema/event.ts';
 import type { LocalRecord } from '../../../../proto/schema/local-event.ts';
@@ -21,8 +21,8 @@ export function jsonOf(record: StreamRecord | LocalRecord): string {
 export type TextForm = 'lines' | 'server-sent';
 
 /**
- * Chooses the stream format from the `Accept` header, and returns it with the response headers. The default is
- * server-sent events.
+ * Chooses the stream format from the `Accept` header, and returns it with the response headers. The default
+ * is server-sent events.
  */
 export function textForm(request: ApiRequest): { readonly form: TextForm; readonly headers: Headers } {
   const isLines = request.header('accept').includes('application/x-ndjson');
@@ -38,8 +38,8 @@ export function textOf(record: StreamRecord | LocalRecord, form: TextForm): stri
 }
 
 /**
- * Formats a record as a server-sent event. The `id:` line is the offset, which browsers send back when they reconnect.
- * Ordinary events have no `event:` line, so that they arrive at `onmessage`.
+ * Formats a record as a server-sent event. The `id:` line is the offset, which browsers send back when they
+ * reconnect. Ordinary events have no `event:` line, so that they arrive at `onmessage`.
  */
 function serverSentEvent(record: StreamRecord | LocalRecord): string {
   const data = `data: ${jsonOf(record)}\n\n`;
@@ -50,8 +50,8 @@ function serverSentEvent(record: StreamRecord | LocalRecord): string {
 }
 
 /**
- * A batch of event stream records that are sent together. The batch is encoded once and shared by all subscribers that
- * want every record in it.
+ * A batch of event stream records that are sent together. The batch is encoded once and shared by all
+ * subscribers that want every record in it.
  */
 export class EventBatch {
   readonly records: readonly StreamRecord[];

@@ -1,7 +1,8 @@
 /**
- * Sends one shared feed of events to many subscribers. A subscriber that has caught up with the feed attaches to it,
- * and each event then costs only one write per subscriber. A subscriber whose socket is full detaches and reads the
- * event log on its own until it has caught up again. So this class never buffers events for slow subscribers.
+ * Sends one shared feed of events to many subscribers. A subscriber that has caught up with the feed attaches
+ * to it, and each event then costs only one write per subscriber. A subscriber whose socket is full detaches
+ * and reads the event log on its own until it has caught up again. So this class never buffers events for
+ * slow subscribers.
  */
 
 import { LRUCache } from 'lru-cache';
@@ -16,16 +17,19 @@ import { withToken } from '../../../link/servers/with-token.ts';
 import { EventBatch } from './event-encoding.ts';
 
 /**
- * Minimum time between two writes to the subscribers. Events that arrive in between are collected and written together.
+ * Minimum time between two writes to the subscribers. Events that arrive in between are collected and written
+ * together.
  */
 const flushEveryMs = 5;
 const batchRecordsMax = 1_000;
-/** How long the feed stays open after the last subscriber has detached, because subscribers often reconnect. */
+/**
+ * How long the feed stays open after the last subscriber has detached, because subscribers often reconnect.
+ */
 const lingerMs = 2_000;
 const tickMs = 1_000;
 /**
- * Maximum number of ACL tokens whose shared event feeds are cached. A feed that is evicted from the cache keeps running
- * for its current subscribers.
+ * Maximum number of ACL tokens whose shared event feeds are cached. A feed that is evicted from the cache
+ * keeps running for its current subscribers.
  */
 const tokensMax = 1_000;
 
@@ -35,8 +39,9 @@ export interface FanOutTarget {
   /** Delivers a batch to the subscriber. Returns false if its socket is full, which detaches it. */
   receive(batch: EventBatch): boolean;
   /**
-   * Called when the subscriber was detached from the shared feed and must read the event log on its own. `feedFailed`
-   * is true if the shared feed ended with an error; the subscriber's own read will then report the reason.
+   * Called when the subscriber was detached from the shared feed and must read the event log on its own.
+   * `feedFailed` is true if the shared feed ended with an error; the subscriber's own read will then report
+   * the reason.
    */
   onDetached(feedFailed: boolean): void;
   /** Called every second. */
@@ -44,9 +49,9 @@ export interface FanOutTarget {
 }
 
 /**
- * Returns a function that gives each ACL token its own shared feed, which the servers filter by that token's rights.
- * Even tokens with equal rights do not share a feed: if one token lost a right, subscribers with the other tokens would
- * miss events.
+ * Returns a function that gives each ACL token its own shared feed, which the servers filter by that token's
+ * rights. Even tokens with equal rights do not share a feed: if one token lost a right, subscribers with the
+ * other tokens would miss events.
  */
 export function fanOutsByToken(rpc: Rpc, clock: Clock): (token: string | undefined) => EventFanOut {
   const withoutAcl = new EventFanOut(rpc, clock);
@@ -66,8 +71,8 @@ export class EventFanOut {
   #feed: AbortController | undefined;
   #logId = '';
   /**
-   * Event log offset of the newest record that was sent to the subscribers. The offset is kept when the shared feed
-   * closes, so that the next feed does not start at an older offset.
+   * Event log offset of the newest record that was sent to the subscribers. The offset is kept when the
+   * shared feed closes, so that the next feed does not start at an older offset.
    */
   #position = 0;
   #pending: StreamRecord[] = [];
@@ -95,8 +100,8 @@ export class EventFanOut {
   }
 
   /**
-   * Attaches a subscriber to the shared feed, so that it receives every event after its position. Returns false,
-   * without attaching, if the subscriber is still behind the feed.
+   * Attaches a subscriber to the shared feed, so that it receives every event after its position. Returns
+   * false, without attaching, if the subscriber is still behind the feed.
    */
   attach(target: FanOutTarget, logId: string): boolean {
     if (!this.hasCaughtUp(target, logId)) return false;

@@ -19,8 +19,8 @@ import {
 
 export const pageEventsMax = 1_000;
 /**
- * How long a long poll waits after its first event, so that events that follow closely are returned in the same
- * response.
+ * How long a long poll waits after its first event, so that events that follow closely are returned in the
+ * same response.
  */
 const gatherMs = 10;
 /** Extra time beyond `?wait` that a request may spend reading events that already existed when it arrived. */
@@ -37,8 +37,8 @@ interface PageRequest {
   readonly waitMs: number;
   readonly filter: EventFilter;
   /**
-   * How to report gaps, that is, offsets that are missing from the event log. If true, the page contains a record for
-   * each gap. If false, the page ends before the first gap.
+   * How to report gaps, that is, offsets that are missing from the event log. If true, the page contains a
+   * record for each gap. If false, the page ends before the first gap.
    */
   readonly withGaps: boolean;
 }
@@ -63,8 +63,8 @@ export async function pollEvents(
       logId,
       lastOffset,
       limit: Math.min(pageEventsMax, request.count('limit', 1) ?? pageEventsMax),
-      // Wait longer if the requested offset is beyond the end of the log. The server that this agent uses may only be
-      // lagging, and only the leader knows whether the offset exists.
+      // Wait longer if the requested offset is beyond the end of the log. The server that this agent uses may
+      // only be lagging, and only the leader knows whether the offset exists.
       waitMs: start > lastOffset ? Math.max(futureOffsetTimeoutMs, waitMs) : waitMs,
       filter,
       withGaps: textForm(request).form === 'lines',
@@ -73,15 +73,18 @@ export async function pollEvents(
     if (waitMs > 0) await request.renewAccess();
     return pageResponse(request, records, logId, position);
   } catch (error) {
-    // Send no offset with a 403 or 5xx error: the client would continue from that offset and skip events that it never
-    // received.
+    // Send no offset with a 403 or 5xx error: the client would continue from that offset and skip events that
+    // it never received.
     if (!isExpected(error) || error.status >= 500 || error.status === 403) throw error;
     const { first = lastOffset + 1 } = (error.data ?? {}) as { first?: number };
     return text(error.status, error.message, positionHeaders(logId, first - 1));
   }
 }
 
-/** Responds with a JSON array of the events, or with JSON lines that end with the position if the client asks for those. */
+/**
+ * Responds with a JSON array of the events, or with JSON lines that end with the position if the client asks
+ * for those.
+ */
 export function pageResponse(
   request: ApiRequest,
   records: Page['records'],
@@ -105,8 +108,8 @@ interface Page {
 }
 
 /**
- * Reads one page of events. The servers apply the filter, and report how far they have read so that the position also
- * moves past skipped events.
+ * Reads one page of events. The servers apply the filter, and report how far they have read so that the
+ * position also moves past skipped events.
  */
 async function readPage(context: HttpContext, signal: AbortSignal, request: PageRequest): Promise<Page> {
   const { rpc, clock } = context;

@@ -14,9 +14,9 @@ import type { EventStreamRequest } from '../../../link/servers/event-feed.ts';
 import type { ApiRequest } from '../request.ts';
 
 /**
- * How long the agent waits for the servers to reject a requested offset as being in the future. The wait applies when
- * the offset is beyond the end of the event log on the server that the agent uses, because that server may only be
- * lagging.
+ * How long the agent waits for the servers to reject a requested offset as being in the future. The wait
+ * applies when the offset is beyond the end of the event log on the server that the agent uses, because that
+ * server may only be lagging.
  */
 export const futureOffsetTimeoutMs = 1_000;
 
@@ -26,9 +26,9 @@ export interface EventRequest extends EventStreamRequest {
 }
 
 /**
- * Parses `after=N` or `last=N`, `log=ID`, `cursor=NAME`, one `filter`, and any number of `kind`, `node`, `service`,
- * `check`, `status`, `tag` and `label`. The `Last-Event-ID` header overrides `after`, because a browser reconnects with
- * the old URL and puts its new position in that header. Throws BAD_REQUEST.
+ * Parses `after=N` or `last=N`, `log=ID`, `cursor=NAME`, one `filter`, and any number of `kind`, `node`,
+ * `service`, `check`, `status`, `tag` and `label`. The `Last-Event-ID` header overrides `after`, because a
+ * browser reconnects with the old URL and puts its new position in that header. Throws BAD_REQUEST.
  */
 export function parseEventRequest(request: ApiRequest): EventRequest {
   const filter = parseEventFilter(request);
@@ -64,7 +64,8 @@ export function parseEventFilter(request: ApiRequest): EventFilter {
     labels: request.all('label'),
     expression: request.get('filter'),
   };
-  // Compile the filter only to validate it. Once a stream has started, it is too late to respond with an error status.
+  // Compile the filter only to validate it. Once a stream has started, it is too late to respond with an
+  // error status.
   compileEventFilter(filter, () => undefined);
   requirePossibleMatch(filter);
   return filter;
@@ -94,8 +95,8 @@ export function parseOffset(text: string, name: string): number {
 }
 
 /**
- * Converts `last=N` into the `after` offset that yields the newest N events. Throws OFFSET_TRIMMED if the client names
- * a different log id, because its offsets mean nothing in this log.
+ * Converts `last=N` into the `after` offset that yields the newest N events. Throws OFFSET_TRIMMED if the
+ * client names a different log id, because its offsets mean nothing in this log.
  */
 export function resolveStart(request: EventRequest, status: ServerStatus): EventRequest {
   const { logId, firstOffset } = status;
@@ -123,8 +124,8 @@ export function positionHeaders(logId: string, offset: number) {
 }
 
 /**
- * Whether `record` reports the gap of trimmed events at the start of the log to a client that asked for `after=0`. Such
- * a client wants to start at the oldest available event, so the gap is not sent to it.
+ * Whether `record` reports the gap of trimmed events at the start of the log to a client that asked for
+ * `after=0`. Such a client wants to start at the oldest available event, so the gap is not sent to it.
  */
 export function isTrimmedStart(after: number | null, record: StreamRecord): boolean {
   return after === 0 && 'Gap' in record && record.Gap.From === 1;

@@ -110,8 +110,8 @@ async function search(
 }
 
 /**
- * Returns the whole catalog as of one event offset. A client that has missed events reads this snapshot, and then
- * follows the events after that offset.
+ * Returns the whole catalog as of one event offset. A client that has missed events reads this snapshot, and
+ * then follows the events after that offset.
  */
 async function snapshot(
   request: ApiRequest,
@@ -136,7 +136,10 @@ async function snapshot(
   return json<ApiSnapshot>(body, readHeaders(metadata, mode, request));
 }
 
-/** Returns the open problems as events, in the format of `/v1/events`. A subscriber then follows `problem.*` after the returned offset. */
+/**
+ * Returns the open problems as events, in the format of `/v1/events`. A subscriber then follows `problem.*`
+ * after the returned offset.
+ */
 async function openProblems(
   request: ApiRequest,
   { rpc }: RouteContext,

@@ -33,7 +33,8 @@ export class TextSink implements EventSink {
   }
 
   /**
-   * Writes one record to the response. Records that are written in the same turn of the event loop are sent together.
+   * Writes one record to the response. Records that are written in the same turn of the event loop are sent
+   * together.
    */
   write(record: StreamRecord | LocalRecord): boolean {
     if (!this.#isCorked) {

@@ -1,6 +1,7 @@
 /**
- * `/v1/events/stream`: sends events as they happen, as server-sent events or as JSON lines. An invalid request gets an
- * HTTP error status. An error after the stream has started is sent as the stream's last record.
+ * `/v1/events/stream`: sends events as they happen, as server-sent events or as JSON lines. An invalid
+ * request gets an HTTP error status. An error after the stream has started is sent as the stream's last
+ * record.
  */
 
 import { requireEventRead } from '../../../../proto/acl/event-access.ts';
@@ -14,7 +15,9 @@ import { futureOffsetTimeoutMs, parseEventRequest, positionHeaders, resolveStart
 import { TextSink } from './event-sinks.ts';
 import { EventSubscriber, type SubscriberStart } from './event-subscriber.ts';
 
-/** Delay before a browser reconnects to the stream. It is sent in the `retry:` field of server-sent events. */
+/**
+ * Delay before a browser reconnects to the stream. It is sent in the `retry:` field of server-sent events.
+ */
 const reconnectMs = 1_000;
 
 const lostUpgrade =
@@ -27,7 +30,8 @@ export async function streamEvents(request: ApiRequest, context: RouteContext): 
   const start = await startSubscription(request, context, signal);
   const { form, headers } = textForm(request);
   return liveStream({ ...headers, ...positionHeaders(start.logId, start.position) }, async (response) => {
-    // Send the headers at once, so that the client knows that its request was accepted even if no event happens.
+    // Send the headers at once, so that the client knows that its request was accepted even if no event
+    // happens.
     if (form === 'lines') response.flushHeaders();
     else response.write(`retry: ${reconnectMs}\n\n`);
     const { rpc, clock } = context;
@@ -37,8 +41,8 @@ export async function streamEvents(request: ApiRequest, context: RouteContext): 
 }
 
 /**
- * Validates a stream request and finds the offset at which the stream starts. Rejects if the request is invalid
- * (BAD_REQUEST, PERMISSION_DENIED, OFFSET_TRIMMED, OFFSET_FUTURE) or if there are no servers.
+ * Validates a stream request and finds the offset at which the stream starts. Rejects if the request is
+ * invalid (BAD_REQUEST, PERMISSION_DENIED, OFFSET_TRIMMED, OFFSET_FUTURE) or if there are no servers.
  */
 export async function startSubscription(
   request: ApiRequest,
@@ -65,8 +69,8 @@ export async function startSubscription(
 }
 
 /**
- * Rejects if the start offset does not exist yet. The server that this agent uses may only be lagging, so the agent
- * waits up to `futureOffsetTimeoutMs` while that server asks the other servers.
+ * Rejects if the start offset does not exist yet. The server that this agent uses may only be lagging, so the
+ * agent waits up to `futureOffsetTimeoutMs` while that server asks the other servers.
  */
 async function rejectIfFuture(
   { request, position, logId }: SubscriberStart,

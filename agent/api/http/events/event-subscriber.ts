@@ -11,13 +11,13 @@ import { isTrimmedStart } from './event-request.ts';
 import type { EventSink } from './event-sinks.ts';
 
 /**
- * Keepalive interval of an event stream. When nothing was sent for this long, the agent sends the subscriber its
- * current offset, to show that the connection still works.
+ * Keepalive interval of an event stream. When nothing was sent for this long, the agent sends the subscriber
+ * its current offset, to show that the connection still works.
  */
 export const keepaliveMs = 15_000;
 /**
- * After the filter has skipped this many events in a row, the agent tells the subscriber which offset the stream has
- * reached.
+ * After the filter has skipped this many events in a row, the agent tells the subscriber which offset the
+ * stream has reached.
  */
 const skippedMax = 1_000;
 
@@ -39,22 +39,23 @@ export class EventSubscriber implements FanOutTarget {
   readonly #signal: AbortSignal;
   readonly #wantsAll: boolean;
   /**
-   * The subscriber's filter, which this agent applies to the event feed that many subscribers share. Null if the
-   * subscriber can never use the shared feed: either it reads with a cursor, or it filters by tags or labels, which
-   * only the servers know.
+   * The subscriber's filter, which this agent applies to the event feed that many subscribers share. Null if
+   * the subscriber can never use the shared feed: either it reads with a cursor, or it filters by tags or
+   * labels, which only the servers know.
    */
   readonly #matches: ((event: HealthEvent) => boolean) | null;
   /**
-   * Offset after which the subscriber starts when it reads the event log directly from the servers. Null means that it
-   * starts at the offset of its cursor, which the servers know.
+   * Offset after which the subscriber starts when it reads the event log directly from the servers. Null
+   * means that it starts at the offset of its cursor, which the servers know.
    */
   #after: number | null;
   #position: number;
   #skipped = 0;
   #sentMs: number;
   /**
-   * True after the event feed that many subscribers share has failed, or if the servers must judge a start offset after the last
-   * event. This subscriber then reads the event log directly, and attaches to the shared feed only after that read has delivered a record.
+   * True after the event feed that many subscribers share has failed, or if the servers must judge a start
+   * offset after the last event. This subscriber then reads the event log directly, and attaches to the
+   * shared feed only after that read has delivered a record.
    */
   #mustReadDirectly: boolean;
   #onDetached: () => void = () => {};
@@ -79,15 +80,16 @@ export class EventSubscriber implements FanOutTarget {
   }
 
   /**
-   * Sends events to the client. Resolves when the client disconnects, the agent stops, or the servers reject the
-   * request.
+   * Sends events to the client. Resolves when the client disconnects, the agent stops, or the servers reject
+   * the request.
    */
   async run(): Promise<void> {
     const { request, logId } = this.#start;
     const { fanOut } = this.#context;
     fanOut.add(this);
     try {
-      // Tell a client that named no offset where its stream starts, so that it can resume there after a disconnect.
+      // Tell a client that named no offset where its stream starts, so that it can resume there after a
+      // disconnect.
       if (request.after === null && request.cursor === undefined) this.#send({ Position: this.#position });
       let isOver = false;
       while (!isOver && !this.#signal.aborted) {
@@ -143,8 +145,8 @@ export class EventSubscriber implements FanOutTarget {
   }
 
   /**
-   * Reads the event log directly from the servers until this subscriber can attach to the shared feed. Returns true if
-   * the servers have ended the read, which also ends the subscriber's stream.
+   * Reads the event log directly from the servers until this subscriber can attach to the shared feed.
+   * Returns true if the servers have ended the read, which also ends the subscriber's stream.
    */
   async #catchUp(): Promise<boolean> {
     const { rpc, clock, fanOut } = this.#context;
@@ -165,8 +167,8 @@ export class EventSubscriber implements FanOutTarget {
   /** Handles one record of the shared feed. Records at or before this subscriber's position are ignored. */
   #receive(record: StreamRecord): boolean {
     if (positionOf(record, 0) <= this.#position && !isRewind(record)) return true;
-    // A `Position` record in the shared feed means that the servers have skipped events that the token may not read.
-    // Only remember the new offset here: `onTick` sends it to the client later.
+    // A `Position` record in the shared feed means that the servers have skipped events that the token may
+    // not read. Only remember the new offset here: `onTick` sends it to the client later.
     if ('Position' in record) return this.#skip(record);
     return 'Offset' in record && !this.#matches!(record) ? this.#skip(record) : this.#send(record);
   }

@@ -19,7 +19,9 @@ import { startSubscription } from './event-stream.ts';
 import { EventSubscriber } from './event-subscriber.ts';
 
 const path = '/v1/events/stream';
-/** Maximum size of an incoming message. Subscribers send no messages, so it only has to fit control frames. */
+/**
+ * Maximum size of an incoming message. Subscribers send no messages, so it only has to fit control frames.
+ */
 const messageBytesMax = 1_024;
 /** Estimated memory of one WebSocket subscriber. */
 const webSocketBytes = 64 * 1024;

@@ -50,17 +50,17 @@ export const historyRoutes = defineRoutes(() => import('./history-schemas.ts'), 
 
 const sinceDefaultMs = 24 * 3_600_000;
 /**
- * Timeout of RPC calls that look up events in the index that a server builds over its event log. It is long because a
- * server that has just started needs several seconds to index a million events.
+ * Timeout of RPC calls that look up events in the index that a server builds over its event log. It is long
+ * because a server that has just started needs several seconds to index a million events.
  */
 export const indexTimeoutMs = 60_000;
 
 /**
  * Returns the status history of a check, or of the node itself if `check` is missing. The parameters are
  * `node=NAME[&check=ID][&since=24h|RFC3339]`.
- * `Uptime` is the share of the known time in which the status was good, from 0 to 1, or null if nothing is known.
- * `Leaderless` lists the periods without a leader. A node failure in such a period is missing from the history if the
- * agent that saw it no longer runs.
+ * `Uptime` is the share of the known time in which the status was good, from 0 to 1, or null if nothing is
+ * known. `Leaderless` lists the periods without a leader. A node failure in such a period is missing from the
+ * history if the agent that saw it no longer runs.
  */
 async function history(request: ApiRequest, { rpc, clock }: RouteContext): Promise<ApiResponse<ApiHistory>> {
   const node = request.get('node');

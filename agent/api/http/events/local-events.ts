@@ -1,7 +1,8 @@
 /**
- * `/v1/events/local` lists the events that this agent has received by gossip, so it works without the servers.
- * `/v1/events/local/stream` sends new events as they arrive, and so does the first path if the `Accept` header asks for
- * a stream. The filters are the same as for the event log, except for `tag` and `label`, which need the catalog.
+ * `/v1/events/local` lists the events that this agent has received by gossip, so it works without the
+ * servers. `/v1/events/local/stream` sends new events as they arrive, and so does the first path if the
+ * `Accept` header asks for a stream. The filters are the same as for the event log, except for `tag` and
+ * `label`, which need the catalog.
  */
 
 import { canReadEvent, requireEventRead } from '../../../../proto/acl/event-access.ts';
@@ -73,7 +74,9 @@ function streamLocalEvents(request: ApiRequest, context: RouteContext): ApiRespo
   });
 }
 
-/** Checks again that the token may read events, because it can expire or be deleted while the stream is open. */
+/**
+ * Checks again that the token may read events, because it can expire or be deleted while the stream is open.
+ */
 async function isTokenValid(request: ApiRequest): Promise<boolean> {
   try {
     await request.renewAccess();

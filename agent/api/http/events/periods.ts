@@ -1,6 +1,6 @@
 /**
- * Parses the time periods in requests for histories and reports. Invalid values throw BAD_REQUEST. Times are Unix
- * milliseconds.
+ * Parses the time periods in requests for histories and reports. Invalid values throw BAD_REQUEST. Times are
+ * Unix milliseconds.
  */
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { availabilityDays } from '../../../../proto/schema/constants.ts';
@@ -36,8 +36,9 @@ export function timeOf(
 }
 
 /**
- * Returns the start time of each day in the period, except for days that are older than the servers keep uptime data.
- * The last day is the one that contains `untilWallMs`, or the previous day if `untilWallMs` is midnight.
+ * Returns the start time of each day in the period, except for days that are older than the servers keep
+ * uptime data. The last day is the one that contains `untilWallMs`, or the previous day if `untilWallMs` is
+ * midnight.
  */
 export function recordedDays(
   calendar: Calendar,

@@ -39,7 +39,8 @@ export const reportRoutes = defineRoutes(() => import('../../../../proto/schema/
 
 const sinceDefaultMs = 30 * 86_400_000;
 /**
- * Timeout of the report's RPC call. A report over a year, for 10,000 nodes that fail every day, takes several seconds.
+ * Timeout of the report's RPC call. A report over a year, for 10,000 nodes that fail every day, takes several
+ * seconds.
  */
 const timeoutMs = 25_000;
 

@@ -1,6 +1,6 @@
 /**
- * `/v1/apply`: stores and reads the definitions of `rollcall apply`. These are fleet checks (checks for many hosts),
- * targets (nodes without an agent, which other agents check) and cron jobs.
+ * `/v1/apply`: stores and reads the definitions of `rollcall apply`. These are fleet checks (checks for many
+ * hosts), targets (nodes without an agent, which other agents check) and cron jobs.
  */
 import type { IncomingMessage } from 'node:http';
 import { ExpectedError } from '../../../../proto/errors.ts';
@@ -20,10 +20,14 @@ const schemas = lazyImport(() => import('./apply-schemas.ts'));
  * whitespace of the JSON, so the body may be larger.
  */
 const bodyBytesMax = 16 * 1024 * 1024;
-/** The keys and values of definitions take more than four bytes on average, so valid bodies reach their size limit first. */
+/**
+ * The keys and values of definitions take more than four bytes on average, so valid bodies reach their size
+ * limit first.
+ */
 const bodyValuesMax = bodyBytesMax / 4;
 /**
- * Timeout of the RPC call. It is long because the leader may have to validate thousands of definitions in time slices.
+ * Timeout of the RPC call. It is long because the leader may have to validate thousands of definitions in
+ * time slices.
  */
 const timeoutMs = 25_000;
 

@@ -19,9 +19,9 @@ import { type ApiResponse, json, text } from '../response.ts';
 import { defineRoutes, noSchemas, type Route, type RouteContext } from '../route.ts';
 
 /**
- * Number of bytes that are kept from the end of the body that a cron job sends. Only the last `reportedLengthMax` bytes
- * are reported. The extra bytes let the agent recognize and hide a secret that begins before the reported part and ends
- * inside it.
+ * Number of bytes that are kept from the end of the body that a cron job sends. Only the last
+ * `reportedLengthMax` bytes are reported. The extra bytes let the agent recognize and hide a secret that
+ * begins before the reported part and ends inside it.
  */
 const readBytesMax = reportedLengthMax + 8_192;
 /** Limits the size of a report that the agent keeps before anybody has verified its token. */
@@ -51,7 +51,10 @@ const pingRoutes = {
   'PUT /v1/ping/{secret}': { ...pingDescription, body: 'text/plain', ...pingRoute(false) },
 } as const;
 
-/** The leader checks the token, and not the agent, so that the agent can also keep these reports while there is no leader. */
+/**
+ * The leader checks the token, and not the agent, so that the agent can also keep these reports while there
+ * is no leader.
+ */
 function reportRoute(isPublicPort: boolean): Route<never> {
   return {
     access: 'anyone',
@@ -63,7 +66,10 @@ function reportRoute(isPublicPort: boolean): Route<never> {
 /** The routes that the listener of the status page also serves with `status_page.cron_reports`. */
 export const publicReportRoutes = { ...pingRoutes, 'POST /v1/cron-jobs/report/{job}': reportRoute(true) };
 
-/** Explains status 404 for a path that looks like the report of a job, without repeating its secret. Returns null for other paths. */
+/**
+ * Explains status 404 for a path that looks like the report of a job, without repeating its secret. Returns
+ * null for other paths.
+ */
 export function wrongReportPathText(path: string, takesReports: boolean): string | null {
   // Such a path is redirected to the same path with single slashes.
   if (path.includes('//')) return null;
@@ -74,7 +80,8 @@ export function wrongReportPathText(path: string, takesReports: boolean): string
 }
 
 export const cronJobRoutes = defineRoutes(noSchemas, {
-  // The secret URLs have a separate route, so that the read-only listener can serve the job list without them.
+  // The secret URLs have a separate route, so that the read-only listener can serve the job list without
+  // them.
   'GET /v1/cron-jobs/paths': {
     summary:
       'Returns a map from the name of each cron job to the secret path at which the job reports its runs. Every agent accepts reports at these paths.',
@@ -123,7 +130,10 @@ async function reportByName(
   return submit(request, context, rest.join('/'), { secret: '', job, token, isPost: true });
 }
 
-/** Returns the job that a request names, if any. Throws BAD_REQUEST for an invalid name or for different names. */
+/**
+ * Returns the job that a request names, if any. Throws BAD_REQUEST for an invalid name or for different
+ * names.
+ */
 function jobNameOf(names: readonly string[]): string | undefined {
   if (names.every((name) => name === names[0] && /^[\w.-]{1,128}$/.test(name))) return names[0];
   throw new ExpectedError(
@@ -144,7 +154,8 @@ async function submit(
   const delayMs = request.count('delay_ms', 0) ?? 0;
   if (delayMs > reportDelayMsMax)
     throw new ExpectedError('BAD_REQUEST', `delay_ms must be at most ${reportDelayMsMax}, which is one day`);
-  // Hide secrets in the body: the log of a script run with `set -x` contains the job's URL, and maybe other secrets.
+  // Hide secrets in the body: the log of a script run with `set -x` contains the job's URL, and maybe other
+  // secrets.
   const body = await endOf(request.stream!, redactor([report.secret, report.token ?? '', ...secrets()]));
   const outcome = await cronReports.submit({ ...report, signal, body, runId }, delayMs);
   return outcome === 'recorded'
@@ -154,8 +165,9 @@ async function submit(
 
 /**
  * Returns the run id (the query parameter `rid`) of a cron job's report, or ''. Throws BAD_REQUEST for any
- * other parameter but `job` and `delay_ms`. Other tools report a failure with a parameter, such as `success=false` in Gatus and
- * `status=down` in Uptime Kuma, and ignoring that parameter would record the failure as a success.
+ * other parameter but `job` and `delay_ms`. Other tools report a failure with a parameter, such as
+ * `success=false` in Gatus and `status=down` in Uptime Kuma, and ignoring that parameter would record the
+ * failure as a success.
  */
 function runIdOf(query: URLSearchParams): string {
   const unknown = [...query.keys()].find((key) => !['rid', 'job', 'delay_ms'].includes(key));
@@ -181,8 +193,8 @@ function signalOf(last: string): ParamsOf<'cron.ping'>['signal'] {
 }
 
 /**
- * Reads the body of a cron job's ping and returns the last part, with secrets hidden. A job may send its whole log, and
- * the error is usually at the end. A ping is never refused for its size.
+ * Reads the body of a cron job's ping and returns the last part, with secrets hidden. A job may send its
+ * whole log, and the error is usually at the end. A ping is never refused for its size.
  */
 async function endOf(body: Readable, redact: Redact): Promise<string> {
   let kept = Buffer.alloc(0);

@@ -1,13 +1,13 @@
 /**
- * Limits the memory of large response bodies that clients are still reading. A body that several clients read is
- * counted once.
+ * Limits the memory of large response bodies that clients are still reading. A body that several clients read
+ * is counted once.
  */
 import { getHeapStatistics } from 'node:v8';
 import { ExpectedError } from '../../../../proto/errors.ts';
 
 /**
- * How long a client may stop reading its response. After this time, the agent may disconnect the client to free memory
- * for another response.
+ * How long a client may stop reading its response. After this time, the agent may disconnect the client to
+ * free memory for another response.
  */
 export const blockedMsMax = 5_000;
 
@@ -34,7 +34,8 @@ export class Downloads {
   }
 
   /**
-   * Registers that a client starts to read `body`. Throws TOO_MANY_READS if the body does not fit in the memory limit.
+   * Registers that a client starts to read `body`. Throws TOO_MANY_READS if the body does not fit in the
+   * memory limit.
    */
   add(body: Body, nowMs: number, disconnect: () => void, client = ''): Download {
     if (!this.#byBody.has(body)) {
@@ -57,16 +58,17 @@ export class Downloads {
   }
 
   /**
-   * Whether `body` fits in the memory limit. The free memory must exceed the body's size by 25%, so that room remains
-   * for smaller bodies. If no other body is being read, any size fits.
+   * Whether `body` fits in the memory limit. The free memory must exceed the body's size by 25%, so that room
+   * remains for smaller bodies. If no other body is being read, any size fits.
    */
   #fits({ size }: Body): boolean {
     return this.#bytes === 0 || this.#bytes + 1.25 * size <= this.#bytesMax;
   }
 
   /**
-   * Makes room for `body` by ending the newest downloads of clients that use more memory than `client` would. Otherwise one client could
-   * keep all memory by reading slowly. Each client keeps its oldest body, so that others cannot prevent a very large download.
+   * Makes room for `body` by ending the newest downloads of clients that use more memory than `client` would.
+   * Otherwise one client could keep all memory by reading slowly. Each client keeps its oldest body, so that
+   * others cannot prevent a very large download.
    */
   #disconnectLargerClients(body: Body, client: string): void {
     const bytesByClient = new Map<string, number>();

@@ -9,9 +9,9 @@ import { type EditJson, EncodedJson, type JsonBody } from './json-body.ts';
 const largeJson = lazyImport(() => import('./large-json.ts'));
 
 /**
- * Encodes `value` as a response body. The caller must not change `value` afterwards. With `pretty`, the text is
- * indented by four spaces and ends with a newline, as in Consul. `edit` transforms the JSON text. For a large body,
- * `edit` is called once per chunk of text, and no chunk ends between a key and its string value.
+ * Encodes `value` as a response body. The caller must not change `value` afterwards. With `pretty`, the text
+ * is indented by four spaces and ends with a newline, as in Consul. `edit` transforms the JSON text. For a
+ * large body, `edit` is called once per chunk of text, and no chunk ends between a key and its string value.
  */
 export function encodeJson(
   clock: Clock,

@@ -16,8 +16,8 @@ export abstract class JsonBody {
   /** Returns a hash of the body, for detecting whether a response has changed. */
   abstract digest(): string | Promise<string>;
   /**
-   * Sends the body as the response, and may add entries to `headers`. Can reject with TOO_MANY_READS before it has sent
-   * anything.
+   * Sends the body as the response, and may add entries to `headers`. Can reject with TOO_MANY_READS before
+   * it has sent anything.
    */
   abstract send(
     response: ServerResponse,

@@ -16,7 +16,8 @@ export function* jsonTexts(pieces: readonly Piece[], pretty: boolean): Generator
             .slice(1, -2)
             .replaceAll('\n', newline(open.length - 1))
         : JSON.stringify(piece.entries).slice(1, -1);
-      // The text is empty if all values in this part of an object are undefined, because `JSON.stringify` omits them.
+      // The text is empty if all values in this part of an object are undefined, because `JSON.stringify`
+      // omits them.
       if (text === '') continue;
       yield current!.comma + text;
     } else {

@@ -1,6 +1,6 @@
 /**
- * Encodes, hashes and writes large JSON bodies in short time slices, so that they do not block the event loop. Each
- * client is sent the body only as fast as it reads.
+ * Encodes, hashes and writes large JSON bodies in short time slices, so that they do not block the event
+ * loop. Each client is sent the body only as fast as it reads.
  */
 import { createHash } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
@@ -14,14 +14,14 @@ import { type EditJson, JsonBody } from './json-body.ts';
 import { jsonTexts } from './json-text.ts';
 
 /**
- * Maximum size of a body whose text is kept in memory. A larger body is encoded again for each client, while that
- * client reads it.
+ * Maximum size of a body whose text is kept in memory. A larger body is encoded again for each client, while
+ * that client reads it.
  */
 export const keptBytesMax = 32 * 1024 * 1024;
 
 /**
- * Limits the memory of the bodies that clients are still reading. All HTTP listeners use this one limit, because they
- * share the memory of the process.
+ * Limits the memory of the bodies that clients are still reading. All HTTP listeners use this one limit,
+ * because they share the memory of the process.
  */
 const downloads = new Downloads();
 
@@ -67,7 +67,8 @@ class LargeJson extends JsonBody {
       response.destroy();
       wake();
     };
-    // Watch the socket too: a pipelined response that waits behind another response gets no `close` event of its own.
+    // Watch the socket too: a pipelined response that waits behind another response gets no `close` event of
+    // its own.
     const { socket } = response.req;
     const isGone = () => response.destroyed || socket.destroyed;
     if (isGone()) return;
@@ -103,8 +104,8 @@ class LargeJson extends JsonBody {
   }
 
   /**
-   * Returns the body compressed with gzip. Only one chunk is compressed at a time, so that compression does not fill
-   * the libuv thread pool, which Raft needs for its disk writes.
+   * Returns the body compressed with gzip. Only one chunk is compressed at a time, so that compression does
+   * not fill the libuv thread pool, which Raft needs for its disk writes.
    */
   #compressed(): AsyncIterable<Buffer> | Promise<Buffer[]> {
     const start = (): Readable =>

@@ -1,4 +1,7 @@
-/** Metrics of the whole cluster. Only the leader reports them, so that a sum over all agents counts nothing twice. */
+/**
+ * Metrics of the whole cluster. Only the leader reports them, so that a sum over all agents counts nothing
+ * twice.
+ */
 
 import { isExpected } from '../../../../proto/errors.ts';
 import type { Rpc } from '../../../../proto/rpc/rpc.ts';
@@ -11,13 +14,13 @@ import { countByState, counter, gauge, type Metric, sumByState } from './metric.
 
 const nodeStates: readonly NodeState[] = ['alive', 'failed', 'left'];
 /**
- * Maximum number of open problems (such as failing checks and nodes) that get their own Prometheus series. Further
- * problems appear only in the totals.
+ * Maximum number of open problems (such as failing checks and nodes) that get their own Prometheus series.
+ * Further problems appear only in the totals.
  */
 const problemsMax = 1_000;
 /**
- * Cache of the `rollcall_node_up` metric. The key is the `nodes` object that the RPC call `catalog.metrics` returns.
- * That call returns the same object until a node changes its state.
+ * Cache of the `rollcall_node_up` metric. The key is the `nodes` object that the RPC call `catalog.metrics`
+ * returns. That call returns the same object until a node changes its state.
  */
 const nodeUpMetrics = new WeakMap<object, Metric>();
 
@@ -31,8 +34,9 @@ export async function clusterMetrics({
 }
 
 /**
- * A `catch` handler that omits the metrics if this server has just lost its leadership. Overload (TOO_MANY_READS) fails
- * the whole scrape instead, because Prometheus would end firing alerts if their series disappeared.
+ * A `catch` handler that omits the metrics if this server has just lost its leadership. Overload
+ * (TOO_MANY_READS) fails the whole scrape instead, because Prometheus would end firing alerts if their series
+ * disappeared.
  */
 function none(error: unknown): Metric[] {
   if (isExpected(error) && error.code !== 'TOO_MANY_READS') return [];
@@ -130,7 +134,8 @@ async function problemMetrics(rpc: Rpc): Promise<Metric[]> {
       'rollcall_problem',
       `One series with the value 1 for each problem that rollcall_problems counts. At most ${problemsMax} problems get a series, critical ones first. The problem of a host with \`site\` in its metadata also has the label \`site\`.`,
       open.slice(0, problemsMax).map(({ checkName, kind, node, check, serviceName, status, meta }) => ({
-        // Several warnings of the servers can have the same node and check, and Prometheus rejects duplicate series.
+        // Several warnings of the servers can have the same node and check, and Prometheus rejects duplicate
+        // series.
         labels: {
           kind,
           node,

@@ -22,8 +22,8 @@ export function counter(name: string, help: string, values: number | readonly Me
 }
 
 /**
- * Returns one value per state in `keys`: 1 for the `current` state and 0 for the rest. That way no series disappears
- * when the state changes.
+ * Returns one value per state in `keys`: 1 for the `current` state and 0 for the rest. That way no series
+ * disappears when the state changes.
  */
 export function stateSet(
   labels: Readonly<Record<string, string>>,
@@ -43,7 +43,9 @@ export function countByState(label: string, keys: readonly string[], found: Iter
   );
 }
 
-/** Adds up `[state, count]` pairs into one value per state. A state that is not in `keys` counts as `other`. */
+/**
+ * Adds up `[state, count]` pairs into one value per state. A state that is not in `keys` counts as `other`.
+ */
 export function sumByState(
   label: string,
   keys: readonly string[],

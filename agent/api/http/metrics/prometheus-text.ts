@@ -1,6 +1,6 @@
 /**
- * Writes metrics in Prometheus' text format, version 0.0.4. The leader has a series for each node, so the text must be
- * written in time slices, which the prom-client library cannot do.
+ * Writes metrics in Prometheus' text format, version 0.0.4. The leader has a series for each node, so the
+ * text must be written in time slices, which the prom-client library cannot do.
  */
 import { forEachSliced } from '../../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../../proto/runtime/slices/scheduler.ts';
@@ -9,14 +9,14 @@ import type { Metric, MetricValue } from './metric.ts';
 export const prometheusType = 'text/plain; version=0.0.4; charset=utf-8';
 
 /**
- * Cache of each metric's text. It pays off because the largest metric, `rollcall_node_up`, remains the same object
- * until a node changes its state.
+ * Cache of each metric's text. It pays off because the largest metric, `rollcall_node_up`, remains the same
+ * object until a node changes its state.
  */
 const texts = new WeakMap<Metric, string>();
 
 /**
- * Formats metrics as text, leaving out metrics without values. If several values have equal labels, only the last is
- * written, because Prometheus rejects duplicates.
+ * Formats metrics as text, leaving out metrics without values. If several values have equal labels, only the
+ * last is written, because Prometheus rejects duplicates.
  */
 export function* prometheusText(metrics: readonly Metric[]): Work<string> {
   let text = '';

@@ -1,7 +1,7 @@
 /**
- * `/v1/notify/ack`: acknowledges a failure, which stops its reminders and escalation.
- * Notifications contain a signed link to this route, which needs no token. Chat programs and mail scanners open every
- * link in a message, so `GET` only shows a page with a button, and only `POST` acknowledges.
+ * `/v1/notify/ack`: acknowledges a failure, which stops its reminders and escalation. Notifications contain a
+ * signed link to this route, which needs no token. Chat programs and mail scanners open every link in a
+ * message, so `GET` only shows a page with a button, and only `POST` acknowledges.
  */
 
 import { requireSilencing, silencePermissions } from '../../../../proto/acl/on-call.ts';
@@ -23,8 +23,9 @@ export const ackRoutes = defineRoutes(schemas, {
     answer: 'text/html',
     handler: showPage,
   },
-  // The cryptographic signature in the link authorizes the request, so it needs no ACL token. The `Origin` header
-  // cannot be checked: because of the page's `Referrer-Policy`, browsers send `Origin: null` with its form.
+  // The cryptographic signature in the link authorizes the request, so it needs no ACL token. The `Origin`
+  // header cannot be checked: because of the page's `Referrer-Policy`, browsers send `Origin: null` with its
+  // form.
   'POST /v1/notify/ack': {
     summary:
       'Acknowledges a failure, to say that somebody is working on it. The request uses the acknowledgement link from a notification, and the signature in that link authorizes it instead of an ACL token.',
@@ -49,8 +50,8 @@ export const ackRoutes = defineRoutes(schemas, {
 });
 
 /**
- * Acknowledges a failure with an ACL token. The body is `{"Incident": ID, "By": NAME}`, or has `Node` and `Check`
- * instead of `Incident`.
+ * Acknowledges a failure with an ACL token. The body is `{"Incident": ID, "By": NAME}`, or has `Node` and
+ * `Check` instead of `Incident`.
  */
 async function acknowledge(
   request: ApiRequest,
@@ -68,8 +69,8 @@ async function acknowledge(
 }
 
 /**
- * Acknowledges a failure through the signed link of a notification. The confirmation page sends the person's name as
- * form data. A button inside a notification, as the push service ntfy shows it, sends no body.
+ * Acknowledges a failure through the signed link of a notification. The confirmation page sends the person's
+ * name as form data. A button inside a notification, as the push service ntfy shows it, sends no body.
  */
 async function acknowledgeByLink(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
   const form = new URLSearchParams(request.body.toString('utf8'));
@@ -102,8 +103,8 @@ function incidentOf(request: ApiRequest): string {
 }
 
 /**
- * CORS header that lets the web app of the push service ntfy, which posts from its own origin, read the response. That
- * is safe because the response depends only on the signed link.
+ * CORS header that lets the web app of the push service ntfy, which posts from its own origin, read the
+ * response. That is safe because the response depends only on the signed link.
  */
 const anyOrigin = { 'Access-Control-Allow-Origin': '*' };
 

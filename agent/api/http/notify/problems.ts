@@ -1,5 +1,6 @@
 /**
- * `/v1/problems`: lists the checks, nodes, services and servers that are currently failing, as the servers track them.
+ * `/v1/problems`: lists the checks, nodes, services and servers that are currently failing, as the servers
+ * track them.
  */
 
 import { ExpectedError } from '../../../../proto/errors.ts';

@@ -1,4 +1,7 @@
-/** `/v1/notify/test`: lets the leader send a sample, because the secrets of applied receivers do not leave the servers. */
+/**
+ * `/v1/notify/test`: lets the leader send a sample, because the secrets of applied receivers do not leave the
+ * servers.
+ */
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { json } from '../response.ts';
 import { defineRoutes } from '../route.ts';

@@ -1,6 +1,6 @@
 /**
- * `/v1/silences`: lists, adds and removes silences. A silence suppresses the notifications of matching failures for
- * some time.
+ * `/v1/silences`: lists, adds and removes silences. A silence suppresses the notifications of matching
+ * failures for some time.
  */
 
 import { requireSilencing, silencePermissions } from '../../../../proto/acl/on-call.ts';
@@ -56,7 +56,9 @@ async function list({ rpc }: RouteContext, params: { host?: string }): Promise<A
   return json(silences.map(silenceJson));
 }
 
-/** Adds a silence. `Nodes` and `Checks` in the response count the nodes and checks that it currently matches. */
+/**
+ * Adds a silence. `Nodes` and `Checks` in the response count the nodes and checks that it currently matches.
+ */
 async function add(request: ApiRequest, context: RouteContext): Promise<ApiResponse<AddedSilence>> {
   requireChange(request, context);
   const silence = await parseSilence(request, context);

@@ -1,6 +1,6 @@
 /**
- * Builds the OpenAPI 3.1 document of the HTTP API. It runs during the build and not in an agent, because it takes 0.3 s,
- * and zod and the schemas need 12 MiB of memory.
+ * Builds the OpenAPI 3.1 document of the HTTP API. It runs during the build and not in an agent, because it
+ * takes 0.3 s, and zod and the schemas need 12 MiB of memory.
  */
 import { z } from 'zod';
 import * as fields from '../../../../proto/schema/api/fields.ts';
@@ -12,8 +12,8 @@ import { allRoutes } from '../routes.ts';
 type Json = Readonly<Record<string, unknown>>;
 
 /**
- * Builds the document. With `strict`, the schemas forbid additional keys in responses. That is only for tests, because
- * clients must accept keys that later versions add.
+ * Builds the document. With `strict`, the schemas forbid additional keys in responses. That is only for
+ * tests, because clients must accept keys that later versions add.
  */
 export async function openApiDocument({ strict = false } = {}): Promise<Json> {
   const components: Record<string, unknown> = {};

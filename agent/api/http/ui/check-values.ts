@@ -1,4 +1,7 @@
-/** `/v1/health/values/NODE?check=ID`: what a check has measured within the last day. Only the agent that runs the check has these values. */
+/**
+ * `/v1/health/values/NODE?check=ID`: what a check has measured within the last day. Only the agent that runs
+ * the check has these values.
+ */
 
 import { requireCheckRead } from '../../../../proto/acl/check-access.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
@@ -20,7 +23,10 @@ export const checkValueRoutes = defineRoutes(() => import('./check-values-schema
   },
 });
 
-/** Returns the measured values of a check. Rejects with NOT_FOUND if the node's agent is not connected to a server. */
+/**
+ * Returns the measured values of a check. Rejects with NOT_FOUND if the node's agent is not connected to a
+ * server.
+ */
 async function values(
   request: ApiRequest,
   { facts, local, rpc }: RouteContext,

@@ -1,6 +1,6 @@
 /**
- * `/v1/status/cluster`: whether the servers can accept writes, as this agent sees it. The route responds even if no
- * server is reachable. Its response is under 2 KB, so that the web page can poll it every few seconds.
+ * `/v1/status/cluster`: whether the servers can accept writes, as this agent sees it. The route responds even
+ * if no server is reachable. Its response is under 2 KB, so that the web page can poll it every few seconds.
  */
 
 import { isExpected, messageOf } from '../../../../proto/errors.ts';
@@ -16,7 +16,10 @@ import { json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import type { ClusterStatus, ServerState } from './cluster-status-schemas.ts';
 
-/** Timeout of the call to the servers. It is short so that the web page quickly learns when no server responds. */
+/**
+ * Timeout of the call to the servers. It is short so that the web page quickly learns when no server
+ * responds.
+ */
 const timeoutMs = 3_000;
 
 export const clusterStatusRoutes = defineRoutes(() => import('./cluster-status-schemas.ts'), {

@@ -1,6 +1,7 @@
 /**
- * `/v1/status/gossip`: the gossip members as this agent sees them, including suspects and estimated round-trip times.
- * The response lists at most 200 members: suspect and failed members first, then the slowest.
+ * `/v1/status/gossip`: the gossip members as this agent sees them, including suspects and estimated
+ * round-trip times. The response lists at most 200 members: suspect and failed members first, then the
+ * slowest.
  */
 
 import type { Access } from '../../../../proto/acl/access.ts';
@@ -54,15 +55,18 @@ function gossipStatus(
     Agent: access.allows('node:read', facts.node) ? facts.node : '',
     Counts: counts,
     /**
-     * memberlist's health score of this agent. 0 is healthy. With a higher score, the agent waits longer before it
-     * suspects other members.
+     * memberlist's health score of this agent. 0 is healthy. With a higher score, the agent waits longer
+     * before it suspects other members.
      */
     HealthScore: healthScore,
     Members: sorted.slice(0, membersMax).map(({ name, state, sinceWallMs, rttMs }) => ({
       Name: name,
       State: state,
       Since: new Date(sinceWallMs).toISOString(),
-      /** Round-trip time, estimated from network coordinates. Null for members that this agent has not probed yet. */
+      /**
+       * Round-trip time, estimated from network coordinates. Null for members that this agent has not probed
+       * yet.
+       */
       RttMs: rttMs === null ? null : Number(rttMs.toFixed(2)),
     })),
   };

@@ -1,6 +1,6 @@
 /**
- * `/v1/health/run/NODE` and `/v1/health/maintenance/NODE`: run a check or set maintenance mode on any node that has an
- * agent. The endpoints in `/v1/agent/…` do the same for the local node only.
+ * `/v1/health/run/NODE` and `/v1/health/maintenance/NODE`: run a check or set maintenance mode on any node
+ * that has an agent. The endpoints in `/v1/agent/…` do the same for the local node only.
  */
 
 import { requireRemoteMaintenance, silencePermissions } from '../../../../proto/acl/on-call.ts';
@@ -72,7 +72,8 @@ async function maintenance(request: ApiRequest, { facts, local, rpc }: RouteCont
   const node = request.required('Missing node name');
   if (node !== facts.node || !request.access.allows('node:write', node))
     requireRemoteMaintenance(request.access, node);
-  // An empty value is refused, so that an unset variable in a script does not stop the notifications of a node.
+  // An empty value is refused, so that an unset variable in a script does not stop the notifications of a
+  // node.
   if (request.get('enable') === '') throw new ExpectedError('BAD_REQUEST', 'Missing value for enable');
   const enable = request.flag('enable');
   const durationMs = parseTimeLimit(request, enable);

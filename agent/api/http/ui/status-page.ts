@@ -1,6 +1,6 @@
 /**
- * The public status page (`status_page`). It needs no token, because only the configuration decides what is published.
- * A request cannot ask for anything else.
+ * The public status page (`status_page`). It needs no token, because only the configuration decides what is
+ * published. A request cannot ask for anything else.
  */
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import type { Availability, StatusPage } from '../../../../proto/schema/status-page.ts';
@@ -45,8 +45,8 @@ export const statusListenerRoutes: Routes = {
 };
 
 /**
- * Cache of the page's data. All visitors share one response, so more visitors do not add load on the servers. A reload
- * starts a new cache.
+ * Cache of the page's data. All visitors share one response, so more visitors do not add load on the servers.
+ * A reload starts a new cache.
  */
 const caches = new WeakMap<StatusPageConfig, ResponseCache>();
 
@@ -107,8 +107,8 @@ async function readPage(config: StatusPageConfig, context: RouteContext): Promis
 }
 
 /**
- * Reads the uptime data of every service and node on the status page, keyed by their entries in the configuration.
- * Returns null if there is no leader, because the current status is then unknown.
+ * Reads the uptime data of every service and node on the status page, keyed by their entries in the
+ * configuration. Returns null if there is no leader, because the current status is then unknown.
  */
 async function readAll({ groups }: StatusPageConfig, days: Days, { rpc }: RouteContext) {
   if ((await rpc.call('status', {}, { timeoutMs })).leaderName === '') return null;

@@ -1,14 +1,14 @@
 /**
- * Tracks this node's local health (LHA-Probe in the Lifeguard paper), that is, how reliable its own judgement of other
- * members is. The score rises when a probe fails and the members asked for indirect pings do not reply either, when
- * this node has to refute a suspicion, and when its process stalls. It falls with every successful probe. A higher
- * score makes probe timeouts longer.
+ * Tracks this node's local health (LHA-Probe in the Lifeguard paper), that is, how reliable its own judgement
+ * of other members is. The score rises when a probe fails and the members asked for indirect pings do not
+ * reply either, when this node has to refute a suspicion, and when its process stalls. It falls with every
+ * successful probe. A higher score makes probe timeouts longer.
  */
 import { scaleTimeout } from '../formulas.ts';
 
 /**
- * How long a stall (a time in which this process did not run) is remembered. When this agent declares a member failed,
- * the `node.failed` event mentions the longest remembered stall.
+ * How long a stall (a time in which this process did not run) is remembered. When this agent declares a
+ * member failed, the `node.failed` event mentions the longest remembered stall.
  */
 const stallRememberedMs = 60_000;
 
@@ -40,8 +40,8 @@ export class Awareness {
   }
 
   /**
-   * Raises the score after a failed probe, by one for each missing nack. A nack that arrives shows that this node can
-   * still receive, so it does not count. If no nacks were expected, the score rises by one.
+   * Raises the score after a failed probe, by one for each missing nack. A nack that arrives shows that this
+   * node can still receive, so it does not count. If no nacks were expected, the score rises by one.
    */
   onProbeFailed(nacksExpected: number, nacksReceived: number): void {
     this.#change(nacksExpected === 0 ? 1 : Math.max(0, nacksExpected - nacksReceived));
@@ -77,8 +77,8 @@ export class Awareness {
   }
 
   /**
-   * Returns the longest stall (a time in which this process did not run) within the last minute, in milliseconds; 0 if
-   * there was none.
+   * Returns the longest stall (a time in which this process did not run) within the last minute, in
+   * milliseconds; 0 if there was none.
    */
   loopLagMs(nowMs: number): number {
     return nowMs - this.#worstStall.atMs < stallRememberedMs ? this.#worstStall.ms : 0;

@@ -2,8 +2,8 @@
  * Probes a suspect once more before it is declared failed. There are two cases:
  * - The suspicion has timed out. A suspect that answers this last probe is given more time to refute.
  * - Two members got "connection refused" from the suspect's host, so its process is gone. The process may be
- *   restarting, so the suspect is probed again after `restartGraceMs`. Two members are required because a single
- *   refusal may come from a firewall on the way.
+ *   restarting, so the suspect is probed again after `restartGraceMs`. Two members are required because a
+ *   single refusal may come from a firewall on the way.
  */
 import type { Timer } from '../../../../proto/runtime/host.ts';
 import type { DirectPings } from './direct-pings.ts';
@@ -12,18 +12,18 @@ import { Probe, type ProbeOptions, type ProbeResult, refusalsRequired } from './
 import type { LocalFailure, Suspicion } from './suspicion.ts';
 
 /**
- * Maximum number of members that wait for their second probe after refusing a connection. The same limit applies to the
- * extra probes that start when a connection to a member is closed.
+ * Maximum number of members that wait for their second probe after refusing a connection. The same limit
+ * applies to the extra probes that start when a connection to a member is closed.
  */
 const pendingMax = 64;
 /**
- * Number of probe intervals without any incoming packet after which this node assumes that it cannot receive, and stops
- * declaring other members failed. Normally, every interval brings an ack.
+ * Number of probe intervals without any incoming packet after which this node assumes that it cannot receive,
+ * and stops declaring other members failed. Normally, every interval brings an ack.
  */
 const deafAfterProbes = 3;
 /**
- * Longest time for which a node that receives no packets postpones declaring a suspect failed, as a multiple of the
- * maximum suspicion timeout.
+ * Longest time for which a node that receives no packets postpones declaring a suspect failed, as a multiple
+ * of the maximum suspicion timeout.
  */
 const deafTimeouts = 2;
 
@@ -50,8 +50,9 @@ export class FailureConfirmation {
       return;
     }
     if (this.#isDeaf(suspicion)) this.#pingOthers();
-    // The suspect may already be probed because it refused connections, and that probe can end without a decision.
-    // Cancel it, or `#probe` would skip the probe below, and the suspicion does not time out a second time.
+    // The suspect may already be probed because it refused connections, and that probe can end without a
+    // decision. Cancel it, or `#probe` would skip the probe below, and the suspicion does not time out a
+    // second time.
     this.#probes.get(suspicion.number)?.stop();
     this.#probes.delete(suspicion.number);
     this.#probe(suspicion, (result) => {
@@ -67,9 +68,9 @@ export class FailureConfirmation {
   }
 
   /**
-   * Probes a member at once, outside the regular probe order, after a connection to it was closed. The member is only
-   * suspected if its port refuses connections. A mere timeout is not enough, because this server also loses all its
-   * connections when it is itself cut off from the network.
+   * Probes a member at once, outside the regular probe order, after a connection to it was closed. The member
+   * is only suspected if its port refuses connections. A mere timeout is not enough, because this server also
+   * loses all its connections when it is itself cut off from the network.
    */
   onConnectionClosed(number: number): void {
     const { config, localNode, members, memberUpdates } = this.#options;
@@ -83,17 +84,18 @@ export class FailureConfirmation {
         { type: 'suspect', incarnation, node: target.name, from: localNode.name },
         result.evidence,
       );
-      // Backdate the grace period for a restart by two TCP ping delays. One delay passed between the end of the
-      // member's process and the refused connection. The second passes in the final probe, before the members asked for
-      // indirect pings try TCP.
+      // Backdate the grace period for a restart by two TCP ping delays. One delay passed between the end of
+      // the member's process and the refused connection. The second passes in the final probe, before the
+      // members asked for indirect pings try TCP.
       this.onPortClosed(number, result.refusedMs - 2 * config.tcpPingDelayMs);
     };
     this.#earlyProbes.set(number, new Probe({ ...this.#options, target, mode: 'normal', onDone }));
   }
 
   /**
-   * Called when enough members got "connection refused" from a suspect, whose process has been gone since `refusedMs`.
-   * Probes the suspect again after `restartGraceMs`, and declares it failed if it still refuses connections.
+   * Called when enough members got "connection refused" from a suspect, whose process has been gone since
+   * `refusedMs`. Probes the suspect again after `restartGraceMs`, and declares it failed if it still refuses
+   * connections.
    */
   onPortClosed(number: number, refusedMs: number): void {
     const { config, counters, memberUpdates, timers } = this.#options;
@@ -106,8 +108,8 @@ export class FailureConfirmation {
       if (suspicion === undefined) return;
       this.#probe(suspicion, (result) => {
         if (isRefused(result)) this.#declareFailed(suspicion, result);
-        // The port is still closed, but too few of the members asked for indirect pings confirmed that. They may be
-        // down or cut off, so try again with other members.
+        // The port is still closed, but too few of the members asked for indirect pings confirmed that. They
+        // may be down or cut off, so try again with other members.
         else if (!result.answered && result.refusedMs !== null) this.onPortClosed(number, result.refusedMs);
       });
     });
@@ -122,14 +124,14 @@ export class FailureConfirmation {
   }
 
   /**
-   * Whether this node receives no packets from anyone, so that a missing ack says nothing about the suspect. After a
-   * time limit it returns false anyway, because all other members may really be gone.
+   * Whether this node receives no packets from anyone, so that a missing ack says nothing about the suspect.
+   * After a time limit it returns false anyway, because all other members may really be gone.
    */
   #isDeaf({ maxMs, number, startedMs }: Suspicion): boolean {
     const { awareness, config, localNode, members, timers } = this.#options;
     const nowMs = timers.nowMs();
-    // Tolerate a longer time without contact if UDP is blocked. This node then hears only the answers to its own probes,
-    // and it probes less often as its health score rises.
+    // Tolerate a longer time without contact if UDP is blocked. This node then hears only the answers to its
+    // own probes, and it probes less often as its health score rises.
     const intervalMs = awareness.isUdpBlocked
       ? awareness.scaleTimeout(config.probeIntervalMs)
       : config.probeIntervalMs;
@@ -141,9 +143,9 @@ export class FailureConfirmation {
   }
 
   /**
-   * Pings a few live members to find out whether this node really cannot receive. Hearing nothing may only mean that
-   * UDP is blocked and that the last probes went to members that are gone. Any answer proves that this node can
-   * receive.
+   * Pings a few live members to find out whether this node really cannot receive. Hearing nothing may only
+   * mean that UDP is blocked and that the last probes went to members that are gone. Any answer proves that
+   * this node can receive.
    */
   #pingOthers(): void {
     const { awareness, config, directPings, localNode, members, timers } = this.#options;

@@ -1,7 +1,7 @@
 /**
- * Direct pings, which test whether this node itself can reach a member, without the help of other members. Servers use
- * them to verify failures. Every agent also repeats them for members that it reached only indirectly or not at all, to
- * detect a network that is broken between some hosts.
+ * Direct pings, which test whether this node itself can reach a member, without the help of other members.
+ * Servers use them to verify failures. Every agent also repeats them for members that it reached only
+ * indirectly or not at all, to detect a network that is broken between some hosts.
  */
 
 import type { Endpoint, Timer } from '../../../../proto/runtime/host.ts';
@@ -11,8 +11,8 @@ import type { GossipCore } from '../gossip-core.ts';
 import { sameBytes } from '../members/addresses.ts';
 
 /**
- * Maximum number of direct pings in progress. It is below the limit for outgoing TCP streams, so that some streams
- * remain for gossip.
+ * Maximum number of direct pings in progress. It is below the limit for outgoing TCP streams, so that some
+ * streams remain for gossip.
  */
 export const openMax = 208;
 /** Number of UDP packets sent for one ping, so that packet loss does not look like a failure. */
@@ -21,7 +21,10 @@ const timeoutMsMax = 6_000;
 const monitoredMax = 4;
 const monitorIntervalMs = 5_000;
 
-/** The payloads with which a stopping enrolled agent answers pings. Other acks carry network coordinates, which begin with the byte 1. */
+/**
+ * The payloads with which a stopping enrolled agent answers pings. Other acks carry network coordinates,
+ * which begin with the byte 1.
+ */
 const stopPayloads = { left: Uint8Array.of(0xfe), exiting: Uint8Array.of(0xff) };
 
 /** Returns the payload for this node's acks over UDP and TCP; null unless this node is enrolled and stops. */
@@ -58,7 +61,8 @@ export class DirectPings {
   }
 
   /**
-   * Pings a member over UDP and TCP for up to two probe timeouts. The member does not have to be in the member list.
+   * Pings a member over UDP and TCP for up to two probe timeouts. The member does not have to be in the
+   * member list.
    */
   ping(name: string, to: Endpoint, onDone: (result: PingResult) => void): void {
     const { ackHandlers, config, localNode, random, sender, streamRequests, timers } = this.#core;
@@ -101,7 +105,10 @@ export class DirectPings {
     step(0);
   }
 
-  /** Keeps pinging a member at intervals until it answers. Called when a probe of the member got no direct answer. */
+  /**
+   * Keeps pinging a member at intervals until it answers. Called when a probe of the member got no direct
+   * answer.
+   */
   monitor(name: string): void {
     if (this.#monitored.size < monitoredMax) this.#monitored.add(name);
     this.#monitorTimer ??= this.#core.timers.after(monitorIntervalMs, this.#pingMonitored);

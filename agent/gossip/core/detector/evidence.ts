@@ -2,8 +2,8 @@
 import type { TcpPingResult } from './tcp-ping.ts';
 
 /**
- * What a member that was asked for an indirect ping reported. `refused` means that the probed member refused its TCP
- * connection.
+ * What a member that was asked for an indirect ping reported. `refused` means that the probed member refused
+ * its TCP connection.
  */
 export type HelperResult = 'timeout' | 'nack' | 'refused';
 

@@ -1,4 +1,7 @@
-/** Collects the evidence for a failure that this agent declares. The evidence is plain data, because it becomes part of the event log. */
+/**
+ * Collects the evidence for a failure that this agent declares. The evidence is plain data, because it
+ * becomes part of the event log.
+ */
 
 import type { FailedProbe, FailureEvidence } from '../../../../proto/schema/failure.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';

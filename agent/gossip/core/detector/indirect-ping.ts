@@ -1,7 +1,7 @@
 /**
- * Handles requests for indirect pings: a member that received no ack from the member it probes asks this agent to ping
- * that member too. This agent forwards the ack, or replies with a nack. If the requester is a rollcall agent, it is
- * also told when the probed member's host refuses TCP connections.
+ * Handles requests for indirect pings: a member that received no ack from the member it probes asks this
+ * agent to ping that member too. This agent forwards the ack, or replies with a nack. If the requester is a
+ * rollcall agent, it is also told when the probed member's host refuses TCP connections.
  */
 import type { IndirectPing, Ping } from '../../../../proto/gossip/messages.ts';
 import type { Endpoint, Timer } from '../../../../proto/runtime/host.ts';
@@ -58,7 +58,10 @@ export class IndirectPings {
   }
 }
 
-/** Where the reply to a ping is sent: the address in the message, or the source of the packet when there is none. */
+/**
+ * Where the reply to a ping is sent: the address in the message, or the source of the packet when there is
+ * none.
+ */
 export function replyTo(request: Ping | IndirectPing, from: Endpoint): Endpoint {
   if (request.sourcePort === 0 || request.sourceAddr.length === 0) return from;
   const host = ipToText(request.sourceAddr);

@@ -1,6 +1,7 @@
 /**
- * Applies alive, suspect and dead messages about other members to the member table and passes them on (memberlist: `state.go`).
- * The rules are in `merge-rules.ts`. Messages about this node are handled in `refute.ts`.
+ * Applies alive, suspect and dead messages about other members to the member table and passes them on
+ * (memberlist: `state.go`). The rules are in `merge-rules.ts`. Messages about this node are handled in
+ * `refute.ts`.
  */
 
 import { nameLengthMax } from '../../../../proto/gossip/message-limits.ts';
@@ -26,7 +27,8 @@ export interface MemberUpdateCallbacks {
   onSuspicion(number: number): void;
   onSuspicionTimeout(suspicion: Suspicion): void;
   /**
-   * Called when a member is dead or has left. `failure` is only set if this agent itself declared the member failed.
+   * Called when a member is dead or has left. `failure` is only set if this agent itself declared the member
+   * failed.
    */
   onDead(number: number, failure: LocalFailure | null): void;
 }
@@ -92,7 +94,9 @@ export class MemberUpdates {
     else if (isChanged) callbacks.onUpdated(number);
   }
 
-  /** Applies a suspect message. `evidence` is set if the suspicion comes from this agent's own failed probe. */
+  /**
+   * Applies a suspect message. `evidence` is set if the suspicion comes from this agent's own failed probe.
+   */
   suspectNode(message: Suspect, evidence: ProbeEvidence | null = null): void {
     const { callbacks, localNode, localUpdates, members, records, sender, timers } = this.#options;
     if (message.node === localNode.name) {
@@ -131,11 +135,12 @@ export class MemberUpdates {
   }
 
   /**
-   * Merges the node states from a push/pull. As in memberlist, a node that the other side lists as dead only becomes
-   * suspect here.
+   * Merges the node states from a push/pull. As in memberlist, a node that the other side lists as dead only
+   * becomes suspect here.
    */
   mergeState(nodes: readonly PushNodeState[]): void {
-    // An honest list has each member once. Every repetition could be another change that the main thread has to handle.
+    // An honest list has each member once. Every repetition could be another change that the main thread has
+    // to handle.
     const byName = new Map(nodes.map((node) => [node.name, node]));
     for (const { name: node, state, incarnation, addr, port, meta, vsn } of byName.values()) {
       if (state === 'alive') this.aliveNode({ type: 'alive', incarnation, node, addr, port, meta, vsn });
@@ -171,9 +176,9 @@ export class MemberUpdates {
   }
 
   /**
-   * Whether the member's state changed so recently that it may just have restarted. A restarted member can have the
-   * same incarnation with which it left, while other members still list it as left. If a push/pull then says that the
-   * member has left, this agent only suspects the member, so that it can refute.
+   * Whether the member's state changed so recently that it may just have restarted. A restarted member can
+   * have the same incarnation with which it left, while other members still list it as left. If a push/pull
+   * then says that the member has left, this agent only suspects the member, so that it can refute.
    */
   #mayHaveRestarted(name: string): boolean {
     const { members, records, timers } = this.#options;
@@ -189,8 +194,9 @@ export class MemberUpdates {
   }
 
   /**
-   * Whether a member's name may move to another address. This is allowed if the member is dead or has left, or if the
-   * same agent (same data directory) announces a higher incarnation, for example after a restart with a new address.
+   * Whether a member's name may move to another address. This is allowed if the member is dead or has left,
+   * or if the same agent (same data directory) announces a higher incarnation, for example after a restart
+   * with a new address.
    */
   #mayMove(existing: MemberRecord, other: MemberRecord, incarnation: number): boolean {
     const { members } = this.#options;
@@ -219,9 +225,9 @@ export class MemberUpdates {
   }
 
   /**
-   * Tells a member that this agent lists it as dead or left, so that it refutes with a higher incarnation. Otherwise a
-   * member that restarted with a low incarnation would stay ignored. Nothing is sent right after the member's death,
-   * when old alive messages are still on their way.
+   * Tells a member that this agent lists it as dead or left, so that it refutes with a higher incarnation.
+   * Otherwise a member that restarted with a low incarnation would stay ignored. Nothing is sent right after
+   * the member's death, when old alive messages are still on their way.
    */
   #notifyDead(record: MemberRecord, state: 'dead' | 'left'): void {
     const { localNode, members, sender, timers } = this.#options;
@@ -242,8 +248,8 @@ export class MemberUpdates {
 }
 
 /**
- * Validates an alive message. Its size is limited because an accepted message is gossiped on, and must fit into a
- * packet.
+ * Validates an alive message. Its size is limited because an accepted message is gossiped on, and must fit
+ * into a packet.
  */
 function isValid({ incarnation, meta, node, vsn }: Alive): boolean {
   const fits = node.length > 0 && node.length <= nameLengthMax && meta.length <= metaBytesMax;

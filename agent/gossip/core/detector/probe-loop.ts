@@ -1,6 +1,7 @@
 /**
- * Probes one member after the other, in a new random order each round, as SWIM describes it (section 4.3): every member is
- * probed within two rounds, and the load per member does not depend on the size of the cluster.
+ * Probes one member after the other, in a new random order each round, as SWIM describes it (section 4.3):
+ * every member is probed within two rounds, and the load per member does not depend on the size of the
+ * cluster.
  */
 import type { Timer } from '../../../../proto/runtime/host.ts';
 import type { ReapedNode } from '../members/member-table.ts';
@@ -78,8 +79,8 @@ export class ProbeLoop {
       this.#options;
     counters.add('probes_failed');
     const isPortClosed = result.refusedBy.length >= refusalsRequired;
-    // Do not worsen this node's own health score if the probed member refuses connections, because that failure is not
-    // this node's fault.
+    // Do not worsen this node's own health score if the probed member refuses connections, because that
+    // failure is not this node's fault.
     if (!isPortClosed) awareness.onProbeFailed(result.nacksExpected, result.nacksReceived);
     if (result.nacksExpected > 0 && result.nacksReceived === 0) this.#options.onEvent({ kind: 'no-replies' });
     if (!members.has(number)) return;
@@ -114,7 +115,8 @@ export class ProbeLoop {
       (number) => !members.isReachable(number) && members.sinceMs(number) <= reapMs,
     );
     if (reaped.length === 0) return;
-    // Correct the index into the probe order for the removed members, so that the same member as before is probed next.
+    // Correct the index into the probe order for the removed members, so that the same member as before is
+    // probed next.
     this.#next = probed.filter((number) => members.has(number)).length;
     onReaped(reaped);
   };

@@ -27,8 +27,8 @@ export interface ProbeResult {
   /** Names of the members that got "connection refused" from the probed member's host. */
   readonly refusedBy: readonly string[];
   /**
-   * Time of the first refused connection; null if no connection was refused. The probed member's process was gone by
-   * that time.
+   * Time of the first refused connection; null if no connection was refused. The probed member's process was
+   * gone by that time.
    */
   readonly refusedMs: number | null;
   readonly nacksExpected: number;
@@ -41,8 +41,9 @@ interface Helper {
 }
 
 /**
- * How a probe proceeds. `normal` follows the diagram at the top of this file. `final` confirms a failure: it sends all
- * pings at once and waits only `probeTimeoutMs`. `finalDirectOnly` is `final` without indirect pings.
+ * How a probe proceeds. `normal` follows the diagram at the top of this file. `final` confirms a failure: it
+ * sends all pings at once and waits only `probeTimeoutMs`. `finalDirectOnly` is `final` without indirect
+ * pings.
  */
 export type ProbeMode = 'normal' | 'final' | 'finalDirectOnly';
 
@@ -88,9 +89,9 @@ export class Probe implements AckHandler {
   }
 
   onNack(from: Endpoint): void {
-    // A nack does not name its sender, so match its source address against the members that were asked for indirect
-    // pings. Behind NAT no address matches, and the nack is credited to the first of these members that has not
-    // replied.
+    // A nack does not name its sender, so match its source address against the members that were asked for
+    // indirect pings. Behind NAT no address matches, and the nack is credited to the first of these members
+    // that has not replied.
     const waiting = this.#helpers.filter(({ record, result }) => result === 'timeout' && canNack(record));
     const helper =
       waiting.find(
@@ -120,8 +121,8 @@ export class Probe implements AckHandler {
       sender.send(target.endpoint, this.#ping);
       return;
     }
-    // Send the suspicion along with the ping, so that the suspect can refute it at once (the buddy system in the
-    // Lifeguard paper).
+    // Send the suspicion along with the ping, so that the suspect can refute it at once (the buddy system in
+    // the Lifeguard paper).
     const incarnation = members.incarnation(target.number);
     const suspect = { type: 'suspect' as const, incarnation, node: target.name, from: localNode.name };
     sender.sendToMember(target, this.#ping, suspect);
@@ -160,8 +161,8 @@ export class Probe implements AckHandler {
   }
 
   /**
-   * Picks random members for the indirect pings. If possible, at least one is a rollcall agent, because only rollcall
-   * agents report refused connections.
+   * Picks random members for the indirect pings. If possible, at least one is a rollcall agent, because only
+   * rollcall agents report refused connections.
    */
   #pickHelpers(): MemberRecord[] {
     const { config, localNode, members, target } = this.#options;

@@ -1,5 +1,6 @@
 /**
- * Handles gossip messages about this node: announces the node, refutes suspicions and broadcasts its leave. Only this
+ * Handles gossip messages about this node: announces the node, refutes suspicions and broadcasts its leave.
+ * Only this
  * node can raise its own incarnation, so a refutation just needs a higher incarnation than the message that it refutes.
  */
 import {
@@ -21,8 +22,8 @@ export interface LocalNodeUpdatesOptions extends GossipCore {
 }
 
 /**
- * Maximum number of members that the leave message is sent to directly, in addition to gossip. In larger clusters,
- * gossip is sure to reach a live member anyway.
+ * Maximum number of members that the leave message is sent to directly, in addition to gossip. In larger
+ * clusters, gossip is sure to reach a live member anyway.
  */
 const directLeavesMax = 32;
 
@@ -34,8 +35,8 @@ export class LocalNodeUpdates {
   }
 
   /**
-   * Broadcasts an alive message with a new incarnation, for example at startup and when the tags change. `onSent` is
-   * called when the message has been retransmitted often enough.
+   * Broadcasts an alive message with a new incarnation, for example at startup and when the tags change.
+   * `onSent` is called when the message has been retransmitted often enough.
    */
   announce(onSent: (() => void) | null = null): void {
     const { localNode, members, onUpdated, sender, timers } = this.#options;
@@ -52,8 +53,9 @@ export class LocalNodeUpdates {
     const isSameAddress = localNode.record.sameAddress(message);
     const other = isSameAddress ? localNode.record : records.intern(message);
     if (other === undefined) return;
-    // The message announces this node's name at a different address. If it comes from the same data directory, it is
-    // just an old announcement of this agent. Otherwise another agent is using this node's name.
+    // The message announces this node's name at a different address. If it comes from the same data
+    // directory, it is just an old announcement of this agent. Otherwise another agent is using this node's
+    // name.
     if (!isSameAddress && !localNode.record.hasSameOwner(other)) {
       counters.add('name_conflicts');
       onConflict(message);
@@ -71,8 +73,8 @@ export class LocalNodeUpdates {
   }
 
   /**
-   * Broadcasts that this node leaves. Gossip might happen to pick only members that have failed unnoticed, so the
-   * message is also sent directly to members that seem alive, both before and after the broadcast.
+   * Broadcasts that this node leaves. Gossip might happen to pick only members that have failed unnoticed, so
+   * the message is also sent directly to members that seem alive, both before and after the broadcast.
    */
   leave(onSent: () => void): void {
     const { localNode, members, sender, timers } = this.#options;

@@ -1,7 +1,7 @@
 /**
- * A suspicion is the time in which a suspect can refute before it is declared failed (LHA-Suspicion in the Lifeguard
- * paper). The timeout starts at its maximum, because a single accuser may itself have a broken network. It shrinks with
- * every other member that confirms the suspicion.
+ * A suspicion is the time in which a suspect can refute before it is declared failed (LHA-Suspicion in the
+ * Lifeguard paper). The timeout starts at its maximum, because a single accuser may itself have a broken
+ * network. It shrinks with every other member that confirms the suspicion.
  */
 import type { Random, Timer } from '../../../../proto/runtime/host.ts';
 import type { GossipConfig } from '../config.ts';
@@ -78,8 +78,8 @@ export class Suspicion {
   }
 
   /**
-   * Records that `from` also suspects the member, and returns whether the message should be gossiped on. Returns false
-   * if there are enough confirmations already, or if `from` was counted before.
+   * Records that `from` also suspects the member, and returns whether the message should be gossiped on.
+   * Returns false if there are enough confirmations already, or if `from` was counted before.
    */
   confirm(from: string, evidence: ProbeEvidence | null): boolean {
     this.#evidence ??= evidence;
@@ -91,8 +91,8 @@ export class Suspicion {
   }
 
   /**
-   * Restarts the timer with the minimum timeout. Used when the suspect has answered a probe, or when this node receives
-   * no packets and cannot judge.
+   * Restarts the timer with the minimum timeout. Used when the suspect has answered a probe, or when this
+   * node receives no packets and cannot judge.
    */
   extend(): void {
     this.#extended = true;
@@ -110,10 +110,10 @@ export class Suspicion {
   }
 
   /**
-   * Starts the suspicion timer. With `confirmFailures`, a final probe follows the timeout. If this agent's own probe of
-   * the suspect has failed, the timer therefore fires one probe timeout early, so that the final probe does not delay
-   * the failure. If this agent only heard of the suspicion, the timer fires a little late, so that an agent with a
-   * failed probe of its own decides first.
+   * Starts the suspicion timer. With `confirmFailures`, a final probe follows the timeout. If this agent's
+   * own probe of the suspect has failed, the timer therefore fires one probe timeout early, so that the final
+   * probe does not delay the failure. If this agent only heard of the suspicion, the timer fires a little
+   * late, so that an agent with a failed probe of its own decides first.
    */
   #schedule(): Timer {
     const { config, onTimeout, random, timers } = this.#options;

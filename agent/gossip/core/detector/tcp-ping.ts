@@ -1,8 +1,8 @@
 /**
  * A ping over TCP, for a member that has not answered over UDP. It distinguishes three cases:
  * - An ack: the member is alive, but UDP to it is blocked.
- * - Connection refused: the host is up, but the process is gone. Only an attacker who sees our packets could forge
- *   this, because the reset must quote our 32-bit sequence number.
+ * - Connection refused: the host is up, but the process is gone. Only an attacker who sees our packets could
+ *   forge this, because the reset must quote our 32-bit sequence number.
  * - Connected, but no reply: the process is suspended or overloaded.
  */
 import type { Ping } from '../../../../proto/gossip/messages.ts';

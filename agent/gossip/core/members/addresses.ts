@@ -5,8 +5,8 @@ import { assert } from '../../../../proto/assert.ts';
 const mappedPrefix = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff];
 
 /**
- * Formats a 4- or 16-byte IP address as text, or returns undefined for any other length. An IPv4-mapped address is
- * written as IPv4.
+ * Formats a 4- or 16-byte IP address as text, or returns undefined for any other length. An IPv4-mapped
+ * address is written as IPv4.
  */
 export function ipToText(addr: Uint8Array): string | undefined {
   if (addr.length === 4) return addr.join('.');
@@ -18,8 +18,8 @@ export function ipToText(addr: Uint8Array): string | undefined {
 }
 
 /**
- * Converts an IP address to bytes: 16 bytes for IPv6, and 4 bytes for IPv4, including IPv4-mapped addresses such as
- * `::ffff:10.0.0.1`.
+ * Converts an IP address to bytes: 16 bytes for IPv6, and 4 bytes for IPv4, including IPv4-mapped addresses
+ * such as `::ffff:10.0.0.1`.
  */
 export function textToIp(host: string): Uint8Array {
   const plain = unmapIPv4(host);
@@ -59,8 +59,8 @@ function groupsOf(text: string): number[] {
 }
 
 /**
- * Formats an IPv6 address by RFC 5952: lower case, no leading zeros, and `::` for the longest run of two or more zero
- * groups. If runs are equally long, the first is replaced.
+ * Formats an IPv6 address by RFC 5952: lower case, no leading zeros, and `::` for the longest run of two or
+ * more zero groups. If runs are equally long, the first is replaced.
  */
 function compress(groups: readonly number[]): string {
   let start = -1;

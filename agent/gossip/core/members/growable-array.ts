@@ -1,6 +1,6 @@
 /**
- * Helpers for the typed arrays that store one value per gossip member, indexed by a number assigned to each member.
- * Such arrays need much less memory than an object per member.
+ * Helpers for the typed arrays that store one value per gossip member, indexed by a number assigned to each
+ * member. Such arrays need much less memory than an object per member.
  */
 
 type NumberArray = Uint8Array | Uint32Array | Float32Array | Float64Array;

@@ -8,8 +8,8 @@ import type { LocalNodeStatus } from './merge-rules.ts';
 import type { MemberRecord, MemberRecords } from './node-records.ts';
 
 /**
- * The protocol versions that this agent announces: minimum, maximum and current version for memberlist, then the same
- * for Serf. A narrower range would make other members reject each other's push/pulls.
+ * The protocol versions that this agent announces: minimum, maximum and current version for memberlist, then
+ * the same for Serf. A narrower range would make other members reject each other's push/pulls.
  */
 export const localProtocolVersions = Uint8Array.of(1, 5, 2, 2, 5, 5);
 
@@ -45,7 +45,9 @@ export class LocalNode {
     return this.#record;
   }
 
-  /** Whether this node is leaving, or has announced with the `rc_exit` tag that it exits because of an error. */
+  /**
+   * Whether this node is leaving, or has announced with the `rc_exit` tag that it exits because of an error.
+   */
   get isStopping(): boolean {
     return this.status !== 'present' || this.#record.tags.has('rc_exit');
   }

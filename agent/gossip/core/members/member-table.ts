@@ -16,8 +16,9 @@ export interface ReapedNode {
 }
 
 /**
- * The failure detector's state of each member, stored in arrays that are indexed by the number that `node-records.ts`
- * assigns to each member. It takes 25 bytes per member, not counting the shared `MemberRecord`.
+ * The failure detector's state of each member, stored in arrays that are indexed by the number that
+ * `node-records.ts` assigns to each member. It takes 25 bytes per member, not counting the shared
+ * `MemberRecord`.
  */
 export class Members {
   readonly #random: Random;
@@ -34,7 +35,10 @@ export class Members {
     this.#random = random;
   }
 
-  /** Number of members in the table, including this node, and dead or left members that have not been reaped yet. */
+  /**
+   * Number of members in the table, including this node, and dead or left members that have not been reaped
+   * yet.
+   */
   get count(): number {
     return this.#count;
   }
@@ -43,7 +47,10 @@ export class Members {
     return this.#alive;
   }
 
-  /** The numbers of all members in probe order. Do not store the result, because it is a live view of the table. */
+  /**
+   * The numbers of all members in probe order. Do not store the result, because it is a live view of the
+   * table.
+   */
   get order(): Uint32Array {
     return this.#order.subarray(0, this.#count);
   }

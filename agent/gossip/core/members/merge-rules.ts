@@ -1,5 +1,6 @@
 /**
- * How alive, suspect and dead messages change the state of a member. The rules are SWIM's (section 4.2): a message wins with a higher incarnation, which only the member itself can raise. At the same incarnation
+ * How alive, suspect and dead messages change the state of a member. The rules are SWIM's (section 4.2): a
+ * message wins with a higher incarnation, which only the member itself can raise. At the same incarnation
  * suspect wins over alive, and dead over both. So a member refutes a suspicion with a higher incarnation.
  *
  *            alive ──suspect──▶ suspect ──timeout──▶ dead ──30 s──▶ removed
@@ -14,13 +15,13 @@ export type UpdateType = 'alive' | 'suspect' | 'dead' | 'left';
 export type Age = 'older' | 'same' | 'newer';
 
 /**
- * What to do with a message about another member. `confirm` means that the member is already suspect, and that the
- * sender suspects it too.
+ * What to do with a message about another member. `confirm` means that the member is already suspect, and
+ * that the sender suspects it too.
  */
 export type MergeAction = 'ignore' | 'apply' | 'confirm';
 /**
- * What to do with a message about this node. `compare` means: refute the message unless it matches this node's own
- * announcement.
+ * What to do with a message about this node. `compare` means: refute the message unless it matches this
+ * node's own announcement.
  */
 export type LocalMergeAction = 'ignore' | 'apply' | 'compare' | 'refute';
 
@@ -35,8 +36,9 @@ const confirm = { older: 'ignore', same: 'confirm', newer: 'confirm' } as const;
 const refute = { older: 'ignore', same: 'refute', newer: 'refute' } as const;
 
 /**
- * Table of what to do with a message about another member. It is indexed by the member's current state, the message
- * type, and whether the message's incarnation is older than, the same as or newer than the known incarnation.
+ * Table of what to do with a message about another member. It is indexed by the member's current state, the
+ * message type, and whether the message's incarnation is older than, the same as or newer than the known
+ * incarnation.
  */
 export const mergeRules: MergeTable<NodeState, MergeAction> = {
   unknown: { alive: applyNewer, suspect: ignore, dead: ignore, left: ignore },
@@ -49,9 +51,9 @@ export const mergeRules: MergeTable<NodeState, MergeAction> = {
 export type LocalNodeStatus = 'present' | 'leaving' | 'left';
 
 /**
- * Table of what to do with a message about this node. It is indexed by this node's status, the message type, and
- * whether the message's incarnation is older than, the same as or newer than this node's. A leaving node must not
- * refute its own dead message.
+ * Table of what to do with a message about this node. It is indexed by this node's status, the message type,
+ * and whether the message's incarnation is older than, the same as or newer than this node's. A leaving node
+ * must not refute its own dead message.
  */
 export const localMergeRules: MergeTable<LocalNodeStatus, LocalMergeAction> = {
   present: {

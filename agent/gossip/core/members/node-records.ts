@@ -1,7 +1,7 @@
 /**
- * Stores the name, address, tags and protocol versions of each member, and assigns each name a member number. That
- * number is the member's index in all typed arrays of the gossip code. In simulations, all simulated agents share one
- * `MemberRecords`, so that thousands of them fit into one process.
+ * Stores the name, address, tags and protocol versions of each member, and assigns each name a member number.
+ * That number is the member's index in all typed arrays of the gossip code. In simulations, all simulated
+ * agents share one `MemberRecords`, so that thousands of them fit into one process.
  */
 
 import { fnvMix, hashBytes, hashText } from '../../../../proto/encoding/hash.ts';
@@ -14,8 +14,8 @@ import { ipToText, sameBytes } from './addresses.ts';
 export type NodeInfo = Pick<Alive, 'node' | 'addr' | 'port' | 'meta' | 'vsn'>;
 
 /**
- * An immutable description of a member. The byte fields are kept exactly as the member sent them, because they are
- * gossiped on unchanged.
+ * An immutable description of a member. The byte fields are kept exactly as the member sent them, because
+ * they are gossiped on unchanged.
  */
 export class MemberRecord {
   readonly number: number;
@@ -66,7 +66,9 @@ export class MemberRecord {
     return this.port === other.port && sameBytes(this.addr, other.addr);
   }
 
-  /** Whether both records describe the same agent, which is the case if they have the same data directory id. */
+  /**
+   * Whether both records describe the same agent, which is the case if they have the same data directory id.
+   */
   hasSameOwner(other: MemberRecord): boolean {
     return this.id !== '' && this.id === other.id;
   }
@@ -84,8 +86,8 @@ export class MemberRecords {
   readonly #free: number[] = [];
 
   /**
-   * `defaultPort` replaces the port 0 that very old memberlist versions send. Set `shared` if several simulated agents
-   * use this instance; no member is then ever removed from it.
+   * `defaultPort` replaces the port 0 that very old memberlist versions send. Set `shared` if several
+   * simulated agents use this instance; no member is then ever removed from it.
    */
   constructor(options: { defaultPort: number; shared?: boolean }) {
     this.#defaultPort = options.defaultPort;
@@ -102,8 +104,8 @@ export class MemberRecords {
   }
 
   /**
-   * Returns the record for this member information: the existing record if nothing has changed, otherwise a new record.
-   * Returns undefined if the address is invalid.
+   * Returns the record for this member information: the existing record if nothing has changed, otherwise a
+   * new record. Returns undefined if the address is invalid.
    */
   intern(info: NodeInfo): MemberRecord | undefined {
     const known = this.#numbers.get(info.node);

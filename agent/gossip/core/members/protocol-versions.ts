@@ -2,12 +2,12 @@
 import { localProtocolVersions } from './local-node.ts';
 
 /**
- * Whether the member and this agent each speak protocol versions that the other supports, both for memberlist and for
- * Serf.
- * This agent checks every member before accepting it, because one incompatible member can block all joins. memberlist
- * accepts such a member unchecked over UDP, but checks versions in every push/pull (`verifyProtocol`), and rejects the
- * whole exchange until that member is gone. A plain memberlist program, whose Serf version range is 0 to 0, is enough
- * to cause this.
+ * Whether the member and this agent each speak protocol versions that the other supports, both for memberlist
+ * and for Serf.
+ * This agent checks every member before accepting it, because one incompatible member can block all joins.
+ * memberlist accepts such a member unchecked over UDP, but checks versions in every push/pull
+ * (`verifyProtocol`), and rejects the whole exchange until that member is gone. A plain memberlist program,
+ * whose Serf version range is 0 to 0, is enough to cause this.
  */
 export function isCompatible(vsn: Uint8Array): boolean {
   // memberlist ignores members with a minimum version of 0.

@@ -1,6 +1,6 @@
 /**
- * Push/pull between two rollcall agents: they compare a digest first and exchange only the members that differ. When nothing has
- * changed, this takes about a hundred bytes in a cluster of any size.
+ * Push/pull between two rollcall agents: they compare a digest first and exchange only the members that
+ * differ. When nothing has changed, this takes about a hundred bytes in a cluster of any size.
  */
 import { noLabel } from '../../../../proto/gossip/label.ts';
 import { encodeStreamMessage } from '../../../../proto/gossip/memberlist-codec.ts';
@@ -42,8 +42,8 @@ export class DigestSync {
   }
 
   /**
-   * Syncs with a member by comparing digests. Calls `onUnsupported` if the member does not understand the request, for
-   * example after a downgrade.
+   * Syncs with a member by comparing digests. Calls `onUnsupported` if the member does not understand the
+   * request, for example after a downgrade.
    */
   compare(member: MemberRecord, onUnsupported: () => void): void {
     const { counters, serf } = this.#options;
@@ -66,7 +66,10 @@ export class DigestSync {
     });
   }
 
-  /** Handles a digest-sync request that came over TCP. Returns the response, or null if the message needs none. */
+  /**
+   * Handles a digest-sync request that came over TCP. Returns the response, or null if the message needs
+   * none.
+   */
   serve(message: RollcallMessage): StreamMessage | null {
     if (message.type === 'rollcall.digest') return user(this.#serveDigest(message));
     if (message.type !== 'rollcall.nodeStates') return null;
@@ -108,8 +111,8 @@ export class DigestSync {
   }
 
   /**
-   * Sends a request over TCP. `onResponse` receives undefined if the response is not a rollcall message, and is not
-   * called if the member is unreachable.
+   * Sends a request over TCP. `onResponse` receives undefined if the response is not a rollcall message, and
+   * is not called if the member is unreachable.
    */
   #request(
     { endpoint }: MemberRecord,
@@ -118,8 +121,8 @@ export class DigestSync {
   ): void {
     const { config, streamRequests } = this.#options;
     streamRequests.request(endpoint, user(request), config.streamTimeoutMs, ({ message, failure }) => {
-      // Treat the failure `closed` as a response that is not a rollcall message, because a member that does not know
-      // the request just closes the connection.
+      // Treat the failure `closed` as a response that is not a rollcall message, because a member that does
+      // not know the request just closes the connection.
       if (failure !== undefined && failure !== 'closed') return;
       onResponse(message?.type === 'user' ? decodeRollcallMessage(message.payload).message : undefined);
     });
@@ -130,7 +133,10 @@ function user(message: RollcallMessage): StreamMessage {
   return { type: 'user', payload: encodeRollcallMessage(message) };
 }
 
-/** Decodes the push/pull message inside a `rollcall.nodeStates` message. It has no label or encryption of its own. */
+/**
+ * Decodes the push/pull message inside a `rollcall.nodeStates` message. It has no label or encryption of its
+ * own.
+ */
 function decodePushPull(bytes: Uint8Array): PushPull | undefined {
   const decoder = new StreamDecoder('server', { label: noLabel, keys: [] });
   const progress = decoder.push(bytes);

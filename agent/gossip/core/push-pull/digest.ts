@@ -1,6 +1,7 @@
 /**
- * Hashes that two rollcall agents compare to find out where their member lists differ. Members are assigned to 256 buckets by
- * name. The hash of a bucket is the sum of its members' hashes, so their order does not matter.
+ * Hashes that two rollcall agents compare to find out where their member lists differ. Members are assigned
+ * to 256 buckets by name. The hash of a bucket is the sum of its members' hashes, so their order does not
+ * matter.
  */
 
 import { fnvMix } from '../../../../proto/encoding/hash.ts';
@@ -62,8 +63,8 @@ export function decodeBucketHashes(bytes: Uint8Array): BucketHashes | undefined 
 }
 
 /**
- * Compares two sets of hashes. In the result, `buckets` is a bitmap of the buckets that differ, and `events` tells
- * whether the recent user events differ.
+ * Compares two sets of hashes. In the result, `buckets` is a bitmap of the buckets that differ, and `events`
+ * tells whether the recent user events differ.
  */
 export function diffBuckets(
   own: BucketHashes,

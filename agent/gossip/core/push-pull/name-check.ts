@@ -1,8 +1,9 @@
 /**
- * Checks that no other agent uses this node's name before the response to a push/pull is merged. If the response lists
- * the name for an agent with a different data directory, that agent is probed. If it answers, this agent must stop. If
- * it does not answer, it has died and the cluster has not noticed yet, so the push/pull is repeated until the cluster
- * has. An enrolled agent only reports the conflict, because any member can send such a response and answer the probe.
+ * Checks that no other agent uses this node's name before the response to a push/pull is merged. If the
+ * response lists the name for an agent with a different data directory, that agent is probed. If it answers,
+ * this agent must stop. If it does not answer, it has died and the cluster has not noticed yet, so the
+ * push/pull is repeated until the cluster has. An enrolled agent only reports the conflict, because any
+ * member can send such a response and answer the probe.
  */
 
 import type { PushNodeState } from '../../../../proto/gossip/messages.ts';
@@ -31,8 +32,8 @@ export class NameConflictCheck {
   }
 
   /**
-   * Checks the node states from a push/pull for a name conflict. `onDone` receives the nodes to merge, or the reason
-   * why nothing may be merged.
+   * Checks the node states from a push/pull for a name conflict. `onDone` receives the nodes to merge, or the
+   * reason why nothing may be merged.
    */
   check(
     from: Endpoint,
@@ -69,8 +70,8 @@ export class NameConflictCheck {
     );
     if (entry === undefined || localNode.record.sameAddress(entry)) return undefined;
     const other = records.intern({ ...entry, node: entry.name });
-    // An entry with the same data directory is this agent under its previous address. That is no conflict, and this
-    // agent will refute the entry.
+    // An entry with the same data directory is this agent under its previous address. That is no conflict,
+    // and this agent will refute the entry.
     return other === undefined || other.hasSameOwner(localNode.record) ? undefined : other;
   }
 
@@ -78,7 +79,8 @@ export class NameConflictCheck {
     const { counters, localNode, onEvent, sender } = this.#options;
     const address = formatAddress(other.endpoint);
     counters.add('names_taken');
-    // Announce this node only to the other agent, so that its log also shows that a second host has the same name.
+    // Announce this node only to the other agent, so that its log also shows that a second host has the same
+    // name.
     sender.sendToMember(other, localNode.aliveMessage());
     onEvent({ kind: 'name-taken', other: conflictingNode(other) });
     return `the node name "${other.name}" is used by a live member at ${address}`;

@@ -43,8 +43,9 @@ export class NodeStates {
   }
 
   /**
-   * Merges `nodes`, which are all or some of the message's nodes, and skips incompatible members. Returns null on
-   * success. If every alive member in the message is incompatible, it merges nothing and returns an error text.
+   * Merges `nodes`, which are all or some of the message's nodes, and skips incompatible members. Returns
+   * null on success. If every alive member in the message is incompatible, it merges nothing and returns an
+   * error text.
    */
   mergeRemote(message: PushPull, nodes: readonly PushNodeState[], skipOldEvents: boolean): string | null {
     const { counters, members, memberUpdates, onMissedMembers, serf } = this.#options;

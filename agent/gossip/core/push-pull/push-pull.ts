@@ -1,7 +1,7 @@
 /**
- * Push/pull: two members exchange their full node states over TCP. This is how a joining member learns of all other
- * members, and how members catch up on gossip that they have missed. Rollcall agents compare digests first
- * (`digest-sync.ts`).
+ * Push/pull: two members exchange their full node states over TCP. This is how a joining member learns of all
+ * other members, and how members catch up on gossip that they have missed. Rollcall agents compare digests
+ * first (`digest-sync.ts`).
  */
 import type { PushPull, StreamMessage } from '../../../../proto/gossip/messages.ts';
 import type { Endpoint, Timer } from '../../../../proto/runtime/host.ts';
@@ -37,8 +37,8 @@ export class PushPulls {
   }
 
   /**
-   * Does a push/pull with one address. `join` marks it as part of a join. `onDone` receives null on success, or the
-   * reason for the failure.
+   * Does a push/pull with one address. `join` marks it as part of a join. `onDone` receives null on success,
+   * or the reason for the failure.
    */
   exchange(to: Endpoint, join: boolean, onDone: (failure: string | null) => void): void {
     const { config, counters, nodeStates, streamRequests } = this.#options;
@@ -53,8 +53,8 @@ export class PushPulls {
   }
 
   /**
-   * Tells some rollcall agents over TCP that this node has left. Where UDP is blocked, its shutdown would otherwise
-   * look like a failure.
+   * Tells some rollcall agents over TCP that this node has left. Where UDP is blocked, its shutdown would
+   * otherwise look like a failure.
    */
   pushLeave(): void {
     const { config, members, nodeStates, streamRequests } = this.#options;
@@ -72,8 +72,8 @@ export class PushPulls {
   }
 
   /**
-   * Answers a push/pull request. The reply is built before the request is merged, so it only contains what this node
-   * knew before.
+   * Answers a push/pull request. The reply is built before the request is merged, so it only contains what
+   * this node knew before.
    */
   serve(request: PushPull): StreamMessage {
     const { counters, nodeStates } = this.#options;
@@ -85,8 +85,9 @@ export class PushPulls {
   }
 
   /**
-   * Schedules an extra push/pull, because gossip has failed to bring some members, and more may be missing. That happens when
-   * members join faster than packets can carry their alive messages. The extra push/pulls end with the first that brings no member.
+   * Schedules an extra push/pull, because gossip has failed to bring some members, and more may be missing.
+   * That happens when members join faster than packets can carry their alive messages. The extra push/pulls
+   * end with the first that brings no member.
    */
   onMissedMembers(): void {
     if (this.#extraTimer === null) this.#scheduleExtra();
@@ -109,8 +110,8 @@ export class PushPulls {
     }
     nameCheck.check(from, response.nodes, (nodes, error) => {
       const failure = error ?? nodeStates.mergeRemote(response, nodes, join);
-      // Members that join at the same time often miss each other, because each broadcast only goes to the members that
-      // its sender knows so far.
+      // Members that join at the same time often miss each other, because each broadcast only goes to the
+      // members that its sender knows so far.
       if (join && failure === null) this.#scheduleExtra();
       onDone(failure);
     });

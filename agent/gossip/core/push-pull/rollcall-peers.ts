@@ -1,6 +1,6 @@
 /**
- * Recognises other rollcall agents by their tag, and sends and decodes the extra gossip messages that only rollcall
- * agents understand.
+ * Recognises other rollcall agents by their tag, and sends and decodes the extra gossip messages that only
+ * rollcall agents understand.
  */
 import {
   decodeRollcallMessage,
@@ -12,13 +12,19 @@ import type { Endpoint } from '../../../../proto/runtime/host.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import { textToIp } from '../members/addresses.ts';
 
-/** Minimum time between two messages that tell the same member that its packets come from an unexpected address. */
+/**
+ * Minimum time between two messages that tell the same member that its packets come from an unexpected
+ * address.
+ */
 const observedIntervalMs = 600_000;
 const observedMax = 256;
 
 export class RollcallPeers {
   readonly #core: GossipCore;
-  /** When this agent last told each member that its packets come from an unexpected address, keyed by member name. */
+  /**
+   * When this agent last told each member that its packets come from an unexpected address, keyed by member
+   * name.
+   */
   readonly #observedMs = new Map<string, number>();
 
   constructor(core: GossipCore) {
@@ -36,7 +42,10 @@ export class RollcallPeers {
     this.#send(to, { type: 'rollcall.portClosed', seqNo, from: this.#core.localNode.name });
   }
 
-  /** Tells a member when its packets come from another address than it announces, because of NAT or a wrong configuration. */
+  /**
+   * Tells a member when its packets come from another address than it announces, because of NAT or a wrong
+   * configuration.
+   */
   checkSource(name: string, from: Endpoint): void {
     const { localNode, members, records, timers } = this.#core;
     const number = records.numberOf(name);
@@ -53,8 +62,8 @@ export class RollcallPeers {
   }
 
   /**
-   * Decodes the payload of a user message. Returns undefined if it is not a rollcall message, and null if it is an
-   * invalid or unknown rollcall message.
+   * Decodes the payload of a user message. Returns undefined if it is not a rollcall message, and null if it
+   * is an invalid or unknown rollcall message.
    */
   decode(payload: Uint8Array): RollcallMessage | null | undefined {
     if (payload[0] !== rollcallMark) return undefined;

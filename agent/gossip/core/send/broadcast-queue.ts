@@ -1,8 +1,8 @@
 /**
- * Queues of broadcasts. A broadcast is added to outgoing packets until it has been sent often enough to reach every
- * member with high probability (`transmitLimit`).
- * The broadcasts that were sent least often go first. Among those, the longest that still fits goes first, to fill the
- * packet, and then the newest.
+ * Queues of broadcasts. A broadcast is added to outgoing packets until it has been sent often enough to reach
+ * every member with high probability (`transmitLimit`).
+ * The broadcasts that were sent least often go first. Among those, the longest that still fits goes first, to
+ * fill the packet, and then the newest.
  */
 import { partOverhead, partsMax } from '../../../../proto/gossip/packet.ts';
 import { transmitLimit } from '../formulas.ts';
@@ -32,8 +32,8 @@ export interface BroadcastQueueOptions {
 export class BroadcastQueue {
   readonly #options: BroadcastQueueOptions;
   /**
-   * The queued broadcasts, grouped by how often they were sent: `#tiers[2]` holds those sent twice. Each tier is sorted
-   * longest first.
+   * The queued broadcasts, grouped by how often they were sent: `#tiers[2]` holds those sent twice. Each tier
+   * is sorted longest first.
    */
   readonly #tiers: Broadcast[][] = [];
   readonly #named = new Map<string, Broadcast>();
@@ -64,9 +64,9 @@ export class BroadcastQueue {
   }
 
   /**
-   * Moves broadcasts for one packet from the queue to the array `into`: at most `partsLeft` messages, with at most
-   * `bytesMax` bytes in total. Returns the number of bytes used. Each broadcast is queued again until it has been sent
-   * often enough.
+   * Moves broadcasts for one packet from the queue to the array `into`: at most `partsLeft` messages, with at
+   * most `bytesMax` bytes in total. Returns the number of bytes used. Each broadcast is queued again until it
+   * has been sent often enough.
    */
   take(bytesMax: number, partsLeft: number, into: Uint8Array[]): number {
     let used = 0;
@@ -126,8 +126,8 @@ export class BroadcastQueue {
 }
 
 /**
- * All broadcast queues of the gossip core. Packets alternate between taking memberlist's queue first and Serf's queues
- * first, so that a failure of many members does not delay user events.
+ * All broadcast queues of the gossip core. Packets alternate between taking memberlist's queue first and
+ * Serf's queues first, so that a failure of many members does not delay user events.
  */
 export class Broadcasts {
   /** Queue for alive, suspect and dead messages. */
@@ -136,8 +136,8 @@ export class Broadcasts {
   readonly queries: BroadcastQueue;
   readonly events: BroadcastQueue;
   /**
-   * Queue for Serf messages that do not fit into a packet. `take` skips this queue, because these messages are sent
-   * over TCP.
+   * Queue for Serf messages that do not fit into a packet. `take` skips this queue, because these messages
+   * are sent over TCP.
    */
   readonly oversized: BroadcastQueue;
   readonly #orders: readonly (readonly BroadcastQueue[])[];
@@ -164,8 +164,8 @@ export class Broadcasts {
   }
 
   /**
-   * Returns the broadcasts to add to a packet that already contains `parts` messages and has room for `bytesMax` more
-   * bytes.
+   * Returns the broadcasts to add to a packet that already contains `parts` messages and has room for
+   * `bytesMax` more bytes.
    */
   take(bytesMax: number, parts: number): Uint8Array[] {
     const messages: Uint8Array[] = [];
@@ -179,16 +179,16 @@ export class Broadcasts {
 }
 
 /**
- * Returns the index of the longest broadcast that has at most `bytesMax` bytes, or `tier.length` if there is none.
- * `tier` must be sorted longest first.
+ * Returns the index of the longest broadcast that has at most `bytesMax` bytes, or `tier.length` if there is
+ * none. `tier` must be sorted longest first.
  */
 function firstThatFits(tier: readonly Broadcast[], bytesMax: number): number {
   return countWhile(tier, ({ bytes }) => bytes.length > bytesMax);
 }
 
 /**
- * Returns the index at which a broadcast is, or must be inserted, in a list that is sorted longest first and then
- * newest first.
+ * Returns the index at which a broadcast is, or must be inserted, in a list that is sorted longest first and
+ * then newest first.
  */
 function positionOf(tier: readonly Broadcast[], { bytes, order }: Broadcast): number {
   return countWhile(

@@ -1,7 +1,8 @@
 /**
- * Sends UDP packets. It fills the space left after the messages with broadcasts, and encrypts and labels the packet. No
- * packet is larger than `packetBytesMax`. Serf and Consul send larger packets, so an event, query or response that this
- * agent must pass on may not fit. Such a message is sent over TCP, where memberlist also accepts it.
+ * Sends UDP packets. It fills the space left after the messages with broadcasts, and encrypts and labels the
+ * packet. No packet is larger than `packetBytesMax`. Serf and Consul send larger packets, so an event, query
+ * or response that this agent must pass on may not fit. Such a message is sent over TCP, where memberlist
+ * also accepts it.
  */
 import { nonceBytes, type Seal } from '../../../../proto/gossip/encryption.ts';
 import { encodeMessage, messageType } from '../../../../proto/gossip/memberlist-codec.ts';
@@ -19,7 +20,8 @@ const nackSince = 4;
 const streamPingSince = 3;
 
 /**
- * The encryption version that this agent sends. Every member with memberlist protocol 2 or later understands version 1.
+ * The encryption version that this agent sends. Every member with memberlist protocol 2 or later understands
+ * version 1.
  */
 const sealVersion = 1;
 /** With fewer free bytes than this in a packet, no broadcast can fit. */
@@ -58,22 +60,23 @@ export class PacketSender {
   }
 
   /**
-   * Sends messages to a known member without adding broadcasts. The packet gets a checksum if the member supports it.
+   * Sends messages to a known member without adding broadcasts. The packet gets a checksum if the member
+   * supports it.
    */
   sendToMember(member: MemberRecord, ...messages: PacketMessage[]): void {
     this.#sendParts(member.endpoint, messages.map(encodeMessage), checksCrc(member));
   }
 
   /**
-   * Queues a broadcast about a member, replacing any older broadcast about the same member. `onSent` is called when the
-   * broadcast has been sent often enough or was replaced.
+   * Queues a broadcast about a member, replacing any older broadcast about the same member. `onSent` is
+   * called when the broadcast has been sent often enough or was replaced.
    */
   broadcast(message: PacketMessage & { readonly node: string }, onSent: (() => void) | null = null): void {
     const bytes = encodeMessage(message);
     if (this.#roomAfter([bytes]) >= 0) this.broadcasts.memberlist.queue(bytes, message.node, onSent);
     else {
-      // The message does not fit into a packet, which only happens if its sender's name is hundreds of bytes long. Drop
-      // it; the next push/pull carries the member's state.
+      // The message does not fit into a packet, which only happens if its sender's name is hundreds of bytes
+      // long. Drop it; the next push/pull carries the member's state.
       this.#options.counters.add('messages_too_large');
       onSent?.();
     }
@@ -94,14 +97,19 @@ export class PacketSender {
     for (const message of oversized) this.#sendOversized(to.endpoint, message);
   }
 
-  /** Returns the key and a fresh nonce for encrypting the next packet or stream; null if gossip is not encrypted. */
+  /**
+   * Returns the key and a fresh nonce for encrypting the next packet or stream; null if gossip is not
+   * encrypted.
+   */
   nextSeal(): Seal | null {
     const { keyring, random } = this.#options;
     const key = keyring.primary;
     return key === null ? null : { key, nonce: random.bytes(nonceBytes), version: sealVersion };
   }
 
-  /** Returns the queued broadcasts that still fit into a packet that contains the encoded messages `parts`. */
+  /**
+   * Returns the queued broadcasts that still fit into a packet that contains the encoded messages `parts`.
+   */
   #takeBroadcasts(parts: readonly Uint8Array[]): Uint8Array[] {
     if (this.broadcasts.size === 0) return [];
     const room = this.#roomAfter(parts);
@@ -109,8 +117,8 @@ export class PacketSender {
   }
 
   /**
-   * Returns how many bytes are left in a packet that contains the encoded messages `parts`; negative if they do not
-   * fit.
+   * Returns how many bytes are left in a packet that contains the encoded messages `parts`; negative if they
+   * do not fit.
    */
   #roomAfter(parts: readonly Uint8Array[]): number {
     const { keyring, label, packetBytesMax } = this.#options;

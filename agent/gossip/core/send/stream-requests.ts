@@ -35,7 +35,10 @@ export interface StreamRequestsOptions {
   readonly rejectedPackets: RejectedPackets;
 }
 
-/** Limits for the response to a ping. With indirect pings, another member can make this agent open many such streams. */
+/**
+ * Limits for the response to a ping. With indirect pings, another member can make this agent open many such
+ * streams.
+ */
 const ackLimits = { ...streamLimits, bytesMax: 4_096 };
 
 export class StreamRequests {
@@ -46,8 +49,9 @@ export class StreamRequests {
   }
 
   /**
-   * Sends a request over TCP. Calls `onConnected` when the connection is established, and `onDone` once with the
-   * response or the failure. If `onDone` throws for a response and the guard catches that, `onDone` is called again with a failure.
+   * Sends a request over TCP. Calls `onConnected` when the connection is established, and `onDone` once with
+   * the response or the failure. If `onDone` throws for a response and the guard catches that, `onDone` is
+   * called again with a failure.
    */
   request(
     to: Endpoint,
@@ -128,7 +132,10 @@ export class StreamRequests {
   }
 }
 
-/** Returns a reader that calls `onError` and ends the stream if the guard catches an exception for received data. */
+/**
+ * Returns a reader that calls `onError` and ends the stream if the guard catches an exception for received
+ * data.
+ */
 function guardedReader(reader: StreamReader, guard: ErrorGuard, onError: () => void): StreamReader {
   return {
     ...(reader.open && { open: () => guard(() => reader.open?.()) }),
@@ -150,8 +157,8 @@ const failureTexts: { readonly [failure in StreamFailure]: string } = {
 };
 
 /**
- * Explains to the operator why a response could not be decoded. Usually the two agents have different `encrypt`
- * settings.
+ * Explains to the operator why a response could not be decoded. Usually the two agents have different
+ * `encrypt` settings.
  */
 function explainDecodeError(reason: DecodeErrorReason): string {
   switch (reason) {

@@ -1,6 +1,6 @@
 /**
- * Computes the distance between two network coordinates. This is separate from `coordinates.ts`, so that the HTTP API
- * can use it without loading the gossip core.
+ * Computes the distance between two network coordinates. This is separate from `coordinates.ts`, so that the
+ * HTTP API can use it without loading the gossip core.
  */
 import type { Coordinate } from '../../../../proto/gossip/serf/coordinate.ts';
 

@@ -1,7 +1,7 @@
 /**
- * Network coordinates (Vivaldi, Dabek et al. 2004, with Serf's height and adjustment). The distance of two coordinates estimates the
- * round-trip time between their members. Each direct ack carries the coordinate of its sender; the measured round-trip time then
- * corrects our own coordinate. Coordinates are in seconds.
+ * Network coordinates (Vivaldi, Dabek et al. 2004, with Serf's height and adjustment). The distance of two
+ * coordinates estimates the round-trip time between their members. Each direct ack carries the coordinate of
+ * its sender; the measured round-trip time then corrects our own coordinate. Coordinates are in seconds.
  */
 import {
   type Coordinate,
@@ -21,14 +21,16 @@ const moveShare = 0.25;
 const heightMin = 1e-5;
 const adjustmentSamplesMax = 20;
 /**
- * Strength of Vivaldi's gravity, which pulls every coordinate toward the origin so that the coordinates do not drift
- * away together. At this distance from the origin, in seconds, each update pulls a coordinate back by one second.
+ * Strength of Vivaldi's gravity, which pulls every coordinate toward the origin so that the coordinates do
+ * not drift away together. At this distance from the origin, in seconds, each update pulls a coordinate back
+ * by one second.
  */
 const gravityDistance = 150;
 const tiny = 1e-6;
 const rttMaxSeconds = 10;
 /**
- * Number of round-trip times that are kept per member. Their median is used, so that a single slow ack has no effect.
+ * Number of round-trip times that are kept per member. Their median is used, so that a single slow ack has no
+ * effect.
  */
 const samplesPerMember = 3;
 
@@ -44,8 +46,8 @@ export class Coordinates {
   #own: Coordinate = origin;
   #payload: Uint8Array | null = null;
   /**
-   * The last three round-trip times to each member, in seconds. `#filled[number] % 3` tells which of a member's three
-   * slots is overwritten next.
+   * The last three round-trip times to each member, in seconds. `#filled[number] % 3` tells which of a
+   * member's three slots is overwritten next.
    */
   #samples = new Float32Array(0);
   #filled = new Uint8Array(0);
@@ -53,8 +55,8 @@ export class Coordinates {
   #adjustmentIndex = 0;
 
   /**
-   * The latest coordinate of each member, indexed by member number: the vector, then error, adjustment and height. A
-   * typed array saves memory in large clusters.
+   * The latest coordinate of each member, indexed by member number: the vector, then error, adjustment and
+   * height. A typed array saves memory in large clusters.
    */
   #others = new Float64Array(0);
 
@@ -86,8 +88,8 @@ export class Coordinates {
   }
 
   /**
-   * Updates this node's coordinate with a measured round-trip time. `payload` comes from the member's ack. If it holds
-   * no valid coordinate, nothing changes.
+   * Updates this node's coordinate with a measured round-trip time. `payload` comes from the member's ack. If
+   * it holds no valid coordinate, nothing changes.
    */
   update(number: number, rttMs: number, payload: Uint8Array | null): void {
     const other = decodePingPayload(payload);
@@ -101,7 +103,9 @@ export class Coordinates {
     this.#payload = null;
   }
 
-  /** Forgets the coordinate of a removed member, because a new member may get the same array index (`number`). */
+  /**
+   * Forgets the coordinate of a removed member, because a new member may get the same array index (`number`).
+   */
   remove(number: number): void {
     if (number < this.#filled.length) this.#filled[number] = 0;
   }
@@ -150,8 +154,8 @@ export class Coordinates {
     const filled = this.#filled[number]!;
     const start = number * samplesPerMember;
     this.#samples[start + (filled % samplesPerMember)] = rtt;
-    // `#filled` counts a member's samples. After the first three, it cycles through 3, 4 and 5, so that it never
-    // overflows.
+    // `#filled` counts a member's samples. After the first three, it cycles through 3, 4 and 5, so that it
+    // never overflows.
     this.#filled[number] = filled + 1 < 2 * samplesPerMember ? filled + 1 : samplesPerMember;
     const known = Math.min(filled + 1, samplesPerMember);
     const sorted = [...this.#samples.subarray(start, start + known)].sort((a, b) => a - b);

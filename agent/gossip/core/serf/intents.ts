@@ -1,7 +1,7 @@
 /**
- * Serf's join and leave intents, which members broadcast when they join or before they leave. The failure detector only
- * sees that a member is gone; the intent tells whether it left or failed. The intent with the highest Lamport time
- * wins.
+ * Serf's join and leave intents, which members broadcast when they join or before they leave. The failure
+ * detector only sees that a member is gone; the intent tells whether it left or failed. The intent with the
+ * highest Lamport time wins.
  */
 
 import { nameLengthMax } from '../../../../proto/gossip/message-limits.ts';
@@ -69,16 +69,16 @@ export class Intents {
   }
 
   /**
-   * Handles a member that the other side of a push/pull lists as left. `ltime` is the Lamport time of the last join or
-   * leave intent that the other side knows for that member.
+   * Handles a member that the other side of a push/pull lists as left. `ltime` is the Lamport time of the
+   * last join or leave intent that the other side knows for that member.
    */
   receiveLeft(node: string, ltime: number): void {
     const { clock, localNode, members, serfMembers } = this.#options;
     if (!clock.witness(ltime)) return;
     const number = serfMembers.numberOf(node);
     if (number === undefined) {
-      // The member is unknown here, so store a join intent instead of a leave intent. If the member appears later, it
-      // has restarted, and a stored leave intent would make its next failure look like a leave.
+      // The member is unknown here, so store a join intent instead of a leave intent. If the member appears
+      // later, it has restarted, and a stored leave intent would make its next failure look like a leave.
       this.receive({ type: 'serf.join', ltime: ltime + 1, node });
       return;
     }
@@ -87,20 +87,20 @@ export class Intents {
       // it does not know that yet.
       if (members.state(number) === 'alive') return;
       if (serfMembers.hasLeft(number)) {
-        // Both sides of the push/pull list the member as left. Adopt the other side's Lamport time without incrementing
-        // it. Otherwise the two sides would keep raising the time and never agree.
+        // Both sides of the push/pull list the member as left. Adopt the other side's Lamport time without
+        // incrementing it. Otherwise the two sides would keep raising the time and never agree.
         serfMembers.setLtime(number, Math.max(ltime, serfMembers.ltime(number)));
         return;
       }
     }
-    // As in Serf, assume that the member left one Lamport tick after its last known intent, because the push/pull does
-    // not contain the real time of the leave.
+    // As in Serf, assume that the member left one Lamport tick after its last known intent, because the
+    // push/pull does not contain the real time of the leave.
     this.receive({ type: 'serf.leave', ltime: ltime + 1, node, prune: false });
   }
 
   /**
-   * Sets the status of a newly discovered member from any intent that arrived before it. A leave intent only counts if
-   * it arrived moments ago; an older one is from before the member restarted.
+   * Sets the status of a newly discovered member from any intent that arrived before it. A leave intent only
+   * counts if it arrived moments ago; an older one is from before the member restarted.
    */
   onDiscovered(number: number): void {
     const { serfMembers, timers } = this.#options;
@@ -133,7 +133,9 @@ export class Intents {
     if (intent.prune) this.#prune(number);
   }
 
-  /** Removes a member from the list. A member that is still leaving is first given time to finish its leave. */
+  /**
+   * Removes a member from the list. A member that is still leaving is first given time to finish its leave.
+   */
   #prune(number: number): void {
     const { callbacks, config, serfMembers, timers } = this.#options;
     const { name } = serfMembers.record(number);

@@ -30,8 +30,8 @@ export class InternalQueries {
   }
 
   /**
-   * Answers a name conflict query with the address that this agent knows for the name. Members that have the contested
-   * name themselves do not vote.
+   * Answers a name conflict query with the address that this agent knows for the name. Members that have the
+   * contested name themselves do not vote.
    */
   #respondConflict(query: SerfQuery, respond: RespondToQuery): void {
     const { localNode, serfMembers } = this.#core;
@@ -73,8 +73,8 @@ export class InternalQueries {
       primaryKey: '',
     };
     const encoded = operation === 'list' && error === '' ? this.#encodeKeys(response) : encodeSerf(response);
-    // A rotation goes on when all members have confirmed or listed a key. If this agent responded first and then crashed, it would
-    // start with a key that the other members no longer accept.
+    // A rotation goes on when all members have confirmed or listed a key. If this agent responded first and
+    // then crashed, it would start with a key that the other members no longer accept.
     this.#core.afterKeysSaved(() => respond(encoded));
   }
 

@@ -7,8 +7,8 @@ import { keyQueryName } from './internal-queries.ts';
 import type { Serf } from './serf.ts';
 
 /**
- * Sends the key query and passes the combined responses to `onDone`. `key` is empty for `list`. Throws the same errors
- * as `Serf.query`.
+ * Sends the key query and passes the combined responses to `onDone`. `key` is empty for `list`. Throws the
+ * same errors as `Serf.query`.
  */
 export function queryAllKeys(
   { members, serf }: { readonly members: Members; readonly serf: Serf },
@@ -33,8 +33,8 @@ export function queryAllKeys(
       const installed = message.keys ?? [];
       for (const each of installed) keys[each] = (keys[each] ?? 0) + 1;
       if (primaryKey !== '') primaryKeys[primaryKey] = (primaryKeys[primaryKey] ?? 0) + 1;
-      // List the primary key first. Before Serf 0.9.4, the response did not name the primary key, but already listed it
-      // first.
+      // List the primary key first. Before Serf 0.9.4, the response did not name the primary key, but already
+      // listed it first.
       rings[from] =
         primaryKey === '' ? installed : [primaryKey, ...installed.filter((each) => each !== primaryKey)];
     }

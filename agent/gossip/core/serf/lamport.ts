@@ -1,9 +1,10 @@
 /** Serf's Lamport clock: a message has a higher time than every message that its sender knew before. */
 
 /**
- * Returns the highest Lamport time that is accepted from other members at a Unix time in milliseconds. With a fixed limit, one forged
- * message could use up all times for good. This limit rises by 1,000 per millisecond, so there is always a later time. Honest clusters
- * never reach its minimum, so a wrong system clock does not affect them.
+ * Returns the highest Lamport time that is accepted from other members at a Unix time in milliseconds. With a
+ * fixed limit, one forged message could use up all times for good. This limit rises by 1,000 per millisecond,
+ * so there is always a later time. Honest clusters never reach its minimum, so a wrong system clock does not
+ * affect them.
  */
 export function lamportTimeMax(wallMs: number): number {
   return Math.min(Math.max(wallMs * 1_000, 2 ** 40), 2 ** 52);
@@ -30,7 +31,10 @@ export class LamportClock {
     return time;
   }
 
-  /** Advances the clock past a received time. Returns false if the time is too high, and the caller must then ignore the message. */
+  /**
+   * Advances the clock past a received time. Returns false if the time is too high, and the caller must then
+   * ignore the message.
+   */
   witness(time: number): boolean {
     if (time > this.#next && time > lamportTimeMax(this.#wallMs())) return false;
     this.#next = Math.max(this.#next, time + 1);

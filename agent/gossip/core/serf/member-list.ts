@@ -1,6 +1,6 @@
 /**
- * Serf's member list. It keeps failed and left members for hours or days after the failure detector has removed them, and combines
- * the state that the failure detector sees with the intents that members send.
+ * Serf's member list. It keeps failed and left members for hours or days after the failure detector has
+ * removed them, and combines the state that the failure detector sees with the intents that members send.
  *
  *     alive ──leave intent──▶ leaving ──dead──▶ left          dead without an intent: failed
  *     failed ──leave intent (rollcall force-leave)──▶ left
@@ -28,8 +28,8 @@ export class SerfMembers {
   /** When the status of each member last changed, on the clock of `Timers.nowMs`. */
   #sinceMs = new Float64Array(0);
   /**
-   * The last known name, address, tags and incarnation of members that the failure detector has removed, but that are
-   * still in this list.
+   * The last known name, address, tags and incarnation of members that the failure detector has removed, but
+   * that are still in this list.
    */
   readonly #reaped = new Map<number, ReapedNode>();
   readonly failed = new Set<number>();
@@ -93,7 +93,8 @@ export class SerfMembers {
   }
 
   /**
-   * Records a join intent. A member that had already left only counts as alive again once its alive message arrives.
+   * Records a join intent. A member that had already left only counts as alive again once its alive message
+   * arrives.
    */
   markRejoining(number: number, ltime: number): void {
     this.setLtime(number, ltime);
@@ -121,14 +122,14 @@ export class SerfMembers {
     this.#statuses[number] = statusCode.none;
     this.#ltimes[number] = 0;
     this.#reaped.delete(number);
-    // Free the member's `MemberRecord`, unless the failure detector still lists the member, which can last another 30
-    // s. In that case `onReaped` frees it later.
+    // Free the member's `MemberRecord`, unless the failure detector still lists the member, which can last
+    // another 30 s. In that case `onReaped` frees it later.
     if (!this.#members.has(number)) this.#records.release(record);
   }
 
   /**
-   * Called when the failure detector has removed a member. Keeps the member's name, address and tags for as long as the
-   * member stays in Serf's list.
+   * Called when the failure detector has removed a member. Keeps the member's name, address and tags for as
+   * long as the member stays in Serf's list.
    */
   onReaped(node: ReapedNode): void {
     const { record } = node;
@@ -137,8 +138,8 @@ export class SerfMembers {
   }
 
   /**
-   * Called when the failure detector lists a member again. Drops the copy of the member's data that `onReaped` has
-   * kept.
+   * Called when the failure detector lists a member again. Drops the copy of the member's data that
+   * `onReaped` has kept.
    */
   onSeen(number: number): void {
     this.#reaped.delete(number);

@@ -1,7 +1,8 @@
 /**
- * Resolves a conflict in which another agent announces this node's name. As in Serf, the cluster votes on it with a
- * query. This agent only stops if it loses the vote and has just started. An agent that has been running longer keeps
- * the name and reports the conflict. An enrolled agent always does that, because one member can forge all votes.
+ * Resolves a conflict in which another agent announces this node's name. As in Serf, the cluster votes on it
+ * with a query. This agent only stops if it loses the vote and has just started. An agent that has been
+ * running longer keeps the name and reports the conflict. An enrolled agent always does that, because one
+ * member can forge all votes.
  */
 import { encodeText } from '../../../../proto/gossip/lossless-text.ts';
 import { decodeSerf } from '../../../../proto/gossip/serf/serf-codec.ts';
@@ -14,7 +15,10 @@ import type { QueryResult } from '../membership.ts';
 import { conflictQueryName } from './internal-queries.ts';
 import type { Serf } from './serf.ts';
 
-/** How long after its start an agent still gives up its name, and stops, if it loses the vote on a name conflict. */
+/**
+ * How long after its start an agent still gives up its name, and stops, if it loses the vote on a name
+ * conflict.
+ */
 const newNodeMs = 60_000;
 const voteIntervalMs = 60_000;
 

@@ -51,16 +51,16 @@ export function encodeState({ clocks, serfMembers, events }: StateParts, scope: 
 }
 
 /**
- * Merges Serf's part of a push/pull, and returns false if the message is invalid. Set `skipOldEvents` on a join, so
- * that events and queries from before the join are not delivered.
+ * Merges Serf's part of a push/pull, and returns false if the message is invalid. Set `skipOldEvents` on a
+ * join, so that events and queries from before the join are not delivered.
  */
 export function mergeState(parts: StateParts, encoded: Uint8Array, skipOldEvents: boolean): boolean {
   const { message } = decodeSerf(encoded);
   if (message?.type !== 'serf.pushPull') return false;
   const { clocks, events, intents, responder } = parts;
   witness(clocks, message);
-  // As in Serf, the member statuses in the push/pull are applied like join and leave intents, but they are not gossiped
-  // on.
+  // As in Serf, the member statuses in the push/pull are applied like join and leave intents, but they are
+  // not gossiped on.
   const { leftMembers, statusLtimes } = message;
   const left = new Set(leftMembers);
   for (const node of left) intents.receiveLeft(node, statusLtimes.get(node) ?? 0);
@@ -77,8 +77,8 @@ export function mergeState(parts: StateParts, encoded: Uint8Array, skipOldEvents
 }
 
 /**
- * Advances the Lamport clocks to the times in a push/pull. The message contains the times that its sender will use
- * next, so the last used times are one lower.
+ * Advances the Lamport clocks to the times in a push/pull. The message contains the times that its sender
+ * will use next, so the last used times are one lower.
  */
 export function witness(
   { members, events, queries }: SerfClocks,

@@ -23,7 +23,10 @@ interface Slot {
 
 /** Maximum number of queries that are accepted with the same Lamport time. */
 const idsPerSlotMax = 256;
-/** Maximum number of queries per second whose tag filters are evaluated. Each can take milliseconds, in which no probe is answered. */
+/**
+ * Maximum number of queries per second whose tag filters are evaluated. Each can take milliseconds, in which
+ * no probe is answered.
+ */
 const tagQueriesPerSecondMax = 32;
 const nanosecondsPerMs = 1_000_000;
 
@@ -35,7 +38,10 @@ export interface QueryResponderOptions extends GossipCore {
 
 export class QueryResponder {
   readonly #options: QueryResponderOptions;
-  /** Recently received queries, for detecting duplicates. The index is the Lamport time modulo `recentMessagesMax`. */
+  /**
+   * Recently received queries, for detecting duplicates. The index is the Lamport time modulo
+   * `recentMessagesMax`.
+   */
   readonly #recent: (Slot | undefined)[] = [];
   #minTime = 0;
   #tagQueries = { second: 0, count: 0 };
@@ -144,7 +150,10 @@ export class QueryResponder {
   }
 }
 
-/** Tests a text against a regular expression. An expression that is invalid or exceeds `effort` matches nothing. */
+/**
+ * Tests a text against a regular expression. An expression that is invalid or exceeds `effort` matches
+ * nothing.
+ */
 function matchesRegex(expression: string, text: string, effort: RegexEffort): boolean {
   try {
     return compileRegex(expression, effort).test(text);

@@ -1,6 +1,7 @@
 /**
- * Sends queries and collects the responses. A query is broadcast like a user event, and the responses come back
- * directly. The query stays open until its timeout, because the number of responses is not known in advance.
+ * Sends queries and collects the responses. A query is broadcast like a user event, and the responses come
+ * back directly. The query stays open until its timeout, because the number of responses is not known in
+ * advance.
  */
 import { ExpectedError } from '../../../../proto/errors.ts';
 import {
@@ -53,8 +54,8 @@ export class QuerySender {
   }
 
   /**
-   * Opens a query and returns it for the caller to broadcast. Throws BAD_REQUEST if it is too large, and BUSY if too
-   * many queries are open.
+   * Opens a query and returns it for the caller to broadcast. Throws BAD_REQUEST if it is too large, and BUSY
+   * if too many queries are open.
    */
   start(request: QueryOptions, callbacks: QueryCallbacks): { query: SerfQuery; encoded: Uint8Array } {
     const { clock, config, localNode, random, timers } = this.#options;

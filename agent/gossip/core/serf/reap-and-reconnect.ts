@@ -1,12 +1,14 @@
-/** Serf's background tasks: remove members that failed or left long ago, and try to reconnect to failed ones. */
+/**
+ * Serf's background tasks: remove members that failed or left long ago, and try to reconnect to failed ones.
+ */
 import { reconnectChance } from '../formulas.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import type { MemberRecord } from '../members/node-records.ts';
 import type { Intents } from './intents.ts';
 
 /**
- * How long a member may stay in the status `leaving`. Leaving takes only a few seconds, so after this time the leave
- * intent must have been wrong or withdrawn, and the member is set back to alive.
+ * How long a member may stay in the status `leaving`. Leaving takes only a few seconds, so after this time
+ * the leave intent must have been wrong or withdrawn, and the member is set back to alive.
  */
 const leavingMaxMs = 30_000;
 

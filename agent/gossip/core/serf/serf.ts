@@ -1,6 +1,6 @@
 /**
- * Serf's layer on top of memberlist: join and leave intents, user events, queries, and the member list with Serf's
- * statuses.
+ * Serf's layer on top of memberlist: join and leave intents, user events, queries, and the member list with
+ * Serf's statuses.
  */
 import { queryFlagNoBroadcast, type SerfMessage } from '../../../../proto/gossip/messages.ts';
 import { decodeSerf, encodeSerf } from '../../../../proto/gossip/serf/serf-codec.ts';
@@ -32,8 +32,8 @@ export interface SerfOptions extends GossipCore {
 }
 
 /**
- * Number of members that are removed at once when the member list is full. They are removed in bulk because finding the
- * oldest means sorting the list.
+ * Number of members that are removed at once when the member list is full. They are removed in bulk because
+ * finding the oldest means sorting the list.
  */
 const reapedAtOnce = 64;
 
@@ -102,7 +102,10 @@ export class Serf {
     this.#querySender.stop();
   }
 
-  /** Restores the Lamport clocks after a restart. Events and queries up to these times are not delivered again. */
+  /**
+   * Restores the Lamport clocks after a restart. Events and queries up to these times are not delivered
+   * again.
+   */
   restoreClocks(times: ClockTimes): void {
     this.clocks.members.witness(times.member);
     if (this.clocks.events.witness(times.event)) this.events.ignoreBefore(times.event + 1);
@@ -128,8 +131,8 @@ export class Serf {
   }
 
   /**
-   * Marks a dead member as left or failed. A member that sent its own dead message counts as left, even if its leave
-   * intent was lost.
+   * Marks a dead member as left or failed. A member that sent its own dead message counts as left, even if
+   * its leave intent was lost.
    */
   onDead(number: number, evidence: Evidence | null): void {
     const { members, serfMembers } = this.#options;
@@ -166,7 +169,10 @@ export class Serf {
     this.#options.counters.add('serf_states_rejected');
   }
 
-  /** Broadcasts a join intent for this node: after a join, and to refute a false claim that this node is leaving. */
+  /**
+   * Broadcasts a join intent for this node: after a join, and to refute a false claim that this node is
+   * leaving.
+   */
   broadcastJoin(): void {
     const { localNode, sender, serfMembers } = this.#options;
     const ltime = this.clocks.members.increment();
@@ -182,8 +188,8 @@ export class Serf {
   }
 
   /**
-   * Broadcasts a leave intent for another member. If that member is alive, it refutes the intent. As in Serf, nothing is sent
-   * when no other member is alive.
+   * Broadcasts a leave intent for another member. If that member is alive, it refutes the intent. As in Serf,
+   * nothing is sent when no other member is alive.
    */
   forceLeave(node: string, prune: boolean): void {
     const { localNode, sender, serfMembers } = this.#options;
@@ -201,8 +207,8 @@ export class Serf {
   }
 
   /**
-   * Broadcasts a query, and also delivers it to this node. Throws BAD_REQUEST if it is too large, and BUSY if too many
-   * queries are open.
+   * Broadcasts a query, and also delivers it to this node. Throws BAD_REQUEST if it is too large, and BUSY if
+   * too many queries are open.
    */
   query(request: QueryOptions, callbacks: QueryCallbacks): void {
     const { query, encoded } = this.#querySender.start(request, callbacks);
@@ -218,7 +224,10 @@ export class Serf {
     return encodeSerf(message);
   }
 
-  /** Applies a message. Returns the broadcast queue through which it must be gossiped on, or null if it must not be. */
+  /**
+   * Applies a message. Returns the broadcast queue through which it must be gossiped on, or null if it must
+   * not be.
+   */
   #process(message: SerfMessage): 'intents' | 'events' | 'queries' | null {
     switch (message.type) {
       case 'serf.join':

@@ -1,6 +1,6 @@
 /**
- * Serf's snapshot format: the alive members and the Lamport times, to rejoin after a restart. Serf appends a line for each change.
- * An incomplete last line and unknown lines are ignored.
+ * Serf's snapshot format: the alive members and the Lamport times, to rejoin after a restart. Serf appends a
+ * line for each change. An incomplete last line and unknown lines are ignored.
  */
 import { isExpected } from '../../../../proto/errors.ts';
 import type { Endpoint } from '../../../../proto/runtime/host.ts';
@@ -60,7 +60,8 @@ export function writeSnapshot({ alive, clocks: { member, event, query } }: Snaps
 export const leaveLine = 'leave\n';
 
 /**
- * Parses `NAME ADDRESS` from an `alive:` line. The name may contain spaces, so the address starts after the last space.
+ * Parses `NAME ADDRESS` from an `alive:` line. The name may contain spaces, so the address starts after the
+ * last space.
  */
 function readAlive(text: string, into: Map<string, Endpoint>): void {
   const space = text.lastIndexOf(' ');

@@ -1,4 +1,7 @@
-/** User events: broadcast to all members and delivered once. Recent events are remembered to detect duplicates. */
+/**
+ * User events: broadcast to all members and delivered once. Recent events are remembered to detect
+ * duplicates.
+ */
 
 import { fnvMix, hashBytes, hashText } from '../../../../proto/encoding/hash.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
@@ -18,8 +21,8 @@ interface Slot {
 }
 
 /**
- * Maximum total size of the remembered events. Beyond it, the oldest events are dropped, and are ignored if they arrive
- * again.
+ * Maximum total size of the remembered events. Beyond it, the oldest events are dropped, and are ignored if
+ * they arrive again.
  */
 const recentBytesMax = 4 * 1_024 * 1_024;
 /** Maximum number of new events that one push/pull delivers. The others arrive with later push/pulls. */
@@ -34,7 +37,10 @@ export interface UserEventsOptions {
 
 export class UserEvents {
   readonly #options: UserEventsOptions;
-  /** Recently received events, for detecting duplicates. The index is the Lamport time modulo `recentMessagesMax`. */
+  /**
+   * Recently received events, for detecting duplicates. The index is the Lamport time modulo
+   * `recentMessagesMax`.
+   */
   #recent: (Slot | undefined)[] = [];
   /** The `eventKey` of each event in `#recent`. Thousands of events can have the same Lamport time. */
   readonly #keys = new Set<string>();
@@ -52,8 +58,8 @@ export class UserEvents {
   }
 
   /**
-   * Creates a user event, delivers it to this node, and returns it encoded for broadcasting. Throws BAD_REQUEST if it
-   * is too large.
+   * Creates a user event, delivers it to this node, and returns it encoded for broadcasting. Throws
+   * BAD_REQUEST if it is too large.
    */
   fire(name: string, payload: Uint8Array, coalesce: boolean): Uint8Array {
     const { clock, config } = this.#options;
@@ -72,7 +78,10 @@ export class UserEvents {
     return encoded;
   }
 
-  /** Delivers a received event unless it is a duplicate, too old or too large. Returns true if it was delivered. */
+  /**
+   * Delivers a received event unless it is a duplicate, too old or too large. Returns true if it was
+   * delivered.
+   */
   receive(event: SerfUserEvent): boolean {
     const { clock, config, counters, onEvent } = this.#options;
     if (!clock.witness(event.ltime)) return false;
@@ -93,7 +102,10 @@ export class UserEvents {
     return this.#hash >>> 0;
   }
 
-  /** Returns the remembered events. They are included in a push/pull, because the other member may have missed them. */
+  /**
+   * Returns the remembered events. They are included in a push/pull, because the other member may have missed
+   * them.
+   */
   recent(): RecentEvents[] {
     return this.#recent.filter((slot) => slot !== undefined);
   }

@@ -1,6 +1,6 @@
 /**
- * The RPC method with which an operator acknowledges a problem (a failing node or check), or an incident (a group of
- * failures that are notified together).
+ * The RPC method with which an operator acknowledges a problem (a failing node or check), or an incident (a
+ * group of failures that are notified together).
  */
 
 import { canReadService } from '../../../../proto/acl/event-access.ts';
@@ -23,8 +23,8 @@ import { defineMethods, idempotentWrite } from '../method.ts';
 export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
   'notify.acknowledge': {
     access: ({ signature, node, check }, { caller }) => {
-      // The signed acknowledgement link in a notification works without an ACL token, but only for the incident that it
-      // names. The leader verifies the link's signature.
+      // The signed acknowledgement link in a notification works without an ACL token, but only for the
+      // incident that it names. The leader verifies the link's signature.
       if (signature === null || node !== '' || check !== '') requireSilencing(caller.access());
     },
     ...idempotentWrite,
@@ -40,8 +40,9 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
       const open = findOpenProblems(fsm.state, raftNode, ({ id, subject }) =>
         body.incident === '' ? subject.node === body.node : id === body.incident,
       );
-      // A node that was defined with `rollcall apply` (a cron job, or a host or URL that other agents check) has no
-      // agent that could fail, only checks. Acknowledging such a node therefore acknowledges all its failing checks.
+      // A node that was defined with `rollcall apply` (a cron job, or a host or URL that other agents check)
+      // has no agent that could fail, only checks. Acknowledging such a node therefore acknowledges all its
+      // failing checks.
       if (body.incident === '' && body.check === '' && hasOnlyChecks(fsm.state.catalog.node(body.node))) {
         const checks = open
           .filter(({ node, ended }) => node === body.node && ended === null)
@@ -83,7 +84,8 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
 });
 
 /**
- * Returns the error for acknowledging a node or check that has no problem, so that a typo does not look like success.
+ * Returns the error for acknowledging a node or check that has no problem, so that a typo does not look like
+ * success.
  */
 function noProblemError(
   { catalog }: Readonly<State>,
@@ -99,7 +101,10 @@ function noProblemError(
   return new ExpectedError('BAD_REQUEST', `There is nothing to acknowledge: ${name} is ${status}${advice}`);
 }
 
-/** Returns the offset of an incident's newest failure or notification. Throws NOT_FOUND unless the incident is open. */
+/**
+ * Returns the offset of an incident's newest failure or notification. Throws NOT_FOUND unless the incident is
+ * open.
+ */
 function newestOffsetOf(state: Readonly<State>, incident: string): number {
   const open = recordsOf<Incident>(state.notify, 'incident').filter(
     ({ id, hasEnded }) => id === incident && !hasEnded,

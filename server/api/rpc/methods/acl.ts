@@ -20,12 +20,13 @@ import { proposeUnlessRefused } from './propose-unless-refused.ts';
 const leaderWrite = { ...leaderRead, idempotency: 'notIdempotent' } as const;
 
 export const aclMethods = defineMethods(aclRpc, {
-  // `acl.resolve`, `acl.self` and `acl.logout` need no token, because the secret in their parameters is the proof of
-  // access.
+  // `acl.resolve`, `acl.self` and `acl.logout` need no token, because the secret in their parameters is the
+  // proof of access.
   'acl.resolve': {
     access: 'anyone',
     ...leaderRead,
-    // Ask the leader about a token that this server does not know, because it may not have been replicated yet.
+    // Ask the leader about a token that this server does not know, because it may not have been replicated
+    // yet.
     runsOn: ({ secret }, { context }) => (hasToken(context, secret) ? 'any' : 'leader'),
     handle: ({ secret }, { context, caller }) =>
       tokensOf(context).resolve(secretOn(caller.remoteHost !== undefined, secret)),

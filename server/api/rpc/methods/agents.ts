@@ -1,7 +1,7 @@
 /**
- * Forwards requests to a node's agent, for things that only the agent knows or can do: newest outputs, measured values,
- * running a check, and maintenance. Each agent is connected to one server, so a server that lacks the connection asks
- * the other servers.
+ * Forwards requests to a node's agent, for things that only the agent knows or can do: newest outputs,
+ * measured values, running a check, and maintenance. Each agent is connected to one server, so a server that
+ * lacks the connection asks the other servers.
  */
 
 import { requireRemoteMaintenance } from '../../../../proto/acl/on-call.ts';
@@ -30,19 +30,25 @@ type AgentName = { readonly node: string; readonly nodeId?: string };
 /** Timeout for reads from an agent. A running agent answers from memory, so waiting longer would not help. */
 const agentTimeoutMs = 1_500;
 /**
- * Timeout for running a check, which may take as long as the check's timeout, and for maintenance, which writes to the
- * agent's disk.
+ * Timeout for running a check, which may take as long as the check's timeout, and for maintenance, which
+ * writes to the agent's disk.
  */
 const workTimeoutMs = 60_000;
-/** Timeout for the ping before such work. It is generous, because a busy agent should still get the request. */
+/**
+ * Timeout for the ping before such work. It is generous, because a busy agent should still get the request.
+ */
 const workPingTimeoutMs = 5_000;
-/** Timeout for a change of the gossip keys, which the agent saves before it answers. The command waits 30 s for all agents together. */
+/**
+ * Timeout for a change of the gossip keys, which the agent saves before it answers. The command waits 30 s
+ * for all agents together.
+ */
 const keyChangeTimeoutMs = 5_000;
 /** Extra timeout when the request goes through another server. */
 const detourMs = 500;
 
 export const agentMethods = defineMethods(agentRpc, {
-  // A ping to a server goes to the agent in the same process, which rejects the ping if it names another node.
+  // A ping to a server goes to the agent in the same process, which rejects the ping if it names another
+  // node.
   'agent.ping': {
     access: 'servers',
     ...localRead,
@@ -65,8 +71,8 @@ export const agentMethods = defineMethods(agentRpc, {
     access: ({ node, check }, request) => requireChecksRead(node, [check], request),
     ...localRead,
     handle: ({ node, check }, request) => {
-      // If the node is a target (a host or URL without an agent, which other agents check), ask the first agent that is
-      // assigned to check it.
+      // If the node is a target (a host or URL without an agent, which other agents check), ask the first
+      // agent that is assigned to check it.
       const [agent] = request.consensus.fsm.state.targetAgents.get(node) ?? [];
       const params =
         agent === undefined ? { node, check } : { node: agent, check: targetCheckId(node, check) };
@@ -99,8 +105,8 @@ export const agentMethods = defineMethods(agentRpc, {
 });
 
 /**
- * Forwards a request to the node's agent. A request from another server is not passed on to further servers, because
- * that server already asks all of them.
+ * Forwards a request to the node's agent. A request from another server is not passed on to further servers,
+ * because that server already asks all of them.
  */
 function passOn<M extends AgentMethod>(
   method: M,
@@ -113,9 +119,9 @@ function passOn<M extends AgentMethod>(
 }
 
 /**
- * Calls a method on a node's agent, through whichever server is connected to it. Rejects with NOT_FOUND if no server
- * has a verified connection to the agent, with TIMEOUT if the agent does not answer, and with AGENT_ERROR if it answers
- * with an error or with invalid data.
+ * Calls a method on a node's agent, through whichever server is connected to it. Rejects with NOT_FOUND if no
+ * server has a verified connection to the agent, with TIMEOUT if the agent does not answer, and with
+ * AGENT_ERROR if it answers with an error or with invalid data.
  */
 export async function askAgent<M extends AgentMethod>(
   method: M,
@@ -136,7 +142,8 @@ export async function askAgent<M extends AgentMethod>(
 }
 
 /**
- * Calls a method on a node's agent if it is connected to this server. Unlike `askAgent`, it does not ask other servers.
+ * Calls a method on a node's agent if it is connected to this server. Unlike `askAgent`, it does not ask
+ * other servers.
  */
 export async function askConnectedAgent<M extends AgentMethod>(
   method: M,
@@ -155,8 +162,9 @@ export async function askConnectedAgent<M extends AgentMethod>(
 }
 
 /**
- * Calls a method on one connection. A request for work is sent only if the agent answers a ping first. Otherwise the request would wait in
- * the connection of a paused or cut-off agent, and take effect when that agent returns, long after the caller has seen an error.
+ * Calls a method on one connection. A request for work is sent only if the agent answers a ping first.
+ * Otherwise the request would wait in the connection of a paused or cut-off agent, and take effect when that
+ * agent returns, long after the caller has seen an error.
  */
 async function callAgent<M extends AgentMethod>(
   agent: AgentConnection,
@@ -180,8 +188,8 @@ function isWork(method: AgentMethod): boolean {
 }
 
 /**
- * Returns the node's row if it is a remote host. Its agent is called on all its connections at once: only one of them works, and a proxy
- * or a NAT can keep the others open.
+ * Returns the node's row if it is a remote host. Its agent is called on all its connections at once: only one
+ * of them works, and a proxy or a NAT can keep the others open.
  */
 function remoteRowOf({ node }: AgentName, context: MethodContext) {
   const row = consensusOf(context).fsm.state.catalog.node(node);
@@ -199,8 +207,8 @@ function delayOf({ node }: AgentName, context: MethodContext): number {
 }
 
 /**
- * Finds a node's id and its verified connection to this server; `agent` is null if there is no such connection. Rejects
- * with NOT_FOUND for an unknown node or a node without an agent.
+ * Finds a node's id and its verified connection to this server; `agent` is null if there is no such
+ * connection. Rejects with NOT_FOUND for an unknown node or a node without an agent.
  */
 async function findAgent({ node: name, nodeId: givenId }: AgentName, context: MethodContext) {
   const row = consensusOf(context).fsm.state.catalog.node(name);
@@ -214,8 +222,8 @@ async function findAgent({ node: name, nodeId: givenId }: AgentName, context: Me
   }
   const node = { node: row?.name ?? name, nodeId };
   const agent = await firstOf(verifyAgentsOf(context, node), node.node).catch((error: unknown) => {
-    // Treat a timeout as "no connection" too. An unverified connection that does not answer may not belong to the
-    // node's real agent at all.
+    // Treat a timeout as "no connection" too. An unverified connection that does not answer may not belong to
+    // the node's real agent at all.
     if (isExpected(error)) return null;
     throw error;
   });

@@ -20,7 +20,10 @@ import type { MethodRequest } from '../method.ts';
 
 const examineTimeoutMs = 3_000;
 
-/** Returns what an `apply` changes in `notify`, and with which effects. Rejects with BAD_REQUEST for invalid rules. */
+/**
+ * Returns what an `apply` changes in `notify`, and with which effects. Rejects with BAD_REQUEST for invalid
+ * rules.
+ */
 export async function prepareNotify(
   { notify: source, prune }: ParamsOf<'fleet.put'>,
   others: Plan,

@@ -6,8 +6,8 @@ import { readAvailability, readReport } from '../../../state/fsm/availability/re
 import { defineMethods, type MethodRequest } from '../method.ts';
 
 /**
- * Runs a method on the leader, whose clock the recorded times are based on. Without a leader, any server answers, and
- * reports the time since the last leader as unknown.
+ * Runs a method on the leader, whose clock the recorded times are based on. Without a leader, any server
+ * answers, and reports the time since the last leader as unknown.
  */
 const onLeaderIfAny = {
   runsOn: (_: unknown, { consensus }: MethodRequest) =>
@@ -31,7 +31,8 @@ export const availabilityMethods = defineMethods(availabilityRpc, {
     access: 'filtered',
     handle: (query, { consensus, context, caller }) => {
       const access = caller.access();
-      // Reject a token that may read nothing, because its empty report would look like a month without failures.
+      // Reject a token that may read nothing, because its empty report would look like a month without
+      // failures.
       if (!access.allowsAny('service:read') && !access.allowsAny('node:read'))
         throw access.denied('service:read', 'any service');
       return runSliced(

@@ -7,8 +7,8 @@ import { sameTexts } from '../../../state/fsm/catalog/host-fields.ts';
 import type { MethodRequest } from '../method.ts';
 
 /**
- * Throws PERMISSION_DENIED unless the caller may make this catalog write. A registration also needs permission for any
- * service or check that it replaces.
+ * Throws PERMISSION_DENIED unless the caller may make this catalog write. A registration also needs
+ * permission for any service or check that it replaces.
  */
 export function requireWrite({ body }: ParamsOf<'catalog.write'>, request: MethodRequest): void {
   const access = request.caller.access();
@@ -27,13 +27,14 @@ export function requireWrite({ body }: ParamsOf<'catalog.write'>, request: Metho
       const { node, service, checks } = body;
       if (hasReservedId(body)) access.require('node:write', node.name);
       const row = catalog.node(node.name);
-      // A registration that leaves the node unchanged needs no `node:write`. The caller must then have `node:read`,
-      // though. Otherwise it could guess the node's address or metadata, and a successful registration would confirm
-      // the guess.
+      // A registration that leaves the node unchanged needs no `node:write`. The caller must then have
+      // `node:read`, though. Otherwise it could guess the node's address or metadata, and a successful
+      // registration would confirm the guess.
       const keepsNode =
         row !== undefined &&
         (node.skipUpdate || (access.allows('node:read', node.name) && isUnchanged(row, node)));
-      // Every write needs some right, also one that changes nothing. Otherwise anybody could fill the Raft log.
+      // Every write needs some right, also one that changes nothing. Otherwise anybody could fill the Raft
+      // log.
       const needsNoOtherRight = service === null && checks.length === 0 && !access.allowsAny('service:write');
       if (!keepsNode || needsNoOtherRight) access.require('node:write', node.name);
       const renamed = node.id === '' ? undefined : catalog.nodeById(node.id);
@@ -67,11 +68,11 @@ export function requireWrite({ body }: ParamsOf<'catalog.write'>, request: Metho
 }
 
 /**
- * Sets `skipUpdate` on a registration by a caller without `node:write`. Otherwise the registration could undo a change
- * of the node that is committed between the permission check and the registration itself.
+ * Sets `skipUpdate` on a registration by a caller without `node:write`. Otherwise the registration could undo
+ * a change of the node that is committed between the permission check and the registration itself.
  *
- * Also sets `skipUpdate` for an enrolled host. The state machine then refuses the registration if the host is revoked
- * before it is applied.
+ * Also sets `skipUpdate` for an enrolled host. The state machine then refuses the registration if the host is
+ * revoked before it is applied.
  */
 export function limitedToRights(
   body: CatalogCommand,

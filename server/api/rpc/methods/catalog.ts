@@ -41,8 +41,8 @@ export const catalogMethods = defineMethods(catalogRpc, {
       const command = allowed.kind === 'catalog.register' ? withKeys(allowed, { limit: sizeLimit }) : allowed;
       const [node, events] =
         body.kind === 'catalog.register' ? [body.node.name, body.checks.length + 2] : [body.node, 1];
-      // A token without `node:write` has its own rate limit, so that it cannot use up the limit that the node's agent
-      // needs to report failures.
+      // A token without `node:write` has its own rate limit, so that it cannot use up the limit that the
+      // node's agent needs to report failures.
       const access = caller.access();
       const writer: Writer = access.allows('node:write', node)
         ? { kind: 'node', node }

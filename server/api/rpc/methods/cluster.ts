@@ -14,8 +14,8 @@ import { hidden, isOutsider } from '../remote-access.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
 
 export const clusterMethods = defineMethods(clusterRpc, {
-  // As in Consul, the status needs no token. Operators need it to find out why there is no leader, and without a leader
-  // no token can be resolved.
+  // As in Consul, the status needs no token. Operators need it to find out why there is no leader, and
+  // without a leader no token can be resolved.
   status: {
     access: 'anyone',
     ...localRead,
@@ -89,7 +89,8 @@ export const clusterMethods = defineMethods(clusterRpc, {
       return {};
     },
   },
-  // This needs no token, because clock checks and `rollcall doctor` must also work on an agent that has no token yet.
+  // This needs no token, because clock checks and `rollcall doctor` must also work on an agent that has no
+  // token yet.
   'leader.time': {
     access: 'anyone',
     runsOn: 'leader',
@@ -124,7 +125,9 @@ function restricted({ gaps: _, ...full }: RpcCalls['status']['answer']): RpcCall
   return { ...full, term: 0, commit: 0, applied: 0, firstOffset: 1, lastOffset: 0, isRestricted: true };
 }
 
-/** A remote host learns whether there is a leader and how many servers vote, but not their internal addresses. */
+/**
+ * A remote host learns whether there is a leader and how many servers vote, but not their internal addresses.
+ */
 function statusFor({ context, caller }: MethodRequest): RpcCalls['status']['answer'] {
   const full = status(context);
   if (!isOutsider(caller)) return full;

@@ -41,22 +41,27 @@ export interface MethodContext {
   /** All other servers, the leader first. */
   otherServers(): readonly ServerId[];
   rpc(server: ServerId): Rpc;
-  /** Whether this server is connected to the given server. If not, a call to it may have to wait for a connection. */
+  /**
+   * Whether this server is connected to the given server. If not, a call to it may have to wait for a
+   * connection.
+   */
   isConnected(server: ServerId): boolean;
   /**
-   * Returns the agent connections that claim this node id, newest first. There is more than one if a data directory was
-   * copied.
+   * Returns the agent connections that claim this node id, newest first. There is more than one if a data
+   * directory was copied.
    */
   agents(nodeId: string): readonly AgentConnection[];
-  /** Returns the milliseconds since data last arrived from this node, or undefined if that time is not known. */
+  /**
+   * Returns the milliseconds since data last arrived from this node, or undefined if that time is not known.
+   */
   contactAgoMs(node: string, nodeId: string): number | undefined;
   bootstrapStatus(): BootstrapStatus;
   acceptIdentity(identity: ClusterIdentity): Promise<{ clusterId: string }>;
   /** Stops this server, which cannot join because the cluster has finalized the upgrade to `version`. */
   stopAsTooOld(version: string): void;
   /**
-   * Resets this server after its log was found corrupt, so that it joins like a new server. See the RPC method
-   * `server.refill`.
+   * Resets this server after its log was found corrupt, so that it joins like a new server. See the RPC
+   * method `server.refill`.
    */
   refill(identity: ClusterIdentity): Promise<void>;
   /** Resolves tokens to their permissions; null while access control is off. */
@@ -65,7 +70,8 @@ export interface MethodContext {
   /** The file with which an operator allows another bootstrap of access control. */
   readonly aclReset: AclReset;
   /**
-   * The cluster's certificate authority; null unless this server was set up with `rollcall init` or `rollcall enroll`.
+   * The cluster's certificate authority; null unless this server was set up with `rollcall init` or
+   * `rollcall enroll`.
    */
   readonly authority: Authority | null;
   readonly remoteUrls: RemoteUrls;
@@ -75,8 +81,8 @@ export interface MethodContext {
 }
 
 /**
- * Runs a stream that ends when its reader cancels it or when this server stops. It avoids `AbortSignal.any`, because
- * the server's long-lived AbortSignal would then keep a reference to every stream.
+ * Runs a stream that ends when its reader cancels it or when this server stops. It avoids `AbortSignal.any`,
+ * because the server's long-lived AbortSignal would then keep a reference to every stream.
  */
 export async function* untilStopped<Item>(
   { stopping }: MethodContext,
@@ -99,7 +105,10 @@ export async function* untilStopped<Item>(
 
 const openStreams = new WeakMap<AbortSignal, Set<AbortController>>();
 
-/** Returns the streams that `stopping` ends. They share one listener, because Node.js compares each new listener with all earlier ones. */
+/**
+ * Returns the streams that `stopping` ends. They share one listener, because Node.js compares each new
+ * listener with all earlier ones.
+ */
 function streamsOf(stopping: AbortSignal): Set<AbortController> {
   const known = openStreams.get(stopping);
   if (known !== undefined) return known;

@@ -12,7 +12,8 @@ export const cursorMethods = defineMethods(cursorRpc, {
       // The subscriber may have got this event before the disks of the servers were restored.
       if (offset > consensus.fsm.state.events.last) {
         const { rewindTo } = await lastOffset(context, consensus, offsetClaim(caller, offset));
-        // The cursor stays where it is, because new events will get this offset. The subscriber's stream reports the gap.
+        // The cursor stays where it is, because new events will get this offset. The subscriber's stream
+        // reports the gap.
         if (rewindTo !== null) return { offset: consensus.fsm.state.cursors.get(name)?.offset ?? rewindTo };
       }
       await leaderTasksOf(context).cursors.acknowledge(name, offset, pendingProblems);

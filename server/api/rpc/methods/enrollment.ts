@@ -39,8 +39,8 @@ const addressesMax = 5;
 const noUrlText =
   'no running server has a URL for remote agents. On at least one server, set `ports: { remote: 8443 }` and `remote: { advertise_url: "https://NAME:8443" }` with a name or address that the remote hosts can reach, and restart that server';
 
-// Managing join tokens needs `acl:write` instead of `operator:write`, because enrolling creates ACL tokens, and a join
-// token for a server grants all permissions.
+// Managing join tokens needs `acl:write` instead of `operator:write`, because enrolling creates ACL tokens,
+// and a join token for a server grants all permissions.
 export const enrollmentMethods = defineMethods(enrollmentRpc, {
   'joinToken.create': {
     access: 'acl:write',
@@ -209,11 +209,12 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
       return { refusal: remoteRefusalOf(fsm.state, params.host, params.site) };
     },
   },
-  // `node:write` is enough, because the certificate is useless without the host's enrolled private key. Servers do
-  // not use this method, because they sign their own certificates.
+  // `node:write` is enough, because the certificate is useless without the host's enrolled private key.
+  // Servers do not use this method, because they sign their own certificates.
   'enrollment.renew': {
     access: ({ node }, { caller }) => caller.access().require('node:write', node),
-    // A follower that lags behind could state an earlier site, which `enrollment.readmitRemote` would take for the newer one.
+    // A follower that lags behind could state an earlier site, which `enrollment.readmitRemote` would take
+    // for the newer one.
     runsOn: ({ node }, { consensus }) =>
       consensus.fsm.state.enrolledNodes.get(node)?.role === 'remote' ? 'leader' : 'any',
     idempotency: 'read',

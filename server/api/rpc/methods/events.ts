@@ -29,8 +29,8 @@ export const eventMethods = defineMethods(eventRpc, {
   'events.read': {
     access: ({ cursor }, { caller }) => {
       requireEventRead(caller.access());
-      // Reading with a cursor (a named read position that the servers store) needs write permission, because it creates
-      // the cursor and locks other subscribers out of it.
+      // Reading with a cursor (a named read position that the servers store) needs write permission, because
+      // it creates the cursor and locks other subscribers out of it.
       if (cursor !== undefined) caller.access().require('cursor:write', cursor);
     },
     runsOn: ({ cursor }) => (cursor === undefined ? 'any' : 'leader'),
@@ -63,8 +63,8 @@ export const eventMethods = defineMethods(eventRpc, {
 });
 
 /**
- * Searches the event log. If this server lacks older events, for example because it joined later, it forwards the
- * search to a server that has them. If no server has them, they are reported as a gap.
+ * Searches the event log. If this server lacks older events, for example because it joined later, it forwards
+ * the search to a server that has them. If no server has them, they are reported as a gap.
  */
 async function searchWholeLog(
   search: EventSearch,
@@ -128,7 +128,8 @@ async function subscribeHere(
   const selects = (event: HealthEvent) => {
     const access = caller.access();
     if (canReadEvent(access, event)) return isWanted(withReadableServices(access, event));
-    // If the token has lost its permission to read events, end the stream instead of silently skipping the event.
+    // If the token has lost its permission to read events, end the stream instead of silently skipping the
+    // event.
     requireEventRead(access);
     return false;
   };
@@ -153,8 +154,8 @@ function recordOf(item: SubscriptionItem, caller: Caller): Read['item'] {
 }
 
 /**
- * Streams events to a remote agent while this server has a leader. A server without a leader receives no new events, so
- * after a while it ends the stream with NO_LEADER, and the agent connects to another server.
+ * Streams events to a remote agent while this server has a leader. A server without a leader receives no new
+ * events, so after a while it ends the stream with NO_LEADER, and the agent connects to another server.
  */
 async function* readWhileLed(
   context: MethodContext,
@@ -179,15 +180,15 @@ async function* readWhileLed(
     stopListening();
   }
   if (!isLeft) return;
-  // Send the current offset before the error. It shows the agent that the stream had started, so that the agent keeps
-  // retrying even if the whole cluster has no leader.
+  // Send the current offset before the error. It shows the agent that the stream had started, so that the
+  // agent keeps retrying even if the whole cluster has no leader.
   if (at !== null) yield { Position: at };
   throw new ExpectedError('NO_LEADER');
 }
 
 /**
- * Streams events to a subscriber that uses a cursor, a named read position that the servers store. It runs on the
- * leader, which lets only one subscriber use a cursor at a time.
+ * Streams events to a subscriber that uses a cursor, a named read position that the servers store. It runs on
+ * the leader, which lets only one subscriber use a cursor at a time.
  */
 async function* readWithCursor(
   context: MethodContext,
@@ -202,11 +203,12 @@ async function* readWithCursor(
   if (lease === null) return;
   const released = new AbortController();
   try {
-    // Make sure that this server is still the leader and has applied all earlier acknowledgements of this cursor.
+    // Make sure that this server is still the leader and has applied all earlier acknowledgements of this
+    // cursor.
     await consensus.raftNode.readBarrier('default');
     const { last } = consensus.events;
-    // Create the cursor even if the subscriber sent its own start offset, so that a later subscriber without an offset
-    // continues from there.
+    // Create the cursor even if the subscriber sent its own start offset, so that a later subscriber without
+    // an offset continues from there.
     const confirmed = await cursors.begin(cursor, Math.min(last, params.after ?? last));
     if (params.warnAfterMs !== undefined) await cursors.configure(cursor, params.warnAfterMs);
     // Acknowledged events are not delivered again, even when a subscriber reconnects with an older offset.
@@ -218,7 +220,8 @@ async function* readWithCursor(
       const items = await subscribeHere(context, consensus, earlier, caller, released.signal, progress);
       void examineEarlierEvents(items, Math.min(after, last), progress);
     } else progress.hasEarlierEvents = true;
-    // Send the start offset, so that the subscriber can resume from it after an election, even if no event follows.
+    // Send the start offset, so that the subscriber can resume from it after an election, even if no event
+    // follows.
     yield { Position: after };
     for await (const item of await subscribeHere(
       context,
@@ -239,8 +242,9 @@ async function* readWithCursor(
 }
 
 /**
- * Reads the events from a cursor's offset up to the offset `until`, where the stream of its subscriber starts. After an election, an agent
- * resumes behind the events that it has passed on, and only the filter can tell whether the subscriber has left one of them unacknowledged.
+ * Reads the events from a cursor's offset up to the offset `until`, where the stream of its subscriber
+ * starts. After an election, an agent resumes behind the events that it has passed on, and only the filter
+ * can tell whether the subscriber has left one of them unacknowledged.
  */
 async function examineEarlierEvents(
   items: AsyncIterable<SubscriptionItem>,
@@ -259,7 +263,10 @@ async function examineEarlierEvents(
   }
 }
 
-/** The offset that a subscriber says it has seen, and whether its word is enough to declare for all that events were lost. */
+/**
+ * The offset that a subscriber says it has seen, and whether its word is enough to declare for all that
+ * events were lost.
+ */
 export function offsetClaim(caller: Caller, after: number): Last['params'] {
   return { after, isOperator: caller.access().allows('operator:write') };
 }
@@ -282,15 +289,17 @@ async function leaderLast(
 }
 
 /**
- * Returns the leader's last offset to a subscriber that has seen the offset `after`. See `LostHistory.checkSubscriber` for an offset
- * after the last event. Rejects with NO_LEADER while a new leader cannot judge that offset yet.
+ * Returns the leader's last offset to a subscriber that has seen the offset `after`. See
+ * `LostHistory.checkSubscriber` for an offset after the last event. Rejects with NO_LEADER while a new leader
+ * cannot judge that offset yet.
  */
 export async function lastOffset(
   context: MethodContext,
   { raftNode, fsm }: Consensus,
   { after, isOperator }: Last['params'],
 ): Promise<Last['answer']> {
-  // Confirm the leadership first, because a restarted leader may have fewer events than the subscriber has seen.
+  // Confirm the leadership first, because a restarted leader may have fewer events than the subscriber has
+  // seen.
   await raftNode.readBarrier('consistent');
   // A leader that has restarted records that fact before its `leader.elected`, by skipping indexes.
   if (fsm.state.electedTerm !== raftNode.softState.term) throw new ExpectedError('NO_LEADER');

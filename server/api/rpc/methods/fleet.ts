@@ -1,6 +1,6 @@
 /**
- * RPC methods for `rollcall apply` and for what it defines: checks that run on many hosts (fleet checks), hosts or URLs
- * without an agent that other agents check (targets), and cron jobs.
+ * RPC methods for `rollcall apply` and for what it defines: checks that run on many hosts (fleet checks),
+ * hosts or URLs without an agent that other agents check (targets), and cron jobs.
  */
 
 import { ExpectedError } from '../../../../proto/errors.ts';
@@ -99,7 +99,8 @@ export const fleetMethods = defineMethods(fleetRpc, {
         ),
       ),
   },
-  // This runs on the leader, because an outdated answer from a lagging follower could make the agent remove its checks.
+  // This runs on the leader, because an outdated answer from a lagging follower could make the agent remove
+  // its checks.
   'fleet.work': {
     access: ofOwnNode,
     ...leaderRead,
@@ -115,13 +116,13 @@ export const fleetMethods = defineMethods(fleetRpc, {
     ...idempotentWrite,
     handle: (report, request) => {
       const { state } = request.consensus.fsm;
-      // Only accept reports from nodes in the catalog. Without access control, a caller could otherwise fill the memory
-      // with reports under ever new names.
+      // Only accept reports from nodes in the catalog. Without access control, a caller could otherwise fill
+      // the memory with reports under ever new names.
       if (state.catalog.node(report.node)?.id !== report.nodeId) {
         throw new ExpectedError('NOT_FOUND', `the catalog has no agent ${report.node} with this node id`);
       }
-      // Keep only what can be used: results for checks that exist, and outputs only for the targets (hosts or URLs
-      // without an agent) that this agent is assigned to check.
+      // Keep only what can be used: results for checks that exist, and outputs only for the targets (hosts or
+      // URLs without an agent) that this agent is assigned to check.
       const assigned = state.agentTargets.get(report.node);
       const results = report.results
         .filter(({ target, check }) => state.fleet.targets.has(target) && state.catalog.check(target, check))
@@ -130,8 +131,8 @@ export const fleetMethods = defineMethods(fleetRpc, {
         (result) =>
           assigned?.has(result.target) &&
           state.catalog.check(result.target, result.check)?.status !== result.status &&
-          // Do not charge a repeated result to the agent's rate limit. An agent that disagrees with the other agents
-          // that run this check resends its result with each new output, but that causes no event.
+          // Do not charge a repeated result to the agent's rate limit. An agent that disagrees with the other
+          // agents that run this check resends its result with each new output, but that causes no event.
           !monitorOf(request).isRepetition(report.node, result),
       );
       leaderTasksOf(request.context).rateLimits.take(
@@ -197,9 +198,9 @@ export const fleetMethods = defineMethods(fleetRpc, {
       if (ping === null) return {};
       const { cronSecrets, catalog } = consensus.fsm.state;
       const node = cronSecrets.get(ping.secret)!;
-      // The rate limit has separate allowances for events and for bytes. A ping that changes the job's status is
-      // charged as one event and no bytes, while other pings are charged only bytes. Many repeated pings therefore
-      // cannot use up the allowance that a failure report needs.
+      // The rate limit has separate allowances for events and for bytes. A ping that changes the job's status
+      // is charged as one event and no bytes, while other pings are charged only bytes. Many repeated pings
+      // therefore cannot use up the allowance that a failure report needs.
       const isChange = ping.status !== 'started' && ping.status !== catalog.check(node, cronCheckId)?.status;
       const cost = isChange ? { events: 1, bytes: 0 } : costOf(ping, 0);
       // Remote hosts exist only from command level 2.
@@ -218,8 +219,8 @@ export const fleetMethods = defineMethods(fleetRpc, {
 });
 
 /**
- * Returns the leader's task that collects the results for targets (hosts or URLs without an agent, which other agents
- * check). Throws NO_LEADER until the leader has started its tasks.
+ * Returns the leader's task that collects the results for targets (hosts or URLs without an agent, which
+ * other agents check). Throws NO_LEADER until the leader has started its tasks.
  */
 function monitorOf({ context }: MethodRequest) {
   const { targets } = leaderTasksOf(context);

@@ -1,6 +1,6 @@
 /**
- * RPC methods that receive the changes that each agent has queued in its journal, and that compare an agent's services
- * and checks with the catalog (anti-entropy).
+ * RPC methods that receive the changes that each agent has queued in its journal, and that compare an agent's
+ * services and checks with the catalog (anti-entropy).
  */
 
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
@@ -26,16 +26,19 @@ import { leaderTasksOf, type MethodContext } from './context.ts';
 import { proposeForNode } from './limited-write.ts';
 
 /**
- * Maximum difference between the send time of an agent's batch of changes (`sentAtWallMs`) and the leader's clock. The
- * batch says how old each change is, and those ages are wrong if the batch arrives later than this. The agent must then
- * send it again with fresh ages.
+ * Maximum difference between the send time of an agent's batch of changes (`sentAtWallMs`) and the leader's
+ * clock. The batch says how old each change is, and those ages are wrong if the batch arrives later than
+ * this. The agent must then send it again with fresh ages.
  */
 const lateMsMax = 500;
-/** Length to which outputs are cut in the response to a digest, so that the response stays small with thousands of checks. */
+/**
+ * Length to which outputs are cut in the response to a digest, so that the response stays small with
+ * thousands of checks.
+ */
 const outputLengthMax = 200;
 /**
- * Maximum size of one batch of changes from an agent, which keeps the resulting Raft entries small. An agent splits a
- * larger batch. The limit leaves room for the largest check output, which is 1 MiB.
+ * Maximum size of one batch of changes from an agent, which keeps the resulting Raft entries small. An agent
+ * splits a larger batch. The limit leaves room for the largest check output, which is 1 MiB.
  */
 const deliveryBytesMax = 2 * 1024 * 1024;
 
@@ -76,7 +79,8 @@ export const journalMethods = defineMethods(journalRpc, {
       const row = catalog.node(identity.node);
       const isCurrent =
         row?.state === 'alive' && row.journalId === journalId && row.revision === revision && !row.external;
-      // The row of a remote host differs from the identity that its agent has hashed, so the identity is compared separately.
+      // The row of a remote host differs from the identity that its agent has hashed, so the identity is
+      // compared separately.
       const same =
         isCurrent &&
         row.id === identity.nodeId &&
@@ -113,15 +117,16 @@ export const journalMethods = defineMethods(journalRpc, {
           `one request may compare ${comparedRowsMax} services and checks`,
         );
       await ensureNode(request, identity);
-      // The services and checks of a node that has left were removed from the catalog. Comparing them only makes sense
-      // once gossip reports the node as alive again.
+      // The services and checks of a node that has left were removed from the catalog. Comparing them only
+      // makes sense once gossip reports the node as alive again.
       if (consensus.fsm.state.catalog.node(identity.node)?.state === 'left') {
         const text = `${identity.node} has left, and gossip does not report it as alive yet`;
         throw new ExpectedError('BUSY', text);
       }
       const command = { kind: 'sync', v: 1, ...params, limit: leaderTasksOf(context).sizeLimit } as const;
       const result = await proposeComparison(request, command, sentRows);
-      // The state machine ignores a comparison that is older than the last change that it has from this agent.
+      // The state machine ignores a comparison that is older than the last change that it has from this
+      // agent.
       if (result.revision === params.revision && params.part?.isLast !== false)
         context.leaderTasks()?.agentMonitor.compared(identity.node);
       else synced(context, identity);
@@ -143,7 +148,9 @@ function ensureNode(request: MethodRequest, identity: AgentIdentity): Promise<vo
   return leaderTasksOf(request.context).ensureNode(identity, request.caller.access().accessorId);
 }
 
-/** Proposes a comparison, and repeats it until all obsolete rows are removed. Other writes can run in between. */
+/**
+ * Proposes a comparison, and repeats it until all obsolete rows are removed. Other writes can run in between.
+ */
 async function proposeComparison(
   request: MethodRequest,
   command: Extract<CommandBody, { kind: 'sync' }>,
@@ -161,8 +168,8 @@ async function proposeComparison(
 }
 
 /**
- * Proposes an agent's command within its rate limit. A rate-limited agent still counts as synced, because it does reach
- * the servers and must not also get the `_agent_sync` warning.
+ * Proposes an agent's command within its rate limit. A rate-limited agent still counts as synced, because it
+ * does reach the servers and must not also get the `_agent_sync` warning.
  */
 async function proposeForAgent<Body extends Extract<CommandBody, { kind: 'journal' | 'sync' }>>(
   request: MethodRequest,
@@ -197,7 +204,10 @@ function synced(context: MethodContext, { node }: AgentIdentity): void {
   context.leaderTasks()?.agentMonitor.synced(node);
 }
 
-/** Size of a node's rows up to which their digest is computed at once, so that the agent does not wait behind reads. */
+/**
+ * Size of a node's rows up to which their digest is computed at once, so that the agent does not wait behind
+ * reads.
+ */
 const quickDigestBytesMax = 128 * 1024;
 
 function digestOf(

@@ -1,7 +1,7 @@
 /**
- * Runs a gossip keyring operation in a cluster that was set up with `rollcall init`. Instead of using gossip, the
- * leader calls each agent over its RPC connection, on which the agent has presented its node's token. A host that only
- * has the gossip key can therefore neither change the keys nor learn a new key.
+ * Runs a gossip keyring operation in a cluster that was set up with `rollcall init`. Instead of using gossip,
+ * the leader calls each agent over its RPC connection, on which the agent has presented its node's token. A
+ * host that only has the gossip key can therefore neither change the keys nor learn a new key.
  */
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { keyFromBase64 } from '../../../../proto/gossip/encryption.ts';
@@ -22,7 +22,8 @@ export const keyringMethods = defineMethods(keyringRpc, {
     access: ({ operation }, { caller }) =>
       caller.access().require(operation === 'list' ? 'keyring:read' : 'keyring:write'),
     ...idempotentWrite,
-    // Confirm leadership first. A deposed leader may not know that a host was removed, and would send it the key.
+    // Confirm leadership first. A deposed leader may not know that a host was removed, and would send it the
+    // key.
     readBarrier: 'consistent',
     handle: async (params, request) => {
       const { catalog, enrolledNodes } = request.consensus.fsm.state;
@@ -31,8 +32,8 @@ export const keyringMethods = defineMethods(keyringRpc, {
       if (params.operation !== 'list') keyFromBase64(params.key);
       const answers = await askAllAgents(params, request);
       requireMajority(answers, request);
-      // Only enrolled nodes that are alive count as not responding. An enrolled host that is down fetches the keys when
-      // it returns, and a member that is not enrolled must not block a rotation.
+      // Only enrolled nodes that are alive count as not responding. An enrolled host that is down fetches the
+      // keys when it returns, and a member that is not enrolled must not block a rotation.
       const silent = [...enrolledNodes.values()]
         .filter(
           ({ node, role }) =>
@@ -51,8 +52,8 @@ export const keyringMethods = defineMethods(keyringRpc, {
 });
 
 /**
- * Sends the key operation to all agents that gossip, and returns their answers by node name. Agents that are not connected or give
- * no valid answer are left out.
+ * Sends the key operation to all agents that gossip, and returns their answers by node name. Agents that are
+ * not connected or give no valid answer are left out.
  */
 async function askAllAgents(
   { operation, key }: RpcCalls['keyring.run']['params'],
@@ -77,8 +78,8 @@ async function askAllAgents(
 }
 
 /**
- * Throws QUORUM unless a majority of the voters has answered. Otherwise the remaining servers could form a quorum with
- * the old key, and hand that key out again.
+ * Throws QUORUM unless a majority of the voters has answered. Otherwise the remaining servers could form a
+ * quorum with the old key, and hand that key out again.
  */
 function requireMajority(answers: Answers, { consensus: { fsm, raftNode } }: MethodRequest): void {
   const { voters } = raftNode.status().membership;

@@ -26,8 +26,8 @@ export const kvMethods = defineMethods(kvRpc, {
       const access = caller.access();
       const errors = deniedOperations(access, operations);
       if (errors.length > 0) return { results: [], errors };
-      // Require some write permission. A transaction of only reads needs no permission, so anybody could use it to fill
-      // the Raft log.
+      // Require some write permission. A transaction of only reads needs no permission, so anybody could use
+      // it to fill the Raft log.
       if (!access.allowsAny('key:write')) throw access.denied('key:write', 'any key');
       const command = {
         kind: 'kv.write',

@@ -7,10 +7,10 @@ import { leaderTasksOf } from './context.ts';
 import { proposeUnlessRefused } from './propose-unless-refused.ts';
 
 /**
- * Proposes a Raft command and charges it to the node's rate limit. `events` is the highest number of events that the
- * command is expected to cause. The write may have to wait for the rate limit, so `current` is called just before
- * proposing, to get the command with up-to-date times. Rejects with RATE_LIMITED, or with the errors of
- * `RaftNode.propose`.
+ * Proposes a Raft command and charges it to the node's rate limit. `events` is the highest number of events
+ * that the command is expected to cause. The write may have to wait for the rate limit, so `current` is
+ * called just before proposing, to get the command with up-to-date times. Rejects with RATE_LIMITED, or with
+ * the errors of `RaftNode.propose`.
  */
 export function proposeForNode<Body extends CommandBody>(
   request: MethodRequest,

@@ -1,6 +1,6 @@
 /**
- * RPC methods that return paginated lists. Any server answers for the catalog, so that the web page shows data even
- * without a leader.
+ * RPC methods that return paginated lists. Any server answers for the catalog, so that the web page shows
+ * data even without a leader.
  */
 
 import type { PageQuery } from '../../../../proto/rpc/rpc.ts';
@@ -47,7 +47,8 @@ export const listMethods = defineMethods(listRpc, {
     ...localRead,
     handle: async (query, request) => {
       const hosts = hostsOf(request.consensus.fsm.state, query, request.caller.access());
-      // A service's problems and counts cover all its nodes, so they are left out when the list is limited to one node.
+      // A service's problems and counts cover all its nodes, so they are left out when the list is limited to
+      // one node.
       const { problems, services } =
         query.node === ''
           ? await readProblems(request, ({ kind }) => kind === 'service')

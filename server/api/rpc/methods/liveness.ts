@@ -1,4 +1,7 @@
-/** The methods with which agents report absences to the leader, and with which the leader has the servers verify a report. */
+/**
+ * The methods with which agents report absences to the leader, and with which the leader has the servers
+ * verify a report.
+ */
 
 import { isExpected } from '../../../../proto/errors.ts';
 import { pingMsMax } from '../../../../proto/remote/ping.ts';
@@ -19,8 +22,9 @@ const agentTimeoutMs = 1_000;
 /** The shortest time between two pings to a remote agent, which may pay for its traffic. */
 const remotePingMs = 3_000;
 /**
- * How long a ping to a remote agent waits for its answer. A second ping would only wait behind the first one on the same connection, and
- * repeating the pings of thousands of late agents would keep an overloaded server from reading their answers.
+ * How long a ping to a remote agent waits for its answer. A second ping would only wait behind the first one
+ * on the same connection, and repeating the pings of thousands of late agents would keep an overloaded server
+ * from reading their answers.
  */
 const remotePingTimeoutMs = 60_000;
 
@@ -134,11 +138,13 @@ function contactOf(context: MethodContext, node: string, nodeId: string): Remote
 const pinged = new WeakSet<AgentConnection>();
 
 /**
- * Makes a remote agent send data. Its certificate proves its name, and any data counts as contact, so the answer is not examined. The
- * scheduler lets a few hundred pings pass in each turn, because writing to thousands of connections at once would stop Raft for a second.
+ * Makes a remote agent send data. Its certificate proves its name, and any data counts as contact, so the
+ * answer is not examined. The scheduler lets a few hundred pings pass in each turn, because writing to
+ * thousands of connections at once would stop Raft for a second.
  */
 function pingRemoteAgent(context: MethodContext, node: string, nodeId: string, contactAgoMs: number): void {
-  // The answers of punctual agents show that the link of a site works, so their pings must not wait behind thousands of others.
+  // The answers of punctual agents show that the link of a site works, so their pings must not wait behind
+  // thousands of others.
   const queue = contactAgoMs > pingMsMax ? 'pings to late agents' : 'pings to punctual agents';
   for (const agent of context.agents(nodeId)) {
     if (agent.node !== node || pinged.has(agent)) continue;
@@ -153,9 +159,9 @@ function pingRemoteAgent(context: MethodContext, node: string, nodeId: string, c
 }
 
 /**
- * Pings a node over each of its connections to this server. If the node is another server, that includes the connection
- * between the two servers. Any data from the node counts as an answer: when packets are lost, TCP can hold up the ping
- * for seconds while the node's own messages still arrive.
+ * Pings a node over each of its connections to this server. If the node is another server, that includes the
+ * connection between the two servers. Any data from the node counts as an answer: when packets are lost, TCP
+ * can hold up the ping for seconds while the node's own messages still arrive.
  */
 function pingConnections(
   context: MethodContext,
@@ -171,8 +177,8 @@ function pingConnections(
 }
 
 /**
- * Throws PERMISSION_DENIED unless the caller is the agent that each report names as its author (`observer`). Any agent
- * may report the failure of any node, but not in the name of another agent.
+ * Throws PERMISSION_DENIED unless the caller is the agent that each report names as its author (`observer`).
+ * Any agent may report the failure of any node, but not in the name of another agent.
  */
 function requireOwnObservations(caller: Caller, observations: readonly Observation[]): void {
   requireAgent(caller);

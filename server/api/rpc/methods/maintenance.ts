@@ -40,7 +40,8 @@ export const maintenanceMethods = defineMethods(maintenanceRpc, {
     ...leaderRead,
     handle: ({ node }, { context, consensus }) => {
       const { state } = consensus.fsm;
-      // The time of the last command is used until a new leader has written one, because only that command records a stop of all servers.
+      // The time of the last command is used until a new leader has written one, because only that command
+      // records a stop of all servers.
       const wallMs = consensus.raftNode.wallClock.isAfterBoot ? state.events.wallMs : context.clock.wallMs();
       const limits = [...(state.maintenanceLimits.get(node)?.values() ?? [])];
       return {

@@ -13,14 +13,15 @@ import { linkDelayMs } from '../slow-links.ts';
 type Claim = RpcCalls['node.claim'];
 
 /**
- * Timeout for asking an agent whether it uses a given node id. It is short because a running process answers at once.
+ * Timeout for asking an agent whether it uses a given node id. It is short because a running process answers
+ * at once.
  */
 const agentTimeoutMs = 1_000;
 const serverTimeoutMs = 1_500;
 
 export const nodeClaimMethods = defineMethods(nodeClaimRpc, {
-  // This needs no token, because a copied host may have no token for this node and must still learn that it is a copy.
-  // Only agents whose token allows them to write the node are asked whether they use the id.
+  // This needs no token, because a copied host may have no token for this node and must still learn that it
+  // is a copy. Only agents whose token allows them to write the node are asked whether they use the id.
   'node.claim': {
     access: 'anyone',
     ...localRead,
@@ -35,15 +36,18 @@ export const nodeClaimMethods = defineMethods(nodeClaimRpc, {
   },
 });
 
-/** Every agent sends a claim when it starts, even without a leader. So the claim shows that an earlier leave of the agent is over. */
+/**
+ * Every agent sends a claim when it starts, even without a leader. So the claim shows that an earlier leave
+ * of the agent is over.
+ */
 function noteStart({ claim }: Claim['params'], { context, caller }: MethodRequest): void {
   if (caller.kind !== 'server' && ownsNode(context, caller, claim))
     context.leaderTasks()?.confirmedLeaves?.noteStart(claim.node, claim.nodeId, claim.runningMs);
 }
 
 /**
- * Finds a running, enrolled agent that has the claimed name and another node id. The claiming agent is then a copy that has already
- * taken a new id. Without enrollment, gossip stops such an agent.
+ * Finds a running, enrolled agent that has the claimed name and another node id. The claiming agent is then a
+ * copy that has already taken a new id. Without enrollment, gossip stops such an agent.
  */
 async function findNameHolder(params: Claim['params'], request: MethodRequest): Promise<NodeIdHolder | null> {
   const row = request.context.consensus()?.fsm.state.catalog.node(params.claim.node);
@@ -66,9 +70,9 @@ async function findHolder(
     rpc.call('node.claim', { claim, isVerified }, { timeoutMs });
   const state = context.consensus()?.fsm.state;
   const owner = state?.catalog.nodeById(nodeId);
-  // The caller's token may cover only the caller's own node name, while the catalog lists the id under another name.
-  // Then answer that the other node holds the id, even if that node has stopped. The caller is a copied or renamed
-  // client agent, and could never write under this id anyway.
+  // The caller's token may cover only the caller's own node name, while the catalog lists the id under
+  // another name. Then answer that the other node holds the id, even if that node has stopped. The caller is
+  // a copied or renamed client agent, and could never write under this id anyway.
   const ownsOnlyName =
     !wasForwarded && !isVerified && ownsNode(context, caller, { node: claim.node, nodeId: '' });
   if (ownsOnlyName && owner !== undefined && !state?.servers.has(nodeId))
@@ -78,7 +82,8 @@ async function findHolder(
   const agentMs = agentTimeoutMs + linkDelayMs(owner);
   const serverMs = serverTimeoutMs + linkDelayMs(owner);
   const agents = context.agents(nodeId).map((agent) => {
-    // The caller is no copy of itself. Asking it would cost each new connection two round trips before its first change.
+    // The caller is no copy of itself. Asking it would cost each new connection two round trips before its
+    // first change.
     if (caller.connectionId !== undefined && agent.connectionId === caller.connectionId) {
       noteShownToken(agent, caller);
       return null;
@@ -93,8 +98,8 @@ async function findHolder(
 }
 
 /**
- * Awaits the answer to whether an agent uses a node id, and returns that agent, or null if none does. A late or failed
- * answer also yields null, because only a running process can hold an id.
+ * Awaits the answer to whether an agent uses a node id, and returns that agent, or null if none does. A late
+ * or failed answer also yields null, because only a running process can hold an id.
  */
 async function holderOf(
   asked: Promise<Claim['answer']>,

@@ -101,7 +101,10 @@ export const operatorMethods = defineMethods(operatorRpc, {
   },
 });
 
-/** Finds a server by id or address; `server.promote` also finds removed ones. Throws NOT_FOUND with Consul's text. */
+/**
+ * Finds a server by id or address; `server.promote` also finds removed ones. Throws NOT_FOUND with Consul's
+ * text.
+ */
 function serverOf({ raftNode, fsm }: Consensus, { id, address }: ParamsOf<Change>, method: Change): ServerId {
   const { voters, learners, addresses } = raftNode.status().membership;
   const all = [...voters, ...learners, ...(method === 'server.promote' ? fsm.state.bannedServers : [])];
@@ -125,8 +128,8 @@ function entriesOf({ raftNode, fsm }: Consensus): ServerEntry[] {
 }
 
 /**
- * Replaces the recorded state of a server with what gossip knows. Without a leader nothing is recorded, so the catalog
- * still has the servers as alive whose failure has cost the quorum.
+ * Replaces the recorded state of a server with what gossip knows. Without a leader nothing is recorded, so
+ * the catalog still has the servers as alive whose failure has cost the quorum.
  */
 function withGossipState({ problem: _, ...entry }: ServerEntry, { gossip }: MethodContext): ServerEntry {
   const member = memberWithId(gossip, entry.id, entry.node);
@@ -140,7 +143,8 @@ function problemsOf(
   isLeader: boolean,
 ): Pick<ServerEntry, 'problem' | 'warnings'> {
   const row = state.catalog.nodeById(id);
-  // A warning about the whole cluster names the leader that began it. If that server was removed, the warning is listed for this leader.
+  // A warning about the whole cluster names the leader that began it. If that server was removed, the warning
+  // is listed for this leader.
   const isOfRemovedServer = ({ node, subject }: ServerWarning) =>
     !state.servers.has(subject) && !state.servers.has(state.catalog.node(node)?.id ?? '');
   const open = openWarnings(state).filter(

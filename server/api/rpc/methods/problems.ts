@@ -1,6 +1,6 @@
 /**
- * RPC methods that list the open problems with who was notified of each, and that retire a node or a service, that is, stop
- * expecting it back.
+ * RPC methods that list the open problems with who was notified of each, and that retire a node or a service,
+ * that is, stop expecting it back.
  */
 
 import type { Access } from '../../../../proto/acl/access.ts';
@@ -101,8 +101,8 @@ export const problemMethods = defineMethods(problemsRpc, {
 });
 
 /**
- * Removes a server whose certificate was revoked from the Raft configuration. A server that has merely left keeps its
- * vote because it may return, but a revoked server cannot return.
+ * Removes a server whose certificate was revoked from the Raft configuration. A server that has merely left
+ * keeps its vote because it may return, but a revoked server cannot return.
  */
 async function removeFromRaft({ context, consensus }: MethodRequest, node: string): Promise<void> {
   const { catalog, servers } = consensus.fsm.state;
@@ -118,16 +118,16 @@ async function removeFromRaft({ context, consensus }: MethodRequest, node: strin
 }
 
 /**
- * Throws PERMISSION_DENIED if the token may not read any problems, because an empty list would look as if all were
- * well.
+ * Throws PERMISSION_DENIED if the token may not read any problems, because an empty list would look as if all
+ * were well.
  */
 export function requireProblemRead(access: Access): void {
   if (!access.allowsAny('service:read')) requireEventRead(access);
 }
 
 /**
- * Returns the open problems that the caller may read, with counts of nodes and services. `isWanted` filters the
- * problems, but not the counts.
+ * Returns the open problems that the caller may read, with counts of nodes and services. `isWanted` filters
+ * the problems, but not the counts.
  */
 export async function readProblems(
   { caller, consensus, context }: MethodRequest,
@@ -160,7 +160,8 @@ export async function readProblems(
   const count = (wanted: NodeState) =>
     countReadable(lookups.nodeState.nodes(wanted)) -
     sites.filter((row) => isSite(row) && row.state === wanted && access.allows('node:read', row.name)).length;
-  // Count only hosts. Targets and cron jobs are catalog nodes whose state stays `alive` even while they are down.
+  // Count only hosts. Targets and cron jobs are catalog nodes whose state stays `alive` even while they are
+  // down.
   const alive = count('alive') - countReadable(state.fleet.targets) - countReadable(state.fleet.cron_jobs);
   const counts = {
     offset: state.events.last,
@@ -186,9 +187,9 @@ export async function readProblems(
 }
 
 /**
- * Filters and sorts the problems and adds their notification status, pausing now and then so that other work can run.
- * The problems all come from one Raft index, while the notification status may be slightly newer because of these
- * pauses.
+ * Filters and sorts the problems and adds their notification status, pausing now and then so that other work
+ * can run. The problems all come from one Raft index, while the notification status may be slightly newer
+ * because of these pauses.
  */
 function* openProblems(
   open: readonly Problem[],
@@ -207,8 +208,8 @@ function* openProblems(
 }
 
 /**
- * Removes the details about nodes from a service's problem unless the caller may read all nodes. This includes the
- * output after its first line, which names nodes and their checks.
+ * Removes the details about nodes from a service's problem unless the caller may read all nodes. This
+ * includes the output after its first line, which names nodes and their checks.
  */
 function withReadableCauses(access: Access, problem: Problem): Problem {
   if (problem.kind !== 'service' || access.allowsAll('node:read')) return problem;

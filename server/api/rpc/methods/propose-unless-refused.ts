@@ -1,4 +1,7 @@
-/** Proposes a caller's command only if the state machine would accept it, so that a refused request writes nothing. */
+/**
+ * Proposes a caller's command only if the state machine would accept it, so that a refused request writes
+ * nothing.
+ */
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { IdempotencyKey } from '../../../../proto/rpc/rpc.ts';
 import type { Consensus } from '../../../raft/consensus/consensus.ts';
@@ -7,8 +10,8 @@ import { repeatedResult } from '../../../state/fsm/fsm.ts';
 import type { CommandError } from '../../../state/fsm/outcome.ts';
 
 /**
- * Works like `RaftNode.propose`, and rejects with the same errors. The state machine still checks the command, because
- * another command may be applied first.
+ * Works like `RaftNode.propose`, and rejects with the same errors. The state machine still checks the
+ * command, because another command may be applied first.
  */
 export function proposeUnlessRefused<Body extends CommandBody>(
   consensus: Consensus,
@@ -19,7 +22,8 @@ export function proposeUnlessRefused<Body extends CommandBody>(
   const { raftNode } = consensus;
   if (errorOf(consensus, body, idempotencyKey) === null)
     return raftNode.propose(body, idempotencyKey, bytesMax);
-  // A refusal is a read. A new leader may not have applied all writes yet, and an old leader may have been replaced.
+  // A refusal is a read. A new leader may not have applied all writes yet, and an old leader may have been
+  // replaced.
   return raftNode.readBarrier('default').then(() => {
     const error = errorOf(consensus, body, idempotencyKey);
     if (error !== null) throw new ExpectedError(error.code, error.message);

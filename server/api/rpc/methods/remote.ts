@@ -24,8 +24,8 @@ export const remoteMethods = defineMethods(remoteRpc, {
 });
 
 /**
- * Answers a ping that `dispatch.ts` would accept, and returns undefined for any other. Pings are nearly all calls of an idle fleet, and
- * identifying the caller's token would cost more than the answer.
+ * Answers a ping that `dispatch.ts` would accept, and returns undefined for any other. Pings are nearly all
+ * calls of an idle fleet, and identifying the caller's token would cost more than the answer.
  */
 export function answerValidPing(context: MethodContext, params: unknown, { isRemote }: RpcPeer) {
   const urls = (params as { urls?: unknown } | null | undefined)?.urls;

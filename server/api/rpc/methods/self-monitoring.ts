@@ -1,6 +1,6 @@
 /**
- * RPC methods with which servers check each other, to find out whether the cluster can still record events and deliver
- * notifications.
+ * RPC methods with which servers check each other, to find out whether the cluster can still record events
+ * and deliver notifications.
  */
 import { selfMonitoringRpc } from '../../../../proto/schema/rpc/self-monitoring.ts';
 import { defineMethods, localRead } from '../method.ts';

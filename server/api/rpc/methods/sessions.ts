@@ -1,6 +1,6 @@
 /**
- * RPC methods for sessions. The ACL rule `session "NODE"` decides who may create, renew and destroy the sessions of a
- * node.
+ * RPC methods for sessions. The ACL rule `session "NODE"` decides who may create, renew and destroy the
+ * sessions of a node.
  */
 
 import { ExpectedError } from '../../../../proto/errors.ts';

@@ -76,7 +76,10 @@ export const silenceMethods = defineMethods(silenceRpc, {
   },
 });
 
-/** Throws PERMISSION_DENIED unless the token may silence everything, or may write a node and `brokenRule` returns null. */
+/**
+ * Throws PERMISSION_DENIED unless the token may silence everything, or may write a node and `brokenRule`
+ * returns null.
+ */
 function requireRights(access: Access, brokenRule: () => string | null): void {
   if (maySilence(access)) return;
   const denied = access.denied('oncall:write', '');
@@ -101,7 +104,10 @@ function brokenHostRule(
   return Object.keys(match.labels).length > limits.labels ? `name at most ${limits.labels} labels` : null;
 }
 
-/** Proposes the command. If the caller may not silence everything, the command is limited to `host`, and counts toward its rate limit. */
+/**
+ * Proposes the command. If the caller may not silence everything, the command is limited to `host`, and
+ * counts toward its rate limit.
+ */
 function write(
   request: MethodRequest,
   host: string,
@@ -114,7 +120,10 @@ function write(
   return proposeUnlessRefused(consensus, { ...command, host });
 }
 
-/** Counts the nodes and checks that a silence matches, so that the operator can see whether its patterns are right. */
+/**
+ * Counts the nodes and checks that a silence matches, so that the operator can see whether its patterns are
+ * right.
+ */
 async function countAffected(
   state: Readonly<State>,
   { match, host }: Silence,

@@ -34,8 +34,9 @@ export const snapshotMethods = defineMethods(snapshotRpc, {
 });
 
 /**
- * Streams a snapshot: first its metadata, then its bytes. The state is encoded twice, because the size and checksum
- * must be sent before the content. The encoding pauses now and then, so that other work can run in between.
+ * Streams a snapshot: first its metadata, then its bytes. The state is encoded twice, because the size and
+ * checksum must be sent before the content. The encoding pauses now and then, so that other work can run in
+ * between.
  */
 async function* save(
   { context, consensus }: MethodRequest,
@@ -49,8 +50,8 @@ async function* save(
   }));
   function* records(): Generator<StateRecord, void, undefined> {
     for (const record of view.records) {
-      // `recordTime` is the time up to which the availability history is known. Save the current time there, because
-      // the history is known up to now even if the last Raft command is old.
+      // `recordTime` is the time up to which the availability history is known. Save the current time there,
+      // because the history is known up to now even if the last Raft command is old.
       if (isRestored(record)) yield record[0] === 'recordTime' ? ['recordTime', time] : record;
     }
   }

@@ -15,7 +15,10 @@ export interface Failure extends Verdict {
   readonly isLastContactKnown: boolean;
 }
 
-/** `witnesses` are the servers that have replied. The hosts of one link share a command, up to `hostsMax` in each. */
+/**
+ * `witnesses` are the servers that have replied. The hosts of one link share a command, up to `hostsMax` in
+ * each.
+ */
 export function failureCommands(
   failures: readonly Failure[],
   witnesses: Iterable<string>,
@@ -57,7 +60,10 @@ export function failureCommands(
   return commands;
 }
 
-/** For a leave that the agent announced `agoMs` ago, or at an unknown time. A leave from before the election is logged with its time. */
+/**
+ * For a leave that the agent announced `agoMs` ago, or at an unknown time. A leave from before the election
+ * is logged with its time.
+ */
 export function stopCommand(
   row: RemoteRow,
   agoMs: number | null,

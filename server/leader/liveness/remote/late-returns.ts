@@ -1,8 +1,9 @@
 /**
- * Notices that the servers are busy accepting remote agents, as after a restart of all servers of a large cluster. A living agent is
- * normally back before it has been silent for half of `failed_after`. If many agents come later than that, more are probably still
- * waiting for their turn, wherever the queue is: in a server, in the kernel or in a proxy. Only agents that have authenticated count, so a
- * flood of strangers cannot delay the failure of a dead host.
+ * Notices that the servers are busy accepting remote agents, as after a restart of all servers of a large
+ * cluster. A living agent is normally back before it has been silent for half of `failed_after`. If many
+ * agents come later than that, more are probably still waiting for their turn, wherever the queue is: in a
+ * server, in the kernel or in a proxy. Only agents that have authenticated count, so a flood of strangers
+ * cannot delay the failure of a dead host.
  */
 
 /** The servers count as busy when this many hosts have returned late within `windowMs`. */

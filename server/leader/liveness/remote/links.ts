@@ -1,7 +1,8 @@
 /**
- * Decides whether a silent remote host has failed alone, with its site, or with the link of the servers. The same rule applies to a host
- * that has not returned within its `remote.failed_after` after its link has recovered. The leader keeps nothing of this in memory, so an
- * election changes no verdict. See `docs/reference/remote-agents.md`.
+ * Decides whether a silent remote host has failed alone, with its site, or with the link of the servers. The
+ * same rule applies to a host that has not returned within its `remote.failed_after` after its link has
+ * recovered. The leader keeps nothing of this in memory, so an election changes no verdict. See
+ * `docs/reference/remote-agents.md`.
  */
 import { isRemoteHost, isSite, type RemoteRow } from '../../../../proto/schema/catalog.ts';
 import { isExpectedToAnswer } from '../../../state/catalog/site-counts.ts';
@@ -16,7 +17,10 @@ export interface AliveHost {
   readonly row: RemoteRow;
   /** Infinity if no server remembers a contact. */
   readonly heardAgoMs: number;
-  /** For how long the host has been silent while the servers were able to hear it; 0 until the servers have missed one of its pings. */
+  /**
+   * For how long the host has been silent while the servers were able to hear it; 0 until the servers have
+   * missed one of its pings.
+   */
   readonly silentMs: number;
 }
 
@@ -39,25 +43,35 @@ export interface Verdict {
   readonly reachedInSite: number;
 }
 
-/** The servers suspect their own link if they lose all remote agents of this many sites. A host without a site counts as one site. */
+/**
+ * The servers suspect their own link if they lose all remote agents of this many sites. A host without a site
+ * counts as one site.
+ */
 const sitesMin = 3;
 /**
- * Hosts have failed alone if exactly these hosts have missed this many recoveries of their site in a row. A link that returns only for a
- * moment lets other hosts through each time.
+ * Hosts have failed alone if exactly these hosts have missed this many recoveries of their site in a row. A
+ * link that returns only for a moment lets other hosts through each time.
  */
 const missedRecoveriesMax = 3;
 /**
- * How long the problem of a site stays open after the recovery. It ends `quietMs` after the last host has returned, in which that host
- * sends its journal. If hosts are missing, it ends after `knownMs` if the cause is known by then, and otherwise after `maxMs`.
+ * How long the problem of a site stays open after the recovery. It ends `quietMs` after the last host has
+ * returned, in which that host sends its journal. If hosts are missing, it ends after `knownMs` if the cause
+ * is known by then, and otherwise after `maxMs`.
  */
 const resolveAfter = { quietMs: 5_000, knownMs: 20_000, maxMs: 55_000 };
 
-/** How long a host may be silent if its link has failed. It then fails early, so that it does not look healthy behind a failed link. */
+/**
+ * How long a host may be silent if its link has failed. It then fails early, so that it does not look healthy
+ * behind a failed link.
+ */
 function lostMs({ remote }: RemoteRow): number {
   return Math.min(remote.failedAfterMs / 2, 30_000);
 }
 
-/** Decides about the hosts that have been silent for their `remote.failed_after`, and about the hosts that have not returned in time. */
+/**
+ * Decides about the hosts that have been silent for their `remote.failed_after`, and about the hosts that
+ * have not returned in time.
+ */
 export function judge(view: LinkView, overdue: readonly RemoteRow[]): Verdict[] {
   const { catalog } = view.state;
   const memo = new Map<string, number>();
@@ -65,8 +79,9 @@ export function judge(view: LinkView, overdue: readonly RemoteRow[]): Verdict[] 
   const groups = () => once('groups', () => countGroups(view));
   const verdicts: Verdict[] = [];
   for (const row of [...overdue, ...notReturned(view)]) {
-    // A link has not caused the loss of contact with an alive host if another host has used that link in the second half of the time without contact. That
-    // half is long enough for the other hosts to replace connections that a NAT has forgotten.
+    // A link has not caused the loss of contact with an alive host if another host has used that link in the
+    // second half of the time without contact. That half is long enough for the other hosts to replace
+    // connections that a NAT has forgotten.
     const windowMs = row.state === 'alive' ? row.remote.failedAfterMs / 2 : null;
     const answers = (host: AliveHost) => host.heardAgoMs < (windowMs ?? doubtAfterMs(host.row));
     const mayAnswer = (host: AliveHost) => windowMs === null && host.silentMs < lostMs(host.row);
@@ -90,8 +105,9 @@ export function judge(view: LinkView, overdue: readonly RemoteRow[]): Verdict[] 
 }
 
 /**
- * Returns the hosts that have missed too many recoveries of a site that fails again with these `verdicts`. The time to return begins again
- * with each recovery, so a bad link or a stolen host could otherwise hide a dead host forever.
+ * Returns the hosts that have missed too many recoveries of a site that fails again with these `verdicts`.
+ * The time to return begins again with each recovery, so a bad link or a stolen host could otherwise hide a
+ * dead host forever.
  */
 function keptMissing({ state }: LinkView, verdicts: readonly Verdict[]): Verdict[] {
   const { catalog } = state;
@@ -105,7 +121,10 @@ function keptMissing({ state }: LinkView, verdicts: readonly Verdict[]): Verdict
     .map((row) => ({ row, link: null, reachedInSite: 0 }));
 }
 
-/** Returns the other alive hosts that fail early, because their link has failed before or fails with these `verdicts`. */
+/**
+ * Returns the other alive hosts that fail early, because their link has failed before or fails with these
+ * `verdicts`.
+ */
 function followers(view: LinkView, verdicts: readonly Verdict[]): Verdict[] {
   const judged = new Set(verdicts.map(({ row }) => row.name));
   const sites = new Set([
@@ -161,7 +180,10 @@ function failedHosts({ state: { catalog } }: LinkView): RemoteRow[] {
     .filter(isRemoteHost);
 }
 
-/** Returns the hosts that have failed with a link, and whose time to return after the recovery of that link is up. */
+/**
+ * Returns the hosts that have failed with a link, and whose time to return after the recovery of that link is
+ * up.
+ */
 function notReturned(view: LinkView): RemoteRow[] {
   const { catalog, remoteOutage, siteFailures } = view.state;
   if (remoteOutage?.isOpen) return [];
@@ -178,7 +200,10 @@ function notReturned(view: LinkView): RemoteRow[] {
   });
 }
 
-/** Counts the sites, and the hosts without a site, that should answer. A site that has failed by itself is not counted. */
+/**
+ * Counts the sites, and the hosts without a site, that should answer. A site that has failed by itself is not
+ * counted.
+ */
 function countGroups(view: LinkView): number {
   const rows = [...view.alive().map(({ row }) => row), ...failedHosts(view)].filter(
     (row) => isExpectedToAnswer(row) && !hasFailedItself(view, row.remote.site),

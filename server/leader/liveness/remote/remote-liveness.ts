@@ -1,6 +1,7 @@
 /**
- * The leader's task that keeps the catalog right about which remote hosts are alive. Once a second, it asks the servers about the hosts
- * that are due (`survey.ts`), and writes what `rules.ts` concludes. `liveness.ts` reaps remote hosts together with all other nodes.
+ * The leader's task that keeps the catalog right about which remote hosts are alive. Once a second, it asks
+ * the servers about the hosts that are due (`survey.ts`), and writes what `rules.ts` concludes. `liveness.ts`
+ * reaps remote hosts together with all other nodes.
  */
 import { isExpected, messageOf } from '../../../../proto/errors.ts';
 import { forEachSliced } from '../../../../proto/runtime/slices/lists.ts';
@@ -30,11 +31,15 @@ import { RemoteTrackers } from './trackers.ts';
 const tickMs = 1_000;
 /** A longer time between two ticks is a pause of the leader, and does not count as time without contact. */
 const pauseMsMin = 3_000;
-/** How often the servers are asked about a host that has failed or left. Usually the agent calls the leader before that. */
+/**
+ * How often the servers are asked about a host that has failed or left. Usually the agent calls the leader
+ * before that.
+ */
 const absentMs = 5_000;
 /**
- * The time between two rounds while the servers are busy accepting agents. Asking about thousands of silent hosts every second would take
- * a quarter of the leader's time, and these hosts get more time anyway; see `allowedMs`.
+ * The time between two rounds while the servers are busy accepting agents. Asking about thousands of silent
+ * hosts every second would take a quarter of the leader's time, and these hosts get more time anyway; see
+ * `allowedMs`.
  */
 const busyRoundMs = 4_000;
 const compareMs = 60_000;
@@ -84,8 +89,8 @@ export class RemoteLiveness implements Presence {
   }
 
   /**
-   * Marks a node as alive because its agent has called with the right to this name and id. The row becomes that of a remote host, or
-   * stops being one, as the enrollment says. Rejects like `RemoteReturns.write`.
+   * Marks a node as alive because its agent has called with the right to this name and id. The row becomes
+   * that of a remote host, or stops being one, as the enrollment says. Rejects like `RemoteReturns.write`.
    */
   async ensureNode(identity: AgentIdentity, accessorId = ''): Promise<void> {
     await admitName(this.#context, identity.node, accessorId);
@@ -108,7 +113,10 @@ export class RemoteLiveness implements Presence {
     return this.#trackers.get(row.name)?.isInDoubt === false;
   }
 
-  /** For a remote host or a site: the time since the last known contact with it. 0 if it has no host that is alive in the catalog. */
+  /**
+   * For a remote host or a site: the time since the last known contact with it. 0 if it has no host that is
+   * alive in the catalog.
+   */
   heardAgoMs(row: NodeRow): number {
     const nowMs = this.#nowMs();
     const trackers = isRemoteHost(row) ? [this.#trackers.get(row.name)] : this.#trackers.alive(row.name);
@@ -191,9 +199,9 @@ export class RemoteLiveness implements Presence {
   }
 
   /**
-   * Returns the hosts to ask about. The servers ping a host that has been silent for half of its time. Shortly before the time is up,
-   * they also ping the other hosts of its site, whose answers show that the link of the site works, and some hosts elsewhere, whose answers
-   * show that the link of the servers works.
+   * Returns the hosts to ask about. The servers ping a host that has been silent for half of its time.
+   * Shortly before the time is up, they also ping the other hosts of its site, whose answers show that the
+   * link of the site works, and some hosts elsewhere, whose answers show that the link of the servers works.
    */
   #questions(nowMs: number): Map<RemoteTracker, Question> {
     const asked = new Map<RemoteTracker, Question>();
@@ -228,7 +236,10 @@ export class RemoteLiveness implements Presence {
     return inBatches(hosts).map((batch) => ({ kind: 'node.silent', v: 1, hosts: batch }));
   }
 
-  /** Returns the commands for the `overdue` hosts, and for the sites and other hosts that share a link with a silent host. */
+  /**
+   * Returns the commands for the `overdue` hosts, and for the sites and other hosts that share a link with a
+   * silent host.
+   */
   #linkCommands(overdue: readonly RemoteRow[], witnesses: ReadonlySet<string>): CommandBody[] {
     const { clock, state, clusterMs } = this.#context;
     const nowMs = this.#nowMs();
@@ -255,7 +266,10 @@ export class RemoteLiveness implements Presence {
     return [...recoveries, ...failureCommands(failures, witnesses, writesMax)];
   }
 
-  /** An agent calls the leader when it connects. This method is for an agent that has kept its connection, or cannot sync. */
+  /**
+   * An agent calls the leader when it connects. This method is for an agent that has kept its connection, or
+   * cannot sync.
+   */
   #considerReturn(tracker: RemoteTracker, nowMs: number): void {
     const { logger, state } = this.#context;
     const node = tracker.row.name;

@@ -1,20 +1,28 @@
 /**
- * The leader's notes about one remote host: when a server has heard its agent, and for how long the agent has been silent. All times are
- * on the leader's `RunningClock`, except for `contact.atMs`.
+ * The leader's notes about one remote host: when a server has heard its agent, and for how long the agent has
+ * been silent. All times are on the leader's `RunningClock`, except for `contact.atMs`.
  */
 import type { RemoteRow } from '../../../../proto/schema/catalog.ts';
 import type { RemoteContact } from '../../../../proto/schema/rpc/liveness.ts';
 
 const never = Number.NEGATIVE_INFINITY;
 
-/** An agent pings after a sixth of `remote.failed_after`, and after 20 s at the latest. After this time, one of its pings is missing. */
+/**
+ * An agent pings after a sixth of `remote.failed_after`, and after 20 s at the latest. After this time, one
+ * of its pings is missing.
+ */
 export function doubtAfterMs({ remote }: RemoteRow): number {
   return Math.min(remote.failedAfterMs / 3, 25_000);
 }
 
-/** Up to which times the servers may have heard an agent without the leader knowing, and the agent may have been unable to reach them. */
+/**
+ * Up to which times the servers may have heard an agent without the leader knowing, and the agent may have
+ * been unable to reach them.
+ */
 export interface BlindTimes {
-  /** The last reply of a server that no longer replies, or the start of a server, which has lost its memory. */
+  /**
+   * The last reply of a server that no longer replies, or the start of a server, which has lost its memory.
+   */
   readonly serversMs: number;
   /** The election of this leader, or the end of its last pause. */
   readonly leaderMs: number;
@@ -31,7 +39,9 @@ export class RemoteTracker {
   isLastContactKnown = false;
   /** When the agent said that it leaves, if this leader has logged that. */
   leftMs: number | null = null;
-  /** Set if the servers must be told to forget a leave from before this time, because the agent has run since. */
+  /**
+   * Set if the servers must be told to forget a leave from before this time, because the agent has run since.
+   */
   forgetLeaveMs: number | null = null;
   readonly #createdMs: number;
   #heardMs = never;
@@ -68,9 +78,10 @@ export class RemoteTracker {
   }
 
   /**
-   * Call this method when the servers have been asked. If none has heard the agent lately, the doubt begins. The agent may have been
-   * connected to a server that has stopped since, so the time up to `blind` does not count. During the doubt the servers are asked in every
-   * round, and only a contact resets the count. So servers that keep restarting cannot hide a dead host.
+   * Call this method when the servers have been asked. If none has heard the agent lately, the doubt begins.
+   * The agent may have been connected to a server that has stopped since, so the time up to `blind` does not
+   * count. During the doubt the servers are asked in every round, and only a contact resets the count. So
+   * servers that keep restarting cannot hide a dead host.
    */
   noteAsked(nowMs: number, blind: BlindTimes): void {
     if (this.isInDoubt || this.heardAgoMs(nowMs) < doubtAfterMs(this.row)) return;

@@ -9,7 +9,10 @@ import type { LivenessContext } from '../context.ts';
 import { explainReturn } from '../downtimes.ts';
 import { exitMs, lastCallMs } from '../facts.ts';
 
-/** How long the leader delays a return until the agent has said why it was gone, and how often the leader asks. */
+/**
+ * How long the leader delays a return until the agent has said why it was gone, and how often the leader
+ * asks.
+ */
 const reasonWaitMs = 5_000;
 const reasonRetryMs = 250;
 
@@ -25,9 +28,10 @@ export class RemoteReturns {
   }
 
   /**
-   * Resolves when the node is alive in the catalog. `leftAgoMs` is the time since the agent said that it leaves, or Infinity. Rejects with
-   * BUSY if the agent is silent or may be the one that is still stopping, with RATE_LIMITED if the node has left and has reached its
-   * rate limit, and with another `ExpectedError` if Raft refuses the command.
+   * Resolves when the node is alive in the catalog. `leftAgoMs` is the time since the agent said that it
+   * leaves, or Infinity. Rejects with BUSY if the agent is silent or may be the one that is still stopping,
+   * with RATE_LIMITED if the node has left and has reached its rate limit, and with another `ExpectedError`
+   * if Raft refuses the command.
    */
   write(identity: AgentIdentity, leftAgoMs: number): Promise<void> {
     const { node } = identity;
@@ -42,12 +46,14 @@ export class RemoteReturns {
     const { node } = identity;
     const leftMs = clock.nowMs() - leftAgoMs;
     const report = state().nodeExits.get(node)?.current == null ? null : await this.#runHistory(identity);
-    // A delayed call of an agent that has stopped would add the node as alive, and the node would then be logged as failed.
+    // A delayed call of an agent that has stopped would add the node as alive, and the node would then be
+    // logged as failed.
     if (leftAgoMs < lastCallMs && !runsAgain(report, clock.nowMs() - leftMs))
       throw new ExpectedError('BUSY', `${node} has left, and its agent has not started again yet`);
     if (this.#signal.aborted) throw new ExpectedError('NO_LEADER');
     const evidence: AbsenceEvidence | null = report && explainReturn(state(), node, report, clock.wallMs());
-    // The return pays for the leave too, which must never be refused. A recovery is free, because a failure takes `remote.failed_after`.
+    // The return pays for the leave too, which must never be refused. A recovery is free, because a failure
+    // takes `remote.failed_after`.
     if (state().catalog.node(node)?.state === 'left') chargeNode(node, costOf(identity, 2));
     await propose({
       kind: 'node.alive',
@@ -59,8 +65,9 @@ export class RemoteReturns {
   }
 
   /**
-   * Resolves with null if the agent answers only with errors. Rejects with BUSY if it does not answer at all: the data that the servers
-   * have received may be old, because a proxy can deliver it long after the host has died.
+   * Resolves with null if the agent answers only with errors. Rejects with BUSY if it does not answer at all:
+   * the data that the servers have received may be old, because a proxy can deliver it long after the host
+   * has died.
    */
   async #runHistory({ node, nodeId }: AgentIdentity): Promise<RunReport | null> {
     const { clock, runHistory, isElectionLogged } = this.#context;

@@ -1,6 +1,7 @@
 /**
- * Asks all servers when they last heard some remote agents. The leader asks about a host only when the last contact that it knows has
- * become old, about three times a minute, so the pings of the agents cause no messages between the servers.
+ * Asks all servers when they last heard some remote agents. The leader asks about a host only when the last
+ * contact that it knows has become old, about three times a minute, so the pings of the agents cause no
+ * messages between the servers.
  */
 import { isExpected } from '../../../../proto/errors.ts';
 import type { ServerId } from '../../../../proto/raft/raft.ts';
@@ -39,8 +40,9 @@ export class Survey {
   }
 
   /**
-   * `isEnough` says that at least half of the voters have replied, so that the others are no majority. `blindUntilMs` is the latest time
-   * at which a server may have heard an agent without saying so in this survey.
+   * `isEnough` says that at least half of the voters have replied, so that the others are no majority.
+   * `blindUntilMs` is the latest time at which a server may have heard an agent without saying so in this
+   * survey.
    */
   async ask(
     questions: readonly Question[],
@@ -68,7 +70,10 @@ export class Survey {
     return { isEnough: isEnough(), blindUntilMs: Math.max(...blindMs) };
   }
 
-  /** Resolves with whether the server has replied to all questions. It is called even without questions, to learn that it still runs. */
+  /**
+   * Resolves with whether the server has replied to all questions. It is called even without questions, to
+   * learn that it still runs.
+   */
   async #askServer(id: ServerId, questions: readonly Question[], listener: SurveyListener): Promise<boolean> {
     try {
       for (let at = 0; at === 0 || at < questions.length; at += contactsPerCall) {

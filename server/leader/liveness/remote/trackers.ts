@@ -23,7 +23,10 @@ export class RemoteTrackers {
     return this.#byNode.get(node);
   }
 
-  /** Reads the node's row again, and returns its tracker. A node that has failed, left or returned gets a new tracker. */
+  /**
+   * Reads the node's row again, and returns its tracker. A node that has failed, left or returned gets a new
+   * tracker.
+   */
   update(node: string): RemoteTracker | undefined {
     const { catalog, remoteSilentMs } = this.#state();
     const row = catalog.node(node);

@@ -21,14 +21,18 @@ export interface HttpOptions {
   readonly ports: ReceiverContext;
   readonly signal: AbortSignal;
   /**
-   * Lets a receiver type inspect the response body and override `result`, which is derived from the HTTP status alone.
+   * Lets a receiver type inspect the response body and override `result`, which is derived from the HTTP
+   * status alone.
    */
   readonly interpret?: (answer: Answer, result: DeliveryResult) => DeliveryResult;
 }
 
 const excerptSourceCharsMax = 16_384;
 
-/** Posts the notification. If the receiver responds that it is too large (413), posts it once more with less text. */
+/**
+ * Posts the notification. If the receiver responds that it is too large (413), posts it once more with less
+ * text.
+ */
 export async function post(
   notification: Notification,
   options: HttpOptions,
@@ -46,8 +50,8 @@ export async function post(
 }
 
 /**
- * Sends one HTTP request to the receiver, and rejects with a NetworkError if that fails. Redirects are not followed,
- * because the message and its secrets would go to an address that is not configured.
+ * Sends one HTTP request to the receiver, and rejects with a NetworkError if that fails. Redirects are not
+ * followed, because the message and its secrets would go to an address that is not configured.
  */
 export async function request(
   method: 'GET' | 'POST',

@@ -1,4 +1,7 @@
-/** Decides from an HTTP response whether a notification was delivered, should be retried, or was rejected for good. */
+/**
+ * Decides from an HTTP response whether a notification was delivered, should be retried, or was rejected for
+ * good.
+ */
 import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
 import type { DeliveryResult } from '../../notification.ts';
 import type { ReceiverResponse } from '../host.ts';
@@ -12,8 +15,9 @@ export interface Answer extends ReceiverResponse {
 export const retryAfterMsMax = 900_000;
 
 /**
- * Maps an HTTP status to a delivery result. Only errors about the message's content are final. Other errors, such as a
- * wrong token, are retried, because an operator can fix them and the notification is still needed then.
+ * Maps an HTTP status to a delivery result. Only errors about the message's content are final. Other errors,
+ * such as a wrong token, are retried, because an operator can fix them and the notification is still needed
+ * then.
  */
 export function resultOf({ status, headers, excerpt }: Answer, nowWallMs: number): DeliveryResult {
   if (status >= 200 && status < 300) return { kind: 'delivered', detail: `HTTP ${status}` };
@@ -47,14 +51,17 @@ export function isPage({ body }: Answer): boolean {
   return body.trimStart().startsWith('<');
 }
 
-/** Words that indicate a failure in the error texts of chat servers, and in the error or login pages of proxies. */
+/**
+ * Words that indicate a failure in the error texts of chat servers, and in the error or login pages of
+ * proxies.
+ */
 const failureWords =
   /error|fail|invalid|denied|not.found|no_|unavailable|maintenance|(?:log|sign).?(?:in|on)\b|password/i;
 
 /**
- * Returns the result for a 2xx response that lacks the expected confirmation, such as `"ok"`. The notification is
- * retried only if the response mentions a failure. Otherwise it may have arrived, and each retry could create a
- * duplicate.
+ * Returns the result for a 2xx response that lacks the expected confirmation, such as `"ok"`. The
+ * notification is retried only if the response mentions a failure. Otherwise it may have arrived, and each
+ * retry could create a duplicate.
  */
 export function unconfirmed(
   answer: Answer,
@@ -70,14 +77,16 @@ export function unconfirmed(
   return { kind: hasFailed ? 'retry' : 'rejected', reason };
 }
 
-/** Describes the URL of a redirect for an error message. The path is left out because it may contain a token. */
+/**
+ * Describes the URL of a redirect for an error message. The path is left out because it may contain a token.
+ */
 function targetOf(location = ''): string {
   return URL.canParse(location) ? ` to ${new URL(location).origin}` : '';
 }
 
 /**
- * Parses a `Retry-After` header into milliseconds, or returns null. The header holds either a date or seconds, which
- * Discord sends with fractions.
+ * Parses a `Retry-After` header into milliseconds, or returns null. The header holds either a date or
+ * seconds, which Discord sends with fractions.
  */
 function retryAfterMs(value: string | undefined, nowWallMs: number): number | null {
   if (value === undefined) return null;

@@ -1,6 +1,6 @@
 /**
- * The JSON form of a notification that webhooks and `exec` programs receive. Its keys are capitalized like the keys of
- * events.
+ * The JSON form of a notification that webhooks and `exec` programs receive. Its keys are capitalized like
+ * the keys of events.
  */
 
 import { isoTime } from '../../../../proto/text/iso-time.ts';

@@ -2,7 +2,8 @@
 import { withoutMiddle } from '../../../../proto/text/shorten.ts';
 
 /**
- * Returns the beginning of a response or of program output as one line, without control characters and repeated spaces.
+ * Returns the beginning of a response or of program output as one line, without control characters and
+ * repeated spaces.
  */
 export function oneLine(text: string, charsMax = 200): string {
   const plain = text
@@ -12,7 +13,10 @@ export function oneLine(text: string, charsMax = 200): string {
   return truncated(plain, charsMax);
 }
 
-/** Shortens a response to one line like `oneLine`, but first removes the markup if the response is an HTML page. */
+/**
+ * Shortens a response to one line like `oneLine`, but first removes the markup if the response is an HTML
+ * page.
+ */
 export function oneLineOfPage(text: string): string {
   if (!text.trimStart().startsWith('<')) return oneLine(text);
   const body = text.slice(0, 16_384).replace(/<(style|script|head)\b[\s\S]*?<\/\1>/gi, ' ');

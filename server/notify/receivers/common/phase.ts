@@ -1,4 +1,7 @@
-/** Maps each kind of notification to a state of its incident, for receivers such as PagerDuty that track incidents. */
+/**
+ * Maps each kind of notification to a state of its incident, for receivers such as PagerDuty that track
+ * incidents.
+ */
 import type { NotificationKind } from '../../notification.ts';
 
 export type Phase = 'firing' | 'acknowledged' | 'resolved';

@@ -1,6 +1,6 @@
 /**
- * Tracks the number and total size of outstanding batches of entries, each identified by its last index. The leader
- * uses it to limit its uncommitted entries, and the unacknowledged appends to each follower.
+ * Tracks the number and total size of outstanding batches of entries, each identified by its last index. The
+ * leader uses it to limit its uncommitted entries, and the unacknowledged appends to each follower.
  */
 export class BatchSizes {
   bytes = 0;

@@ -32,8 +32,9 @@ export interface ProgressOptions {
 export class Progress {
   readonly id: ServerId;
   /**
-   * Log index of the membership entry that added this peer. Appends and their responses carry this value. If a server
-   * is removed and added again with the same ID, the leader can thus ignore its responses from before the removal.
+   * Log index of the membership entry that added this peer. Appends and their responses carry this value. If
+   * a server is removed and added again with the same ID, the leader can thus ignore its responses from
+   * before the removal.
    */
   readonly session: number;
   match = 0;
@@ -42,20 +43,21 @@ export class Progress {
   /** Sequence number of the newest heartbeat that this peer has answered. */
   round = 0;
   /**
-   * Tick at which the last message from this peer arrived. For a new peer, this is the tick at which it was added. If a
-   * new peer counted as silent, the leader could conclude that it has lost its quorum and step down.
+   * Tick at which the last message from this peer arrived. For a new peer, this is the tick at which it was
+   * added. If a new peer counted as silent, the leader could conclude that it has lost its quorum and step
+   * down.
    */
   lastActiveTicks: number;
   /** The highest commit index that the leader has sent to this peer. */
   sentCommit = 0;
   /**
-   * Tick at which this peer was removed, or null while it is a member. A removed peer still receives messages for a
-   * while, but does not count toward a quorum.
+   * Tick at which this peer was removed, or null while it is a member. A removed peer still receives messages
+   * for a while, but does not count toward a quorum.
    */
   removedTicks: number | null = null;
   /**
-   * Set when the peer answers a heartbeat while appends are still unacknowledged. The leader then sends an empty append
-   * to find out whether an append was lost.
+   * Set when the peer answers a heartbeat while appends are still unacknowledged. The leader then sends an
+   * empty append to find out whether an append was lost.
    */
   mayHaveLost = false;
   pendingSnapshot: PendingSnapshot | null = null;
@@ -92,8 +94,8 @@ export class Progress {
   }
 
   /**
-   * Starts over after the follower has lost entries that it had acknowledged. The leader probes its log again, as after
-   * an election.
+   * Starts over after the follower has lost entries that it had acknowledged. The leader probes its log
+   * again, as after an election.
    */
   reset(): void {
     this.becomeProbe(this.match + 1);
@@ -116,8 +118,8 @@ export class Progress {
   }
 
   /**
-   * Stops sending appends to this peer until its next response. Used after an append that probes where the peer's log
-   * ends, and after a failure.
+   * Stops sending appends to this peer until its next response. Used after an append that probes where the
+   * peer's log ends, and after a failure.
    */
   pause(): void {
     this.#paused = true;
@@ -143,8 +145,8 @@ export class Progress {
   }
 
   /**
-   * Handles the follower's rejection of an append whose `prevIndex` was `refusedIndex`. `suggestion` is the last index
-   * at which the logs may agree. Returns false if the rejection is outdated.
+   * Handles the follower's rejection of an append whose `prevIndex` was `refusedIndex`. `suggestion` is the
+   * last index at which the logs may agree. Returns false if the rejection is outdated.
    */
   reject(refusedIndex: number, suggestion: number): boolean {
     if (this.state === 'snapshot' || refusedIndex <= this.match) return false;

@@ -1,6 +1,6 @@
 /**
- * Sends entries and heartbeats to followers. Entries are sent once per `Ready` batch, so all proposals since the
- * previous batch share one append.
+ * Sends entries and heartbeats to followers. Entries are sent once per `Ready` batch, so all proposals since
+ * the previous batch share one append.
  */
 import { assert } from '../../../../proto/assert.ts';
 import type { LeaderState } from '../leader-state.ts';
@@ -9,14 +9,15 @@ import type { RaftState } from '../state.ts';
 import type { Progress } from './progress.ts';
 
 /**
- * Maximum bytes of entries in an append that probes where a follower's log matches. Such appends are repeated while a
- * follower is busy, for example installing a snapshot, so a full-size append would be wasted each time.
+ * Maximum bytes of entries in an append that probes where a follower's log matches. Such appends are repeated
+ * while a follower is busy, for example installing a snapshot, so a full-size append would be wasted each
+ * time.
  */
 const probeBytesMax = 64 * 1024;
 
 /**
- * Sends each follower the entries that it can take. A follower whose matching index is not known yet is sent one append
- * as a probe. Other followers are sent appends up to the limit for unacknowledged appends.
+ * Sends each follower the entries that it can take. A follower whose matching index is not known yet is sent
+ * one append as a probe. Other followers are sent appends up to the limit for unacknowledged appends.
  */
 export function replicate(state: RaftState, leaderState: LeaderState): void {
   for (const peer of leaderState.peers) {
@@ -29,15 +30,18 @@ export function replicate(state: RaftState, leaderState: LeaderState): void {
 export function sendHeartbeats(state: RaftState, leaderState: LeaderState): void {
   const round = leaderState.reads.startRound(state.ticks);
   for (const peer of leaderState.peers) {
-    // Cap the commit index at what the follower has acknowledged, because its later entries may come from an older
-    // leader.
+    // Cap the commit index at what the follower has acknowledged, because its later entries may come from an
+    // older leader.
     const commit = Math.min(peer.match, state.log.commit);
     peer.sentCommit = Math.max(peer.sentCommit, commit);
     state.send({ type: 'heartbeat', to: peer.id, commit, round });
   }
 }
 
-/** Repeats snapshot offers that may have been lost. After `snapshotTicks` the follower is offered the newest snapshot. */
+/**
+ * Repeats snapshot offers that may have been lost. After `snapshotTicks` the follower is offered the newest
+ * snapshot.
+ */
 export function retrySnapshots(state: RaftState, leaderState: LeaderState): void {
   for (const peer of leaderState.peers) {
     const { pendingSnapshot } = peer;
@@ -60,9 +64,9 @@ function probe(state: RaftState, peer: Progress): void {
 /**
  * Sends appends to a follower in the `replicate` state, up to the limit for unacknowledged appends.
  *
- * An append that would only announce a new commit index is held back while a disk write is pending. New proposals
- * arrive during the write, and their append carries the commit index anyway. Under load, this halves the number of
- * messages.
+ * An append that would only announce a new commit index is held back while a disk write is pending. New
+ * proposals arrive during the write, and their append carries the commit index anyway. Under load, this
+ * halves the number of messages.
  */
 function stream(state: RaftState, peer: Progress): void {
   const { log } = state;
@@ -76,7 +80,10 @@ function stream(state: RaftState, peer: Progress): void {
   peer.mayHaveLost = false;
 }
 
-/** Sends one append from `next` on, without entries when `bytesMax` is 0. Returns false when nothing could be sent. */
+/**
+ * Sends one append from `next` on, without entries when `bytesMax` is 0. Returns false when nothing could be
+ * sent.
+ */
 function sendAppend(state: RaftState, peer: Progress, bytesMax: number, isCommitOnly = false): boolean {
   const { log } = state;
   const prevIndex = peer.next - 1;
@@ -100,8 +107,8 @@ function sendAppend(state: RaftState, peer: Progress, bytesMax: number, isCommit
 }
 
 /**
- * Offers a snapshot to a follower that needs an entry that was compacted. A peer that was removed, or has not responded
- * for an election timeout, is offered nothing until it responds again.
+ * Offers a snapshot to a follower that needs an entry that was compacted. A peer that was removed, or has not
+ * responded for an election timeout, is offered nothing until it responds again.
  */
 function offerSnapshot(state: RaftState, peer: Progress): void {
   const lastContactTicks = state.ticks - peer.lastActiveTicks;

@@ -1,6 +1,6 @@
 /**
- * Applies the commands for ACL auth methods and binding rules. The leader has already validated their keys, selectors
- * and names. The error messages match Consul's.
+ * Applies the commands for ACL auth methods and binding rules. The leader has already validated their keys,
+ * selectors and names. The error messages match Consul's.
  */
 
 import type { WireBody } from '../../../../proto/schema/command.ts';
@@ -9,8 +9,8 @@ import { sharedLimits, tooMany } from '../shared-limits.ts';
 import { type AclChange, removeToken } from './state.ts';
 
 /**
- * Creates or replaces an auth method, as in Consul. Tokens that were created by logging in with the method stay
- * unchanged.
+ * Creates or replaces an auth method, as in Consul. Tokens that were created by logging in with the method
+ * stay unchanged.
  */
 export function applyAuthMethodPut(
   change: AclChange,
@@ -31,7 +31,10 @@ export function applyAuthMethodPut(
   return {};
 }
 
-/** Deletes an auth method together with its binding rules and tokens. As in Consul, an unknown name is not an error. */
+/**
+ * Deletes an auth method together with its binding rules and tokens. As in Consul, an unknown name is not an
+ * error.
+ */
 export function applyAuthMethodDelete(
   change: AclChange,
   { name }: WireBody<'acl.authMethod.delete'>,
@@ -70,8 +73,8 @@ export function applyBindingRulePut(
 }
 
 /**
- * Deletes a binding rule. Existing tokens keep the permissions that the rule gave them. As in Consul, an unknown id is
- * not an error.
+ * Deletes a binding rule. Existing tokens keep the permissions that the rule gave them. As in Consul, an
+ * unknown id is not an error.
  */
 export function applyBindingRuleDelete(
   change: AclChange,

@@ -1,4 +1,7 @@
-/** Tokens, policies, roles, auth methods and binding rules in the replicated state. Rows are never changed in place. */
+/**
+ * Tokens, policies, roles, auth methods and binding rules in the replicated state. Rows are never changed in
+ * place.
+ */
 
 import { anonymousId } from '../../../../proto/acl/access.ts';
 import { onCallPolicyName } from '../../../../proto/acl/on-call.ts';
@@ -61,8 +64,9 @@ function builtInPolicy(
 }
 
 /**
- * The built-in policies, by id. Like the anonymous token below, they exist from the start, without a command. Operators cannot
- * change these policies, but can link policies to the anonymous token. That token and the management policy have Consul's ids.
+ * The built-in policies, by id. Like the anonymous token below, they exist from the start, without a command.
+ * Operators cannot change these policies, but can link policies to the anonymous token. That token and the
+ * management policy have Consul's ids.
  */
 export const builtInPolicies: ReadonlyMap<string, AclPolicy> = new Map([
   builtInPolicy(
@@ -144,14 +148,17 @@ export function linkedId(rows: NamedRows, { id, name }: Link): string | undefine
 }
 
 /**
- * Resolves links to the ids of their policies or roles, without duplicates. Call it only after `linkError` has returned
- * null.
+ * Resolves links to the ids of their policies or roles, without duplicates. Call it only after `linkError`
+ * has returned null.
  */
 export function linkedIds(rows: NamedRows, links: readonly Link[]): string[] {
   return [...new Set(links.map((link) => linkedId(rows, link)!))];
 }
 
-/** Returns Consul's error message for the first link to a policy or role that does not exist, or null if all exist. */
+/**
+ * Returns Consul's error message for the first link to a policy or role that does not exist, or null if all
+ * exist.
+ */
 export function linkError(rows: NamedRows, links: readonly Link[], what: 'policy' | 'role'): string | null {
   const unknown = links.find((link) => linkedId(rows, link) === undefined);
   if (unknown === undefined) return null;
@@ -159,7 +166,10 @@ export function linkError(rows: NamedRows, links: readonly Link[], what: 'policy
   return `No such ACL ${what} with ${id === '' ? `name ${JSON.stringify(name)}` : `ID ${JSON.stringify(id)}`}`;
 }
 
-/** Returns the tokens to save in a snapshot: all except the built-in anonymous token, as long as that is unmodified. */
+/**
+ * Returns the tokens to save in a snapshot: all except the built-in anonymous token, as long as that is
+ * unmodified.
+ */
 export function writtenTokens({ tokens }: AclState): AclToken[] {
   return [...tokens.values()].filter((token) => token !== anonymousToken).sort(byAccessor);
 }

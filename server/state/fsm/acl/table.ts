@@ -1,6 +1,6 @@
 /**
- * The state machine's table for ACLs. The commands for tokens and policies are in this file; those for roles and auth
- * methods have their own files. The error messages match Consul's.
+ * The state machine's table for ACLs. The commands for tokens and policies are in this file; those for roles
+ * and auth methods have their own files. The error messages match Consul's.
  */
 
 import { z } from 'zod';
@@ -90,8 +90,8 @@ export const aclTable = defineTable({
     },
   },
   /**
-   * Replaces the ACL state with the snapshot's. A snapshot from before the first ACL change is ignored, because
-   * restoring it would lock everybody out.
+   * Replaces the ACL state with the snapshot's. A snapshot from before the first ACL change is ignored,
+   * because restoring it would lock everybody out.
    */
   restore({ state, index }, { acl }, { shiftMs }) {
     if (acl.index === 1) return;
@@ -127,7 +127,10 @@ export const aclTable = defineTable({
   },
 });
 
-/** Maximum number of login tokens for one JWT, so that one workload cannot use up the limit that all logins share. */
+/**
+ * Maximum number of login tokens for one JWT, so that one workload cannot use up the limit that all logins
+ * share.
+ */
 const tokensPerJwtMax = 100;
 
 function applyPolicyPut(change: AclChange, { policy, create }: WireBody<'acl.policy.put'>): ApplyResult {
@@ -178,9 +181,9 @@ function applyPolicyDelete(change: AclChange, { id }: WireBody<'acl.policy.delet
 }
 
 /**
- * Deletes the tokens that have expired by both the wall clock and the cluster time. Both are required so that a leader
- * whose wall clock is ahead deletes no valid token. If the new token `created` reuses the accessor id or secret of an
- * old token, the old token only needs to have expired by the wall clock.
+ * Deletes the tokens that have expired by both the wall clock and the cluster time. Both are required so that
+ * a leader whose wall clock is ahead deletes no valid token. If the new token `created` reuses the accessor
+ * id or secret of an old token, the old token only needs to have expired by the wall clock.
  */
 function deleteExpiredTokens(change: AclChange, created: TokenInput | null): void {
   const { acl, clusterMs } = change.state;
@@ -222,8 +225,8 @@ function applyLogin(
   if (acl.authMethods.get(authMethod)?.modifyIndex !== methodIndex) {
     return reject('BUSY', 'the auth method was changed during the login: try again');
   }
-  // Delete expired tokens at most once per second. That scans all tokens, and would delay Raft if it ran for each of
-  // many simultaneous logins.
+  // Delete expired tokens at most once per second. That scans all tokens, and would delay Raft if it ran for
+  // each of many simultaneous logins.
   const second = Math.floor(change.state.clusterMs / 1_000);
   if (second !== acl.cleanedClusterSecond) deleteExpiredTokens(change, null);
   acl.cleanedClusterSecond = second;
@@ -316,8 +319,8 @@ function applyTokenDelete(change: AclChange, { accessorId }: WireBody<'acl.token
 }
 
 /**
- * Creates the first token with the management policy. If a token with this secret already has that policy, the command
- * changes nothing, so that a configured secret can be bootstrapped at every start.
+ * Creates the first token with the management policy. If a token with this secret already has that policy,
+ * the command changes nothing, so that a configured secret can be bootstrapped at every start.
  */
 function applyBootstrap(change: AclChange, body: WireBody<'acl.bootstrap'>): ApplyResult {
   const { acl } = change.state;

@@ -1,9 +1,11 @@
 /**
- * Keeps the failure of a parent (`depends_on`) out of the uptime of a target. While the agents cannot reach a website
- * because their own uplink has failed, nobody knows whether the website works, so that time counts as unknown.
+ * Keeps the failure of a parent (`depends_on`) out of the uptime of a target. While the agents cannot reach a
+ * website because their own uplink has failed, nobody knows whether the website works, so that time counts as
+ * unknown.
  *
- * The checks of the target and of its parent run at different times. The target may therefore become critical shortly before
- * the parent, and stay critical for a short time after it. Both times are first recorded as down, and corrected afterwards.
+ * The checks of the target and of its parent run at different times. The target may therefore become critical
+ * shortly before the parent, and stay critical for a short time after it. Both times are first recorded as
+ * down, and corrected afterwards.
  */
 
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
@@ -32,7 +34,9 @@ export interface AppliedTargets extends Omit<LinkState, 'catalog'> {
 
 type State = CoreState & AvailabilityState & AppliedTargets & Pick<ProblemsState, 'absentNodes'>;
 
-/** For a parent that is not a target, because the servers do not know the intervals of a host's own checks. */
+/**
+ * For a parent that is not a target, because the servers do not know the intervals of a host's own checks.
+ */
 const defaultDetection = { failureMs: 60_000, recoveryMs: 60_000 };
 
 export interface TargetHealth {
@@ -64,7 +68,8 @@ export function healthGivenParents(
     return { health, correctsDownTime: false, dependent: null };
 
   const inputs = noChanges();
-  // A host writes its own `depends_on`, and must not decide how much each server searches and stores for each target.
+  // A host writes its own `depends_on`, and must not decide how much each server searches and stores for each
+  // target.
   const isTarget = (name: string) => catalog.node(name)?.appliedAs === 'targets';
   const causes = failures
     .flatMap((failure) => causeOf(state, failure, inputs, { isFollowed: isTarget }) ?? [])

@@ -10,14 +10,15 @@ import { consulStatus } from '../../../../proto/schema/consul-status.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 
 /**
- * The possible health values of a node or instance. `failed` means that the host has failed or was shut down, `down`
- * that a check fails, and `absent` that the node or instance is not registered.
+ * The possible health values of a node or instance. `failed` means that the host has failed or was shut down,
+ * `down` that a check fails, and `absent` that the node or instance is not registered.
  */
 export const healths = ['up', 'down', 'failed', 'maintenance', 'unknown', 'absent'] as const;
 export type Health = (typeof healths)[number];
 
 /**
- * The health of one part of a node: either the node itself (`id` and `service` are '') or one of its service instances.
+ * The health of one part of a node: either the node itself (`id` and `service` are '') or one of its service
+ * instances.
  */
 export interface PartHealth {
   readonly id: string;
@@ -37,8 +38,8 @@ interface Findings {
 const noFindings: Readonly<Findings> = newFindings();
 
 /**
- * Returns the health of the node, followed by that of each service instance in the order of ids. Must not be called for
- * a node that has left.
+ * Returns the health of the node, followed by that of each service instance in the order of ids. Must not be
+ * called for a node that has left.
  */
 export function healthOfParts(catalog: Catalog, node: NodeRow): PartHealth[] {
   const services = catalog.servicesOf(node.name);
@@ -46,8 +47,8 @@ export function healthOfParts(catalog: Catalog, node: NodeRow): PartHealth[] {
   ofNode.isInMaintenance = catalog.check(node.name, nodeMaintenance) !== undefined;
   const ofTarget = newFindings();
   const byService = new Map<string, Findings>();
-  // Skip the checks of a host without services, since a host's checks affect only the availability of its services.
-  // This code runs for every change, and a host can have thousands of checks.
+  // Skip the checks of a host without services, since a host's checks affect only the availability of its
+  // services. This code runs for every change, and a host can have thousands of checks.
   for (const check of node.external || services.length > 0 ? catalog.nodeHealth.notPassing(node.name) : []) {
     const { id, serviceId } = check;
     if (serviceId !== '' && !byService.has(serviceId)) byService.set(serviceId, newFindings());
@@ -64,7 +65,8 @@ export function healthOfParts(catalog: Catalog, node: NodeRow): PartHealth[] {
     if (node.state === 'failed') return node.failedWith === 'servers' ? 'unknown' : 'failed';
     if (own.isDown || shared.isDown) return 'down';
     if (own.isUnknown || shared.isUnknown) return 'unknown';
-    // An external node without checks that affect discovery is unknown, because neither an agent nor a check shows that it is up.
+    // An external node without checks that affect discovery is unknown, because neither an agent nor a check
+    // shows that it is up.
     const needsResult = own.checks > 0 || own === ofTarget;
     if (!needsResult || own.pending < own.checks) return 'up';
     return catalog.nodeHealth.hasPassing(node.name, id) ? 'up' : 'unknown';

@@ -1,7 +1,8 @@
 /**
- * Compact storage for the older part of a service's or node's uptime history, which no longer changes. The history is a
- * list of periods with one status each. Every period is kept, so that daily totals can be computed in any time zone.
- * When there are too many periods, the UTC days with the most periods keep only their totals.
+ * Compact storage for the older part of a service's or node's uptime history, which no longer changes. The
+ * history is a list of periods with one status each. Every period is kept, so that daily totals can be
+ * computed in any time zone. When there are too many periods, the UTC days with the most periods keep only
+ * their totals.
  */
 import { z } from 'zod';
 import { decode, encode } from '../../../../proto/encoding/codec.ts';
@@ -17,8 +18,8 @@ import { dayMs, keptFromRecordedMs, type RecordTime, wallOf } from './time.ts';
 const periodsMax = 1_100;
 const reducedMax = 900;
 /**
- * Number of the newest periods that are never reduced to daily totals, so that the history of the last hours stays
- * exact.
+ * Number of the newest periods that are never reduced to daily totals, so that the history of the last hours
+ * stays exact.
  */
 const newestKept = 90;
 
@@ -29,8 +30,9 @@ const flapping = statuses.indexOf('flapping');
 export const packedPast = z
   .object({
     /**
-     * One 64-bit float for each period: its start time multiplied by 8, plus the index of its status. A period ends
-     * where the next period begins. The last period ends where the recent, unpacked part of the history begins.
+     * One 64-bit float for each period: its start time multiplied by 8, plus the index of its status. A
+     * period ends where the next period begins. The last period ends where the recent, unpacked part of the
+     * history begins.
      */
     starts: someBytes.refine(({ length }) => length > 0 && length % startBytes === 0),
     /**
@@ -88,8 +90,8 @@ export function withPeriods(past: Past, periods: readonly Period[], time: Record
  */
 export function pastOf(all: readonly Period[], time: RecordTime): Past {
   const keptRecordedMs = keptFromRecordedMs(time);
-  // Compute the totals before dropping old periods. An incident may span the cutoff, and its full length can only be
-  // computed with the old periods.
+  // Compute the totals before dropping old periods. An incident may span the cutoff, and its full length can
+  // only be computed with the old periods.
   const kept = measure(joined(all)).filter(({ untilMs }) => untilMs > keptRecordedMs);
   const periods = kept.length <= reducedMax ? kept : reduced(kept, time);
   if (periods.length === 0) return null;
@@ -124,8 +126,8 @@ function reduced(periods: ReturnType<typeof measure>, time: RecordTime): typeof 
 }
 
 /**
- * Copies a `Past` that was loaded from a snapshot, because its byte arrays are views that would keep a much larger
- * buffer in memory.
+ * Copies a `Past` that was loaded from a snapshot, because its byte arrays are views that would keep a much
+ * larger buffer in memory.
  */
 export function loadedPast(past: Past): Past {
   return past && { starts: new Uint8Array(past.starts), totals: past.totals && new Uint8Array(past.totals) };

@@ -1,12 +1,13 @@
 /**
- * Defines a period of the uptime history, which is a span of time with one status. Also computes totals from periods:
- * up and down time, incidents and recoveries. All lengths are in milliseconds.
+ * Defines a period of the uptime history, which is a span of time with one status. Also computes totals from
+ * periods: up and down time, incidents and recoveries. All lengths are in milliseconds.
  */
 import type { UnrecordedSpan } from './time.ts';
 
 /**
- * The statuses that a period can have. `failed` means down because the hosts are down. `flapping` marks a span that
- * changed so often that only its totals are kept. Snapshots store a status as its index in this list.
+ * The statuses that a period can have. `failed` means down because the hosts are down. `flapping` marks a
+ * span that changed so often that only its totals are kept. Snapshots store a status as its index in this
+ * list.
  */
 export const statuses = [
   'up',
@@ -21,8 +22,8 @@ export const statuses = [
 export type Status = (typeof statuses)[number];
 
 /**
- * The totals of one or more periods of the uptime history. An incident begins when the status becomes down, and ends
- * when the status is up or degraded again. Only down time counts toward the length of an incident.
+ * The totals of one or more periods of the uptime history. An incident begins when the status becomes down,
+ * and ends when the status is up or degraded again. Only down time counts toward the length of an incident.
  */
 export interface Totals {
   /** Time with the status `up`, not including `degradedMs`. */
@@ -39,13 +40,16 @@ export interface Totals {
    */
   continued: number;
   /**
-   * Number of incidents that ended with a recovery. `recoveryMs` is the sum of their full lengths, and `longestMs` is
-   * the greatest of those lengths.
+   * Number of incidents that ended with a recovery. `recoveryMs` is the sum of their full lengths, and
+   * `longestMs` is the greatest of those lengths.
    */
   recovered: number;
   recoveryMs: number;
   longestMs: number;
-  /** Down time so far of the incident that is still open at the end of these periods; 0 if no incident is open. */
+  /**
+   * Down time so far of the incident that is still open at the end of these periods; 0 if no incident is
+   * open.
+   */
   openMs: number;
 }
 
@@ -62,8 +66,8 @@ export interface MeasuredPeriod extends Period {
 }
 
 /**
- * How long a service or node can be unregistered without ending its open incident. If a crashing instance keeps
- * registering again within this time, the whole crash loop counts as one incident.
+ * How long a service or node can be unregistered without ending its open incident. If a crashing instance
+ * keeps registering again within this time, the whole crash loop counts as one incident.
  */
 const absentMsMax = 5 * 60_000;
 
@@ -124,8 +128,8 @@ export function withUnrecordedSpans(periods: readonly Period[], spans: readonly 
 }
 
 /**
- * Computes the totals of each period. Pass the whole history, because an open incident may have begun in any earlier
- * period.
+ * Computes the totals of each period. Pass the whole history, because an open incident may have begun in any
+ * earlier period.
  */
 export function measure(periods: readonly Period[]): MeasuredPeriod[] {
   let openMs = 0;
@@ -156,8 +160,9 @@ function totalsOf(status: Status, lengthMs: number, openMs: number): Totals {
 }
 
 /**
- * Adds up the totals between `sinceMs` and `endMs`. A `flapping` period stores only its totals. If such a period lies
- * only partly in the range, a proportional share of its totals is counted, and `isEstimated` is true.
+ * Adds up the totals between `sinceMs` and `endMs`. A `flapping` period stores only its totals. If such a
+ * period lies only partly in the range, a proportional share of its totals is counted, and `isEstimated` is
+ * true.
  */
 export function sum(
   periods: readonly MeasuredPeriod[],

@@ -1,6 +1,6 @@
 /**
- * Reads the stored uptime history. The history of a single service or node, the availability report and both web pages
- * all use this module, so their numbers agree.
+ * Reads the stored uptime history. The history of a single service or node, the availability report and both
+ * web pages all use this module, so their numbers agree.
  */
 import type { Access } from '../../../../proto/acl/access.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
@@ -67,8 +67,8 @@ export function readAvailability(
     fromWallMs: period.fromMs,
     status: apiStatuses[period.status],
   }));
-  // Append the current status explicitly. If the status changed in this very millisecond, its period has length zero
-  // and is missing from `subject.periods`.
+  // Append the current status explicitly. If the status changed in this very millisecond, its period has
+  // length zero and is missing from `subject.periods`.
   if (isKnown) all.push({ fromWallMs: untilWallMs, status });
   const changes = all.filter((period, at) => period.status !== (all[at - 1]?.status ?? ''));
   const spans = changes
@@ -85,8 +85,8 @@ export function readAvailability(
 }
 
 /**
- * Builds the availability report. It covers the services and nodes that `access` may read and that were registered at
- * some time in the period. Throws BAD_REQUEST if the report would be too large.
+ * Builds the availability report. It covers the services and nodes that `access` may read and that were
+ * registered at some time in the period. Throws BAD_REQUEST if the report would be too large.
  */
 export function* readReport(
   current: () => readonly [AvailabilityState, Now],
@@ -103,7 +103,8 @@ export function* readReport(
   const kinds = subjectKinds.filter(
     (kind) => query.kind === '' || (query.kind === 'service') === (kind === 'service'),
   );
-  // Copy all lists before the first `yield`, because Raft commands can change the maps while this generator is paused.
+  // Copy all lists before the first `yield`, because Raft commands can change the maps while this generator
+  // is paused.
   const lists = kinds.map((kind) => {
     const { present, removed } = state.tracks[kind];
     return { kind, tracks: [...present, ...removed] };
@@ -144,8 +145,8 @@ export function* readReport(
 const tooMany = `The report would have more than ${detailsMax} days and incidents: choose fewer names or a shorter period`;
 
 /**
- * Returns the filter for the names that the query asks for. The servers' own `consul` service is included only if the
- * query names it.
+ * Returns the filter for the names that the query asks for. The servers' own `consul` service is included
+ * only if the query names it.
  */
 function selectionOf({ names, text }: ReportQuery): (kind: string, name: string) => boolean {
   const wanted = new Set(names);

@@ -1,6 +1,6 @@
 /**
- * Records the availability of nodes and services as a side effect of the commands that change the catalog. Availability
- * has no Raft command of its own.
+ * Records the availability of nodes and services as a side effect of the commands that change the catalog.
+ * Availability has no Raft command of its own.
  */
 import type { AbsenceEvidence } from '../../../../proto/schema/absence.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
@@ -33,8 +33,8 @@ const changesMax = 6;
 const restartMsMax = 60_000;
 
 /**
- * Records the availability changes that a command has caused. Call it after each command, once the problems have been
- * updated.
+ * Records the availability changes that a command has caused. Call it after each command, once the problems
+ * have been updated.
  */
 export function recordChanges(change: RecordChange, { nodes, services }: CatalogChanges): void {
   // The first Raft entry of a cluster can be a membership change, which carries no timestamp.
@@ -64,8 +64,9 @@ function recordNodes(
     const exit = newest.get(Node);
     if (Cause === 'late' && (Kind === 'node.recovered' || Kind === 'node.joined') && exit !== undefined)
       recordAbsence(change, event, Date.parse(exit.ObservedAt));
-    // When a node that has already left is retired (no longer expected back), or its maintenance ends, the catalog does
-    // not change. The loop over the changed `nodes` below would miss that node, so record it here.
+    // When a node that has already left is retired (no longer expected back), or its maintenance ends, the
+    // catalog does not change. The loop over the changed `nodes` below would miss that node, so record it
+    // here.
     if (Kind === 'node.retired' || (Kind === 'maintenance.ended' && change.state.absentNodes.has(Node))) {
       recordNode(change, Node, change.wallMs);
       absent.push(Node);
@@ -81,8 +82,8 @@ function recordNodes(
 
 /**
  * Keeps a service down in the uptime history after its failed instances were deregistered, and ends that down
- * time when the service recovers or is retired (see `server/state/fsm/problems/removed-instances.ts`). `names` are
- * the services to look at; a service whose history is already correct is skipped.
+ * time when the service recovers or is retired (see `server/state/fsm/problems/removed-instances.ts`).
+ * `names` are the services to look at; a service whose history is already correct is skipped.
  */
 export function recordRemovals(change: RecordChange, names: Iterable<string>): void {
   const { countedRemovals, removedInstances } = change.state;
@@ -113,8 +114,8 @@ export function recordLeaderless(change: RecordChange, sinceWallMs: number): voi
 }
 
 /**
- * Records the current health of a node and its instances, as the catalog shows it. `observedWallMs` is when that health
- * began, in Unix milliseconds.
+ * Records the current health of a node and its instances, as the catalog shows it. `observedWallMs` is when
+ * that health began, in Unix milliseconds.
  */
 export function recordNode(change: RecordChange, node: string, observedWallMs: number): void {
   const { countedNodes, absentNodes } = change.state;
@@ -163,7 +164,10 @@ export function recordNode(change: RecordChange, node: string, observedWallMs: n
   else countedNodes.set(node, { state, changedRecordedMs: atRecordedMs, parts });
 }
 
-/** Applies the rules of `failed-parents.ts` to the history of a target, and returns the health to record from now on. */
+/**
+ * Applies the rules of `failed-parents.ts` to the history of a target, and returns the health to record from
+ * now on.
+ */
 function recordParents(change: RecordChange, node: string, ofChecks: Health): Health {
   const { state } = change;
   const { health, correctsDownTime, dependent } = healthGivenParents(
@@ -184,7 +188,10 @@ function recordParents(change: RecordChange, node: string, ofChecks: Health): He
   return health;
 }
 
-/** Changes the time since the last change of a node or instance to unknown time, and returns the corrected part. */
+/**
+ * Changes the time since the last change of a node or instance to unknown time, and returns the corrected
+ * part.
+ */
 function correctToUnknown(change: RecordChange, node: string, part: Part): Part {
   const [fromRecordedMs, before] = part.changes.at(-1)!;
   const untilRecordedMs = Number.POSITIVE_INFINITY;
@@ -193,9 +200,9 @@ function correctToUnknown(change: RecordChange, node: string, part: Part): Part 
 }
 
 /**
- * Stores the service's `min_passing` in its uptime history, if the setting is a number of instances. A percentage such
- * as `50%` need not be stored. A service can fall below a percentage only when instances are down, and it then counts
- * as degraded anyway.
+ * Stores the service's `min_passing` in its uptime history, if the setting is a number of instances. A
+ * percentage such as `50%` need not be stored. A service can fall below a percentage only when instances are
+ * down, and it then counts as degraded anyway.
  */
 export function recordMinimum(change: RecordChange, name: string): void {
   const { present } = change.state.tracks.service;
@@ -210,16 +217,17 @@ export function recordMinimum(change: RecordChange, name: string): void {
 const wholeNode = { id: '', service: '' };
 
 /**
- * Returns the health of a node or instance while its host is shut down but expected back. The catalog no longer lists
- * the instances, but they count as failed unless they are in maintenance.
+ * Returns the health of a node or instance while its host is shut down but expected back. The catalog no
+ * longer lists the instances, but they count as failed unless they are in maintenance.
  */
 function whileAbsent(absent: AbsentNode, { id, service }: Part): PartHealth {
   return { id, service, health: isAbsentInMaintenance(absent, id) ? 'maintenance' : 'failed' };
 }
 
 /**
- * Whether the event `returned` (`node.joined` or `node.recovered`) ends a short restart of the agent, during which the
- * host and its services kept running. If the agent does not say why it was gone, an orderly stop counts as a restart.
+ * Whether the event `returned` (`node.joined` or `node.recovered`) ends a short restart of the agent, during
+ * which the host and its services kept running. If the agent does not say why it was gone, an orderly stop
+ * counts as a restart.
  */
 function isShortRestart(returned: HealthEvent, absentMs: number): boolean {
   const { Absence, AbsentMs = 0 } = (returned.Evidence ?? {}) as AbsenceEvidence;
@@ -231,9 +239,9 @@ function isShortRestart(returned: HealthEvent, absentMs: number): boolean {
 }
 
 /**
- * Corrects the history of a node that has returned in this command, if only its agent was restarted. The absence was
- * recorded as down time, because a restart looks like an outage until it is over. It becomes unknown time, except for
- * instances that were down before. Returns `known` with these corrections.
+ * Corrects the history of a node that has returned in this command, if only its agent was restarted. The
+ * absence was recorded as down time, because a restart looks like an outage until it is over. It becomes
+ * unknown time, except for instances that were down before. Returns `known` with these corrections.
  */
 function afterReturn(change: RecordChange, node: string, known: CountedNode): CountedNode {
   const returned = change.events.findLast(
@@ -317,15 +325,18 @@ function healthOf({ changes }: Part): Health {
   return changes.at(-1)![1];
 }
 
-/** Advances the clock of the uptime history (see `time.ts`) to the time of this command, and returns that clock. */
+/**
+ * Advances the clock of the uptime history (see `time.ts`) to the time of this command, and returns that
+ * clock.
+ */
 function timeOf({ state, wallMs }: RecordChange): RecordTime {
   state.recordTime = advance(state.recordTime, wallMs, state.clusterMs);
   return state.recordTime;
 }
 
 /**
- * Converts a time on this leader's wall clock (Unix milliseconds) to the clock of the uptime history (see `time.ts`).
- * The result is never in the future, and never before this cluster began recording.
+ * Converts a time on this leader's wall clock (Unix milliseconds) to the clock of the uptime history (see
+ * `time.ts`). The result is never in the future, and never before this cluster began recording.
  */
 function recordedOf(change: RecordChange, atWallMs: number): number {
   const { nowRecordedMs, ownSinceRecordedMs } = timeOf(change);

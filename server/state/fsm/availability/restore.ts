@@ -1,7 +1,8 @@
 /**
- * Merges the uptime history from a snapshot that an operator restores into the current history. Whatever this cluster
- * has recorded itself is kept, so an older snapshot of the same cluster changes nothing. A snapshot of another cluster
- * adds the history from before this cluster began, and the time between the two histories counts as unknown.
+ * Merges the uptime history from a snapshot that an operator restores into the current history. Whatever this
+ * cluster has recorded itself is kept, so an older snapshot of the same cluster changes nothing. A snapshot
+ * of another cluster adds the history from before this cluster began, and the time between the two histories
+ * counts as unknown.
  */
 import { forgetCauses } from '../problems/dependencies.ts';
 import type { RestoreContext } from '../table.ts';
@@ -19,8 +20,9 @@ export function restoreAvailability(
   { isSameLog }: RestoreContext,
 ): void {
   const { state, catalog, wallMs } = change;
-  // A restore can move the cluster time forward. `advance` would see that cluster time and wall clock disagree, and
-  // conclude that the wall clock has jumped. So pass it a cluster time that has moved exactly as far as the wall clock.
+  // A restore can move the cluster time forward. `advance` would see that cluster time and wall clock
+  // disagree, and conclude that the wall clock has jumped. So pass it a cluster time that has moved exactly
+  // as far as the wall clock.
   const before = state.recordTime;
   const passed = advance(before, wallMs, before === null ? 0 : before.clusterMs + wallMs - before.wallMs);
   const time = { ...passed, clusterMs: state.clusterMs };
@@ -87,8 +89,8 @@ function addEarlier(
 }
 
 /**
- * Returns the older periods of this cluster's uptime history (`own`), with everything before `endRecordedMs` replaced by the
- * snapshot's periods (`earlier`).
+ * Returns the older periods of this cluster's uptime history (`own`), with everything before `endRecordedMs`
+ * replaced by the snapshot's periods (`earlier`).
  */
 function withEarlier(own: Track, earlier: readonly Period[], endRecordedMs: number): Period[] {
   const [recentRecordedMs] = own.recent[0]!;
@@ -105,8 +107,8 @@ function withEarlier(own: Track, earlier: readonly Period[], endRecordedMs: numb
 }
 
 /**
- * Cuts a period to the given span. A partial `flapping` period becomes `unknown`, because only the totals of the whole
- * period are stored.
+ * Cuts a period to the given span. A partial `flapping` period becomes `unknown`, because only the totals of
+ * the whole period are stored.
  */
 function clipped(period: Period, fromMs: number, untilMs: number): Period {
   if (fromMs === period.fromMs && untilMs === period.untilMs) return period;

@@ -10,8 +10,8 @@ import { keptFromRecordedMs, type RecordTime } from './time.ts';
 import { statusNow, type Track } from './track.ts';
 
 /**
- * The latest health changes of the node itself (`id` and `service` are '') or of one service instance, oldest first.
- * Their times are on the clock of the uptime history (see `time.ts`).
+ * The latest health changes of the node itself (`id` and `service` are '') or of one service instance, oldest
+ * first. Their times are on the clock of the uptime history (see `time.ts`).
  */
 const part = z
   .object({
@@ -34,8 +34,8 @@ export const countedNode = z
     /** The node's state in the catalog, such as `alive`. */
     state: z.string(),
     /**
-     * Time of the node's last change, on the clock of the uptime history. A change that is reported later is never
-     * dated before this time.
+     * Time of the node's last change, on the clock of the uptime history. A change that is reported later is
+     * never dated before this time.
      */
     changedRecordedMs: z.int(),
     parts: z.array(part).readonly(),
@@ -49,7 +49,10 @@ export const failingDependent = z
     /** The nodes and services whose state decides whether a parent of the target is down. */
     nodes: z.array(z.string()).readonly(),
     services: z.array(z.string()).readonly(),
-    /** How long the checks may stay critical after the parent has recovered. Null if no parent explains the failure. */
+    /**
+     * How long the checks may stay critical after the parent has recovered. Null if no parent explains the
+     * failure.
+     */
     recoveryMs: z.int().nullable(),
   })
   .readonly();
@@ -84,8 +87,8 @@ export interface AvailabilityState {
 
 export const subjectKinds = ['service', 'node'] as const;
 /**
- * Maximum number of removed services, and separately of removed nodes, whose history is kept. Beyond that, the histories
- * that were removed first are deleted; for services, those of the hosts that have the most.
+ * Maximum number of removed services, and separately of removed nodes, whose history is kept. Beyond that,
+ * the histories that were removed first are deleted; for services, those of the hosts that have the most.
  */
 export const removedMax = 10_000;
 

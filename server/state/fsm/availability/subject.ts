@@ -9,8 +9,8 @@ import { keptFromRecordedMs, type RecordTime, wallOf } from './time.ts';
 import { recentPeriods, type Track } from './track.ts';
 
 /**
- * Returns all periods in the uptime history of one service or node up to now, with their times converted to Unix
- * milliseconds.
+ * Returns all periods in the uptime history of one service or node up to now, with their times converted to
+ * Unix milliseconds.
  */
 export function wallPeriods({ past, recent }: Track, time: RecordTime): Period[] {
   const periods = pastPeriods(past, recent[0]![0]).concat(recentPeriods(recent, time.nowRecordedMs, time));
@@ -18,8 +18,8 @@ export function wallPeriods({ past, recent }: Track, time: RecordTime): Period[]
   const converted = periods.map((period) => {
     const [fromMs, untilMs] = [wallOf(time, period.fromMs), wallOf(time, period.untilMs)];
     const { status, totals } = period;
-    // Stored totals may include unknown time from a forward clock jump that was corrected later. Subtract that time,
-    // since it never existed.
+    // Stored totals may include unknown time from a forward clock jump that was corrected later. Subtract
+    // that time, since it never existed.
     const undoneMs = period.untilMs - period.fromMs - (untilMs - fromMs);
     const unknownMs = Math.max(0, (totals?.unknownMs ?? 0) - undoneMs);
     return { fromMs, untilMs, status, totals: totals && { ...totals, unknownMs } };
@@ -30,7 +30,8 @@ export function wallPeriods({ past, recent }: Track, time: RecordTime): Period[]
 export class Subject {
   readonly periods: readonly MeasuredPeriod[];
   /**
-   * Start of the retention period. Older periods are never counted, because they may or may not have been deleted yet.
+   * Start of the retention period. Older periods are never counted, because they may or may not have been
+   * deleted yet.
    */
   readonly keptWallMs: number;
   readonly #missed: readonly number[];

@@ -1,6 +1,7 @@
 /**
  * The state machine's table for the recorded availability of services and nodes. The rules are in
- * `server/state/fsm/availability/`. Changes do not raise the table's index, because no blocking query waits for it.
+ * `server/state/fsm/availability/`. Changes do not raise the table's index, because no blocking query waits
+ * for it.
  */
 import { z } from 'zod';
 import { subjectKind } from '../../../../proto/schema/rpc/availability.ts';
@@ -74,7 +75,9 @@ export const availabilityTable = defineTable({
   },
   restore: (change: TableChange, saved, context) => restoreAvailability(change, saved, context),
   commands: {
-    /** Records that no leader has run for the last `ageMs`, because the processes of the servers were paused. */
+    /**
+     * Records that no leader has run for the last `ageMs`, because the processes of the servers were paused.
+     */
     'availability.gap': {
       level: 1,
       version: 1,

@@ -1,7 +1,7 @@
 /**
- * Defines "recorded time", the clock by which availability is recorded. It follows the leader's wall clock but never
- * goes back, so a wrong wall clock cannot change a recorded period. Jumps of the wall clock are detected by comparing
- * it with the cluster time, and affect only how recorded times are displayed.
+ * Defines "recorded time", the clock by which availability is recorded. It follows the leader's wall clock
+ * but never goes back, so a wrong wall clock cannot change a recorded period. Jumps of the wall clock are
+ * detected by comparing it with the cluster time, and affect only how recorded times are displayed.
  */
 import { z } from 'zod';
 import { availabilityDays } from '../../../../proto/schema/constants.ts';
@@ -20,8 +20,8 @@ const toleranceMs = 5_000;
 const spansMax = 1_000;
 
 /**
- * A span of time in which no leader was recording uptime. `isUndone` means that the span never existed: the wall clock
- * jumped over it and was later set back.
+ * A span of time in which no leader was recording uptime. `isUndone` means that the span never existed: the
+ * wall clock jumped over it and was later set back.
  */
 const span = z
   .object({ fromRecordedMs: z.int(), untilRecordedMs: z.int(), isUndone: z.boolean() })
@@ -31,20 +31,20 @@ export type UnrecordedSpan = z.infer<typeof span>;
 export const recordTime = z
   .object({
     /**
-     * Time of the newest command on the clock of the uptime history, which never goes back. `wallMs` and `clusterMs`
-     * are the wall clock time and the cluster time of the same command.
+     * Time of the newest command on the clock of the uptime history, which never goes back. `wallMs` and
+     * `clusterMs` are the wall clock time and the cluster time of the same command.
      */
     nowRecordedMs: z.int(),
     wallMs: z.int(),
     clusterMs: z.number(),
     /**
-     * How far the clock of the uptime history is ahead of the wall clock. That clock never goes back, so this is the
-     * total by which the wall clock was set back.
+     * How far the clock of the uptime history is ahead of the wall clock. That clock never goes back, so this
+     * is the total by which the wall clock was set back.
      */
     aheadMs: z.int(),
     /**
-     * Start of the whole uptime history. `ownSinceRecordedMs` is the start of the part that this cluster has recorded itself.
-     * The two differ after restoring another cluster's snapshot.
+     * Start of the whole uptime history. `ownSinceRecordedMs` is the start of the part that this cluster has
+     * recorded itself. The two differ after restoring another cluster's snapshot.
      */
     sinceRecordedMs: z.int(),
     ownSinceRecordedMs: z.int(),
@@ -55,8 +55,8 @@ export const recordTime = z
 export type RecordTime = z.infer<typeof recordTime>;
 
 /**
- * Advances the clock of the uptime history to the given wall clock and cluster times, and handles jumps of the wall
- * clock. `time` is null before the first command.
+ * Advances the clock of the uptime history to the given wall clock and cluster times, and handles jumps of
+ * the wall clock. `time` is null before the first command.
  */
 export function advance(time: RecordTime | null, exactWallMs: number, clusterMs: number): RecordTime {
   const wallMs = Math.floor(exactWallMs);
@@ -81,8 +81,9 @@ export function advance(time: RecordTime | null, exactWallMs: number, clusterMs:
 }
 
 /**
- * Handles a forward jump of the wall clock, which means that no server was running or that someone set the clock. The
- * skipped time is stored as an unrecorded span in the uptime history, except for the part that corrects an earlier backward jump.
+ * Handles a forward jump of the wall clock, which means that no server was running or that someone set the
+ * clock. The skipped time is stored as an unrecorded span in the uptime history, except for the part that
+ * corrects an earlier backward jump.
  */
 function jumpForward(time: RecordTime, jumpMs: number, wallMs: number): RecordTime {
   const setBackMs = time.aheadMs - undoneAfter(time.gaps, Number.NEGATIVE_INFINITY);
@@ -123,8 +124,8 @@ function jumpBack(time: RecordTime, backMs: number, wallMs: number): RecordTime 
 }
 
 /**
- * Marks the time from `sinceRecordedMs` until now as a span in which no uptime was recorded, unless that time is shorter than
- * `toleranceMs`. `sinceRecordedMs` is on the clock of the uptime history.
+ * Marks the time from `sinceRecordedMs` until now as a span in which no uptime was recorded, unless that time
+ * is shorter than `toleranceMs`. `sinceRecordedMs` is on the clock of the uptime history.
  */
 export function withUnrecordedSpan(time: RecordTime, sinceRecordedMs: number): RecordTime {
   if (time.nowRecordedMs - sinceRecordedMs < toleranceMs) return time;
@@ -152,9 +153,9 @@ export function withUnrecordedSpan(time: RecordTime, sinceRecordedMs: number): R
 }
 
 /**
- * Returns the start of the retention period on the clock of the uptime history. Data that ended earlier may be deleted.
- * Unrecorded spans do not count toward the retention, so a wall clock that jumps forward causes no data to be
- * deleted.
+ * Returns the start of the retention period on the clock of the uptime history. Data that ended earlier may
+ * be deleted. Unrecorded spans do not count toward the retention, so a wall clock that jumps forward causes
+ * no data to be deleted.
  */
 export function keptFromRecordedMs({ nowRecordedMs, gaps }: RecordTime): number {
   // Keep one extra day, so that the oldest day is complete in every time zone.

@@ -1,12 +1,12 @@
 /**
- * A track is the recorded availability history of one service or node. A node is treated like a service with one
- * instance.
+ * A track is the recorded availability history of one service or node. A node is treated like a service with
+ * one instance.
  *
  *   past (statuses, and daily totals where they changed too often) ──▶ recent (instances counted by their health) ──▶ now
  *
- * The recent part stores the number of instances with each health instead of a status, because agents report late and
- * in any order. A late report moves one instance from one count to another, starting at the time when the change
- * happened. All times are recorded times (`time.ts`).
+ * The recent part stores the number of instances with each health instead of a status, because agents report
+ * late and in any order. A late report moves one instance from one count to another, starting at the time
+ * when the change happened. All times are recorded times (`time.ts`).
  */
 import { z } from 'zod';
 import { nodeRow } from '../../../../proto/schema/catalog.ts';
@@ -16,8 +16,9 @@ import { type Period, type Status, withUnrecordedSpans } from './periods.ts';
 import type { RecordTime } from './time.ts';
 
 /**
- * One row in the recent part of an uptime history: a start time, the number of instances with each health (up, down and
- * so on, in the order of `healths`), and the service's `min_passing`. A row applies until the next row starts.
+ * One row in the recent part of an uptime history: a start time, the number of instances with each health
+ * (up, down and so on, in the order of `healths`), and the service's `min_passing`. A row applies until the
+ * next row starts.
  */
 const counts = z.tuple([z.int(), z.int(), z.int(), z.int(), z.int(), z.int(), z.int()]).readonly();
 type Counts = z.infer<typeof counts>;
@@ -33,9 +34,15 @@ export const track = z
      * estimated.
      */
     missed: z.tuple([z.int(), z.int()]).readonly().nullable(),
-    /** Copied from the catalog row of a target or cron job, so that reports still know its kind after its removal. */
+    /**
+     * Copied from the catalog row of a target or cron job, so that reports still know its kind after its
+     * removal.
+     */
     appliedAs: nodeRow.shape.appliedAs,
-    /** For a service, the host of its first instance. After its removal, the history counts toward that host's share of `removedMax`. */
+    /**
+     * For a service, the host of its first instance. After its removal, the history counts toward that host's
+     * share of `removedMax`.
+     */
     node: z.string().optional(),
   })
   .readonly();
@@ -50,8 +57,8 @@ const oldMax = 16;
 const recentMax = 128;
 const removedAtOnce = 32;
 /**
- * How long after a health change an agent may still be expected to report it. If the cluster was without a leader, the
- * time counts from the election of the new leader.
+ * How long after a health change an agent may still be expected to report it. If the cluster was without a
+ * leader, the time counts from the election of the new leader.
  */
 const lateMs = 10 * 60_000;
 
@@ -84,9 +91,9 @@ export function withMove(
 }
 
 /**
- * Returns a copy of the uptime history with a new `min_passing`, given as a number of instances. If the history's last
- * change was within the last second, the new minimum applies from that change, which is usually the registration that
- * set the minimum.
+ * Returns a copy of the uptime history with a new `min_passing`, given as a number of instances. If the
+ * history's last change was within the last second, the new minimum applies from that change, which is
+ * usually the registration that set the minimum.
  */
 export function withMinimum(known: Track, minimum: number, time: RecordTime): Track {
   const last = known.recent.at(-1)!;
@@ -103,8 +110,8 @@ export function statusNow({ recent }: Track): Status {
 }
 
 /**
- * Converts rows of instance counts to periods with one status each. Time in which no leader was recording (`time.gaps`)
- * is marked as unknown, as `withUnrecordedSpans` describes.
+ * Converts rows of instance counts to periods with one status each. Time in which no leader was recording
+ * (`time.gaps`) is marked as unknown, as `withUnrecordedSpans` describes.
  */
 export function recentPeriods(
   recent: readonly Counts[],
@@ -165,8 +172,8 @@ function changed(
 }
 
 /**
- * Makes sure that a row of `recent` starts exactly at `atRecordedMs`, splitting a row if necessary. Returns the index of that
- * row.
+ * Makes sure that a row of `recent` starts exactly at `atRecordedMs`, splitting a row if necessary. Returns
+ * the index of that row.
  */
 function splitAt(recent: Counts[], atRecordedMs: number): number {
   const at = recent.findLastIndex((row) => row[0] <= atRecordedMs);
@@ -176,8 +183,8 @@ function splitAt(recent: Counts[], atRecordedMs: number): number {
 }
 
 /**
- * Returns how many of the oldest rows of `recent` should move to `past`. If `recent` is too long but its rows are still
- * new, first deletes rows from `recent` that did not change the status.
+ * Returns how many of the oldest rows of `recent` should move to `past`. If `recent` is too long but its rows
+ * are still new, first deletes rows from `recent` that did not change the status.
  */
 function countToMove(recent: Counts[], { nowRecordedMs, gaps }: RecordTime): number {
   if (recent.length <= oldMax) return 0;
@@ -188,9 +195,9 @@ function countToMove(recent: Counts[], { nowRecordedMs, gaps }: RecordTime): num
       : nowRecordedMs) - lateMs;
   if (recent[recent.length > recentMax ? 1 : oldMax]![0] < oldRecordedMs) {
     // Choose where to cut between the rows that move to `past` and the rows that stay. The cut must not
-    // divide a down period during an unrecorded span (a time without a leader). Both halves would then start or end inside
-    // the span, which `withUnrecordedSpans` takes as proof that an agent saw the failure. The span would count as down
-    // time instead of unknown time.
+    // divide a down period during an unrecorded span (a time without a leader). Both halves would then start
+    // or end inside the span, which `withUnrecordedSpans` takes as proof that an agent saw the failure. The
+    // span would count as down time instead of unknown time.
     const isSplit = (row: Counts, at: number) =>
       statusOf(row) === 'down' &&
       statusOf(recent[at - 1]!) === 'down' &&

@@ -1,4 +1,7 @@
-/** Adds an absence to the event log after it has ended. The agent reports such an absence if no leader noticed it, as in a power cut. */
+/**
+ * Adds an absence to the event log after it has ended. The agent reports such an absence if no leader noticed
+ * it, as in a power cut.
+ */
 
 import { z } from 'zod';
 import { boundedName, unixMs } from '../../../../proto/schema/bounded.ts';
@@ -20,7 +23,10 @@ export const nodeAbsenceBody = z.object({
   evidence: eventEvidence,
 });
 
-/** Writes the exit and the return of an alive node, with their real times in `ObservedAt`. Does nothing if the log already has the absence. */
+/**
+ * Writes the exit and the return of an alive node, with their real times in `ObservedAt`. Does nothing if the
+ * log already has the absence.
+ */
 export function applyNodeAbsence(
   change: Change<NodeExitsState>,
   body: z.infer<typeof nodeAbsenceBody>,
@@ -58,8 +64,8 @@ export function applyNodeAbsence(
     ...returned,
   });
   if (!losesRows) return {};
-  // Emit the services and checks again, because subscribers drop them when a node leaves. The agent has registered them
-  // again since it returned.
+  // Emit the services and checks again, because subscribers drop them when a node leaves. The agent has
+  // registered them again since it returned.
   for (const service of services) putService(change, Node, service, returned);
   for (const check of checks) putCheck(change, check, returned, 'newest');
   return {};

@@ -1,6 +1,7 @@
 /**
- * Decides which services an enrolled host may register. One instance can make a whole service count as healthy or as down, so an
- * operator can limit each host to its own services. The state machine applies the limit, so that it holds for every caller.
+ * Decides which services an enrolled host may register. One instance can make a whole service count as
+ * healthy or as down, so an operator can limit each host to its own services. The state machine applies the
+ * limit, so that it holds for every caller.
  */
 import { refusedServicesMax } from '../../../../proto/schema/journal.ts';
 import { matchesPatterns } from '../../../../proto/text/glob.ts';
@@ -19,7 +20,10 @@ export function mayRegister({ enrolledNodes }: AllowedServices, node: string, na
   return patterns === undefined || (name !== '' && matchesPatterns(patterns, [name]));
 }
 
-/** Whether the check belongs to its node, or to a service that the node may register. The check of a refused service has no `serviceName`. */
+/**
+ * Whether the check belongs to its node, or to a service that the node may register. The check of a refused
+ * service has no `serviceName`.
+ */
 export function mayRegisterCheck(
   state: AllowedServices,
   { node, serviceId, serviceName }: CheckInput,

@@ -1,4 +1,7 @@
-/** Consul's catalog/deregister: removes a check, a service with its checks, or a whole node. Unknown ids are ignored. */
+/**
+ * Consul's catalog/deregister: removes a check, a service with its checks, or a whole node. Unknown ids are
+ * ignored.
+ */
 
 import type { WireBody } from '../../../../proto/schema/command.ts';
 import type { Change } from '../change.ts';

@@ -1,7 +1,8 @@
 /**
- * Implements Consul's `/v1/catalog/register`, which registers an external node (one without an agent) with its services
- * and checks. The whole request is validated before anything is written. For a node that has an agent, only services
- * and checks are accepted, and the agent's next anti-entropy run removes any that the agent does not know.
+ * Implements Consul's `/v1/catalog/register`, which registers an external node (one without an agent) with
+ * its services and checks. The whole request is validated before anything is written. For a node that has an
+ * agent, only services and checks are accepted, and the agent's next anti-entropy run removes any that the
+ * agent does not know.
  */
 
 import { withKeys } from '../../../../proto/runtime/with-keys.ts';
@@ -38,8 +39,8 @@ type RegisterState = Change<AllowedServices & RevokedNames>['state'];
 const meta: EventMeta = { Cause: 'operator' };
 
 /**
- * Applies a catalog registration. `limit` is omitted in registrations that the leader makes itself, which have no size
- * limit.
+ * Applies a catalog registration. `limit` is omitted in registrations that the leader makes itself, which
+ * have no size limit.
  */
 export function applyRegister(
   change: Change<AllowedServices & RevokedNames>,
@@ -58,8 +59,8 @@ export function applyRegister(
 }
 
 /**
- * Returns why a registration would be rejected, or null. The first registration that does not fit is not refused here,
- * because its command writes the warning that the node is full.
+ * Returns why a registration would be rejected, or null. The first registration that does not fit is not
+ * refused here, because its command writes the warning that the node is full.
  */
 export function registerRefusal(state: RegisterState, body: Register & { readonly limit?: SizeLimit }) {
   const { node, limit = noSizeLimit } = body;
@@ -70,7 +71,10 @@ export function registerRefusal(state: RegisterState, body: Register & { readonl
   return checks === null ? reject('NODE_FULL', sizeWarning(state, node.name, limit, growth.rows)) : null;
 }
 
-/** Returns what a registration writes within the node's size limit. `checks` is null if the registration does not fit. */
+/**
+ * Returns what a registration writes within the node's size limit. `checks` is null if the registration does
+ * not fit.
+ */
 function rowsToWrite(change: Pick<Change, 'catalog'>, body: Register, limit: SizeLimit) {
   const { node, service } = body;
   let checks = body.checks.map((check): CheckInput => {
@@ -111,16 +115,17 @@ function growthOf(
   for (const check of checks) {
     const growth = checkGrowth(change, check);
     rows += growth.rows;
-    // Do not count bytes that a shrinking check frees, because a request could list the same check many times to gain
-    // room.
+    // Do not count bytes that a shrinking check frees, because a request could list the same check many times
+    // to gain room.
     bytes += Math.max(0, growth.bytes);
   }
   return { rows, bytes, addsService };
 }
 
 /**
- * Removes the warning check that says that an external node has reached its size limit. Call it after a service or
- * check of the node was added or removed. On other nodes the agent's anti-entropy clears the warning, but an external
+ * Removes the warning check that says that an external node has reached its size limit. Call it after a
+ * service or check of the node was added or removed. On other nodes the agent's anti-entropy clears the
+ * warning, but an external
  * node has no agent.
  */
 export function endSizeWarning(change: Change, node: string): void {
@@ -167,11 +172,13 @@ function enrolledHostError(
   { node: { name, skipUpdate }, service }: Register,
   row: NodeRow | undefined,
 ): string | null {
-  // As an external node, the host would never count as failed, and its revocation would not remove its checks.
+  // As an external node, the host would never count as failed, and its revocation would not remove its
+  // checks.
   if (row === undefined && state.enrolledNodes.has(name))
     return `${name} is an enrolled host, so only its agent can add it to the catalog`;
   if (row === undefined && siteNamed(state, name) !== undefined) return `${name} is the name of a site`;
-  // A write that was authorized just before the revocation can be applied after it. Such a write has `skipUpdate`.
+  // A write that was authorized just before the revocation can be applied after it. Such a write has
+  // `skipUpdate`.
   if (skipUpdate && !row?.external && state.revokedNames.has(name))
     return `${name} was removed from the cluster`;
   return service === null || mayRegister(state, name, service.name)

@@ -1,7 +1,7 @@
 /**
- * Writes checks to the catalog and emits their events. An event's `From` is always the check's previous status in the
- * catalog, so the events of a check form an unbroken chain. Maintenance checks emit maintenance events, and
- * `serfHealth` emits no events.
+ * Writes checks to the catalog and emits their events. An event's `From` is always the check's previous
+ * status in the catalog, so the events of a check form an unbroken chain. Maintenance checks emit maintenance
+ * events, and `serfHealth` emits no events.
  */
 
 import { withKeys } from '../../../../proto/runtime/with-keys.ts';
@@ -20,13 +20,16 @@ export type EventMeta = Pick<EventDraft, 'Cause'> &
   Partial<Pick<EventDraft, 'ObservedAt' | 'Revision' | 'Evidence'>>;
 
 /**
- * Which output to store when a check's status does not change. `ofStatus` keeps the output of the last status change.
- * That is enough for an agent's checks, because the agent keeps the newest output itself. `newest` stores the new
- * output, and is meant for external checks, which have no agent.
+ * Which output to store when a check's status does not change. `ofStatus` keeps the output of the last status
+ * change. That is enough for an agent's checks, because the agent keeps the newest output itself. `newest`
+ * stores the new output, and is meant for external checks, which have no agent.
  */
 export type OutputPolicy = 'ofStatus' | 'newest';
 
-/** Writes a check to the catalog without emitting an event. A new status begins at `time`, by default that of the command. Returns true if the row changed. */
+/**
+ * Writes a check to the catalog without emitting an event. A new status begins at `time`, by default that of
+ * the command. Returns true if the row changed.
+ */
 export function writeCheck(
   change: Change,
   input: CheckInput,
@@ -36,8 +39,8 @@ export function writeCheck(
   const before = change.catalog.check(input.node, input.id);
   const hasTurned = before?.status !== input.status;
   const kept = before !== undefined && !hasTurned && output === 'ofStatus' ? before.output : input.output;
-  // List every key explicitly instead of spreading `input`. Objects with the same key order are several times faster to
-  // create and read.
+  // List every key explicitly instead of spreading `input`. Objects with the same key order are several times
+  // faster to create and read.
   const row: CheckRow = {
     node: input.node,
     id: input.id,
@@ -65,10 +68,14 @@ function isSame(before: CheckRow, row: CheckRow): boolean {
   return isSameData({ ...before, modifyIndex: row.modifyIndex }, row);
 }
 
-/** Writes a check, and emits an event if the check is new or its status changed. Returns true if the row changed. */
+/**
+ * Writes a check, and emits an event if the check is new or its status changed. Returns true if the row
+ * changed.
+ */
 export function putCheck(change: Change, input: CheckInput, meta: EventMeta, output: OutputPolicy): boolean {
   const before = change.catalog.check(input.node, input.id);
-  // A change may have waited in the journal. Other nodes than remote hosts get the time of the delivery, because 1.0.0 stores that time.
+  // A change may have waited in the journal. Other nodes than remote hosts get the time of the delivery,
+  // because 1.0.0 stores that time.
   const observedAt = change.catalog.node(input.node)?.remote && meta.ObservedAt;
   const isDifferent = writeCheck(change, input, output, observedAt || '');
   if (before === undefined || before.status !== input.status) {
@@ -94,8 +101,8 @@ export function removeCheck(change: Change, node: string, id: string, meta: Even
 }
 
 /**
- * Emits the event for a check that was added, changed or removed. Also used for checks that the catalog does not store,
- * such as those of a node that has left.
+ * Emits the event for a check that was added, changed or removed. Also used for checks that the catalog does
+ * not store, such as those of a node that has left.
  */
 export function emitCheckEvent(
   change: Change,

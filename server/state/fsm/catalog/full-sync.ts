@@ -1,7 +1,7 @@
 /**
- * The full sync of anti-entropy: an agent that has no unacknowledged changes left sends all its services and checks,
- * and the catalog is corrected to match. The events for these corrections have the cause `sync`, which shows operators
- * that a change had been missed.
+ * The full sync of anti-entropy: an agent that has no unacknowledged changes left sends all its services and
+ * checks, and the catalog is corrected to match. The events for these corrections have the cause `sync`,
+ * which shows operators that a change had been missed.
  */
 
 import { z } from 'zod';
@@ -41,8 +41,8 @@ export const syncBody = z.object({
   identity: agentIdentity,
   journalId: boundedName,
   /**
-   * Number of the last change in the agent's journal (its log of changes for the servers) when the agent read these
-   * services and checks. The command has no effect if the catalog has already applied a later change.
+   * Number of the last change in the agent's journal (its log of changes for the servers) when the agent read
+   * these services and checks. The command has no effect if the catalog has already applied a later change.
    */
   revision: count,
   services: commandList(ownService),
@@ -55,7 +55,10 @@ export type SyncBody = z.infer<typeof syncBody>;
 
 interface Repairs {
   repairs: number;
-  /** Set if more rows are obsolete than one command may remove. The leader then proposes the same command again. */
+  /**
+   * Set if more rows are obsolete than one command may remove. The leader then proposes the same command
+   * again.
+   */
   isUnfinished?: true;
   /** For a part that is not the last: what was refused in this part and the earlier parts. */
   refusals?: ComparisonPart['refusals'];
@@ -63,8 +66,8 @@ interface Repairs {
 }
 
 /**
- * Applies an agent's full list of services and checks. Returns the number of catalog rows that were corrected, and the
- * number (`revision`) of the agent's last change that the catalog has applied.
+ * Applies an agent's full list of services and checks. Returns the number of catalog rows that were
+ * corrected, and the number (`revision`) of the agent's last change that the catalog has applied.
  */
 export function applySync(
   change: Change<RevokedNames & ProblemsState & FleetSelectors & AllowedServices & MaintenanceLimitsState>,
@@ -85,9 +88,9 @@ export function applySync(
 const meta: EventMeta = { Cause: 'sync' };
 
 /**
- * Makes the node's services and checks match the agent's, and returns the number of corrections. Obsolete rows are
- * removed first, to make room for new rows under the size limit. But the worst check of a service is removed only by
- * the command that writes the service's new checks.
+ * Makes the node's services and checks match the agent's, and returns the number of corrections. Obsolete
+ * rows are removed first, to make room for new rows under the size limit. But the worst check of a service is
+ * removed only by the command that writes the service's new checks.
  */
 function repairRows(
   change: Change<FleetSelectors & AllowedServices & MaintenanceLimitsState>,
@@ -135,7 +138,10 @@ function isOfAgent(id: string): boolean {
   );
 }
 
-/** Among equally bad checks the lowest id is chosen, so that all servers and all parts of a comparison choose the same check. */
+/**
+ * Among equally bad checks the lowest id is chosen, so that all servers and all parts of a comparison choose
+ * the same check.
+ */
 function worstChecksOf({ catalog }: Change, node: string): WorstChecks {
   const pending = catalog.node(node)?.settings?.pendingStatus ?? 'critical';
   const statuses = ['passing', 'warning', 'critical'];
@@ -152,7 +158,9 @@ function worstChecksOf({ catalog }: Change, node: string): WorstChecks {
   return [...worst.keys()].sort().map((serviceId) => [serviceId, worst.get(serviceId)!.id]);
 }
 
-/** Removes up to `comparedRowsMax` services and checks that the agent does not have, and returns their number. */
+/**
+ * Removes up to `comparedRowsMax` services and checks that the agent does not have, and returns their number.
+ */
 function removeObsolete(
   change: Change,
   node: string,

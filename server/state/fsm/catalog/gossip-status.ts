@@ -1,6 +1,6 @@
 /**
- * The commands with which the leader logs that a node is alive, has failed, has left or is reaped. A command that names a `life` has
- * no effect if the node has returned since the leader proposed the command.
+ * The commands with which the leader logs that a node is alive, has failed, has left or is reaped. A command
+ * that names a `life` has no effect if the node has returned since the leader proposed the command.
  */
 
 import { z } from 'zod';
@@ -31,15 +31,18 @@ export const nodeAliveBody = z.object({
   evidence: eventEvidence.optional(),
 });
 
-/** Adds a new member to the catalog, or marks a failed or left node as alive. `evidence` says why a returning node was gone. */
+/**
+ * Adds a new member to the catalog, or marks a failed or left node as alive. `evidence` says why a returning
+ * node was gone.
+ */
 export function applyNodeAlive(
   change: Change<RevokedNames & ProblemsState>,
   body: z.infer<typeof nodeAliveBody>,
 ): ApplyResult {
   const { identity } = body;
   const known = change.catalog.node(identity.node);
-  // Keep the tagged addresses, metadata and settings from the catalog. Gossip does not carry them, and the agent may
-  // have written them since this command was proposed.
+  // Keep the tagged addresses, metadata and settings from the catalog. Gossip does not carry them, and the
+  // agent may have written them since this command was proposed.
   const ofAgent = known?.id === identity.nodeId && !known.external ? known : identity;
   const admitted = upsertAgentNode(
     change,
@@ -61,7 +64,10 @@ export const nodeFailedBody = z.object({
   node: boundedName,
   life: count,
   evidence: eventEvidence,
-  /** When gossip detected the failure, if that was before this leader was elected. In Unix milliseconds of the leader's clock. */
+  /**
+   * When gossip detected the failure, if that was before this leader was elected. In Unix milliseconds of the
+   * leader's clock.
+   */
   observedWallMs: unixMs.optional(),
   /** When a server last heard from the node, if that is known. */
   contactWallMs: unixMs.optional(),
@@ -100,8 +106,8 @@ export function applyNodeFailed(
 }
 
 /**
- * Marks a node as left. A server keeps its services and checks, because the server remains a voter and will return. Other nodes lose
- * their services and checks.
+ * Marks a node as left. A server keeps its services and checks, because the server remains a voter and will
+ * return. Other nodes lose their services and checks.
  */
 export function applyNodeLeft(
   change: Change<NodeExitsState & ProblemsState>,

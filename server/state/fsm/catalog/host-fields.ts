@@ -1,6 +1,7 @@
 /**
- * Decides what the catalog keeps of that which an agent says about its host. Whether a host is remote, and its site, come only from its
- * enrollment. A remote host is easy to steal, so it gets no address: an address would appear in DNS, and the servers would send pings to it.
+ * Decides what the catalog keeps of that which an agent says about its host. Whether a host is remote, and
+ * its site, come only from its enrollment. A remote host is easy to steal, so it gets no address: an address
+ * would appear in DNS, and the servers would send pings to it.
  */
 
 import type { NodeRow } from '../../../../proto/schema/catalog.ts';

@@ -1,10 +1,10 @@
 /**
- * Applies an agent's journal to the catalog. The journal is the agent's log of changes to its services and checks, and
- * each record in it has a consecutive number, the revision, and names the run of the agent that wrote it. To apply each
- * record exactly once, the node's row stores the last applied revision of each recent run. Records that were already
- * applied are skipped. A record of a new run is applied even if an earlier run has used its revision, which happens
- * when the agent's disk has lost records. A record that comes after a missing revision is not applied, and the agent
- * then sends the missing records first.
+ * Applies an agent's journal to the catalog. The journal is the agent's log of changes to its services and
+ * checks, and each record in it has a consecutive number, the revision, and names the run of the agent that
+ * wrote it. To apply each record exactly once, the node's row stores the last applied revision of each recent
+ * run. Records that were already applied are skipped. A record of a new run is applied even if an earlier run
+ * has used its revision, which happens when the agent's disk has lost records. A record that comes after a
+ * missing revision is not applied, and the agent then sends the missing records first.
  */
 
 import { z } from 'zod';
@@ -49,23 +49,23 @@ export const journalBody = z.object({
 export type JournalBody = z.infer<typeof journalBody>;
 
 /**
- * Number of an agent's runs whose last applied record the catalog remembers. Only runs that wrote a record count. If a
- * data directory is restored from an image that is older than these runs, the records that were unacknowledged in the
- * image are applied again.
+ * Number of an agent's runs whose last applied record the catalog remembers. Only runs that wrote a record
+ * count. If a data directory is restored from an image that is older than these runs, the records that were
+ * unacknowledged in the image are applied again.
  */
 const runsMax = 8;
 
 /**
- * Number of rows that one batch may read again before it ends early. Some records make the servers read the health of
- * the whole node, or all checks of a service, and a full batch of such records would block them on a node with
- * thousands of rows. The agent sends the remaining records again.
+ * Number of rows that one batch may read again before it ends early. Some records make the servers read the
+ * health of the whole node, or all checks of a service, and a full batch of such records would block them on
+ * a node with thousands of rows. The agent sends the remaining records again.
  */
 export const rereadRowsMax = 2_000;
 
 /**
- * Applies a batch of changes from an agent's journal. Returns the revision number of the last change of this journal
- * that the catalog has applied. If the whole batch was applied before, that is the last change of the run in which the
- * batch ends.
+ * Applies a batch of changes from an agent's journal. Returns the revision number of the last change of this
+ * journal that the catalog has applied. If the whole batch was applied before, that is the last change of the
+ * run in which the batch ends.
  */
 export function applyJournal(
   change: Change<ProblemsState & RevokedNames & FleetSelectors & AllowedServices & MaintenanceLimitsState> &
@@ -74,8 +74,8 @@ export function applyJournal(
 ): ApplyResult<{ revision: number }> {
   const row = upsertAgentNode(change, body.identity);
   if ('error' in row) return row;
-  // If this command made the node join or return, enter that in the uptime history with the current time, even if the
-  // agent's changes in this batch are older.
+  // If this command made the node join or return, enter that in the uptime history with the current time,
+  // even if the agent's changes in this batch are older.
   if (change.events.length > 0) recordNode(change, row.name, change.wallMs);
   const endedChangeOf = changeGrouper(change);
   const rows = new LimitedRows(change, row.name, body.limit);
@@ -83,7 +83,8 @@ export function applyJournal(
   const runs = new Map(row.journalRuns);
   const runOf = ({ run }: JournalRecord) => run ?? body.journalId;
   const appliedInRun = (record: JournalRecord) => runs.get(runOf(record)) ?? 0;
-  // Records are applied in order. So all records before a known one were applied too, even if their run is forgotten.
+  // Records are applied in order. So all records before a known one were applied too, even if their run is
+  // forgotten.
   const lastKnown = body.records.findLastIndex((record) => record.revision <= appliedInRun(record));
   let revision = lastKnown === -1 ? startOf(row, body) : appliedInRun(body.records[lastKnown]!);
   let hasApplied = false;
@@ -97,16 +98,17 @@ export function applyJournal(
     runs.set(runOf(record), revision);
     hasApplied = true;
     if (endedWallMs !== null) recordNode(change, row.name, endedWallMs);
-    // An agent that could reach no leader sends the failure of an instance, its removal and its replacement in one
-    // batch. The down time of the service depends on the states in between, so the other tables must see them.
+    // An agent that could reach no leader sends the failure of an instance, its removal and its replacement
+    // in one batch. The down time of the service depends on the states in between, so the other tables must
+    // see them.
     const isRemoval = removesFailingInstance(change, row.name, record);
     if (isRemoval) change.informTables();
     applyRecord(change, row.name, record, rows);
     if (isRemoval || mayEndDownTime(change, row.name, record)) change.informTables();
     if (rows.refused > 0) firstRefused ??= record;
   }
-  // Report the changes that did not fit within the node's size limit as lost, and acknowledge them anyway. If they
-  // stayed in the agent's journal, they would block the status changes and removals queued behind them.
+  // Report the changes that did not fit within the node's size limit as lost, and acknowledge them anyway. If
+  // they stayed in the agent's journal, they would block the status changes and removals queued behind them.
   if (firstRefused !== undefined && body.limit !== undefined) {
     change.emit({
       Kind: 'journal.lost',
@@ -127,8 +129,9 @@ export function applyJournal(
 }
 
 /**
- * Returns a function to call with each record and the number of rows that it reads again. The function tells whether the
- * batch ends before that record. A registration that has begun gets its own `rereadRowsMax`, so that it is completed.
+ * Returns a function to call with each record and the number of rows that it reads again. The function tells
+ * whether the batch ends before that record. A registration that has begun gets its own `rereadRowsMax`, so
+ * that it is completed.
  */
 function batchLimiter(records: readonly JournalRecord[]): (record: JournalRecord, rows: number) => boolean {
   const inside = insideRegistrations(records);
@@ -146,7 +149,10 @@ function batchLimiter(records: readonly JournalRecord[]): (record: JournalRecord
   };
 }
 
-/** Estimates how many other rows of the node are read for this record. `endsChange` is the result of `changeGrouper`. */
+/**
+ * Estimates how many other rows of the node are read for this record. `endsChange` is the result of
+ * `changeGrouper`.
+ */
 function rowsReadBy(
   change: Change<ProblemsState>,
   node: string,
@@ -160,7 +166,10 @@ function rowsReadBy(
   return checks + (readsNode ? catalog.healthRowCount(node) : 0);
 }
 
-/** Whether the record deregisters a service instance that is critical or stale, by its own check or by a check of its node. */
+/**
+ * Whether the record deregisters a service instance that is critical or stale, by its own check or by a check
+ * of its node.
+ */
 function removesFailingInstance({ catalog }: Change, node: string, record: JournalRecord): boolean {
   if (record.kind !== 'service.remove') return false;
   return [...catalog.nodeHealth.notPassing(node)].some(
@@ -171,7 +180,10 @@ function removesFailingInstance({ catalog }: Change, node: string, record: Journ
   );
 }
 
-/** Whether the record is a good result for a service that counts as down because its failed instances were deregistered. */
+/**
+ * Whether the record is a good result for a service that counts as down because its failed instances were
+ * deregistered.
+ */
 function mayEndDownTime(
   { state, catalog }: Change<ProblemsState>,
   node: string,
@@ -182,16 +194,16 @@ function mayEndDownTime(
 }
 
 /**
- * Changes that an agent observed at most this far apart count as one change in the uptime history, for example the
- * registration of a service and of its checks.
+ * Changes that an agent observed at most this far apart count as one change in the uptime history, for
+ * example the registration of a service and of its checks.
  */
 const togetherMs = 500;
 
 /**
- * Returns a function to call before each change from the agent's journal is applied. If the record begins a new change
- * in the uptime history, the function returns the time of the previous one, at which the node's health so far must be
- * entered. Otherwise a failure and its recovery in the same batch would leave no down time.
- * The health after the last change is entered at the end of the command, as usual.
+ * Returns a function to call before each change from the agent's journal is applied. If the record begins a
+ * new change in the uptime history, the function returns the time of the previous one, at which the node's
+ * health so far must be entered. Otherwise a failure and its recovery in the same batch would leave no down
+ * time. The health after the last change is entered at the end of the command, as usual.
  */
 function changeGrouper(change: Change): (record: JournalRecord) => number | null {
   const checks = new Set<string>();
@@ -212,9 +224,10 @@ function changeGrouper(change: Change): (record: JournalRecord) => number | null
 }
 
 /**
- * Returns the revision number after which this batch of the agent's changes must begin at the latest. If the catalog knows no
- * journal of the node (in a new cluster, or after the node was reaped), the batch may start at any revision. If the
- * catalog knows a different journal of the node, the new journal must start at revision 1.
+ * Returns the revision number after which this batch of the agent's changes must begin at the latest. If the
+ * catalog knows no journal of the node (in a new cluster, or after the node was reaped), the batch may start
+ * at any revision. If the catalog knows a different journal of the node, the new journal must start at
+ * revision 1.
  */
 function startOf(row: NodeRow, body: JournalBody): number {
   if (row.journalId === body.journalId) return row.revision;
@@ -223,15 +236,15 @@ function startOf(row: NodeRow, body: JournalBody): number {
 }
 
 /**
- * The agent's timestamp of a change is trusted if the agent's and the leader's clocks differ by at most this much,
- * including the delivery time. The time between two events can therefore be wrong by this much.
+ * The agent's timestamp of a change is trusted if the agent's and the leader's clocks differ by at most this
+ * much, including the delivery time. The time between two events can therefore be wrong by this much.
  */
 const clockToleranceMs = 1_000;
 
 /**
- * Returns when the agent observed the change, in Unix milliseconds. The agent's timestamp is used only if its clock
- * agrees with the leader's. Otherwise the result is the leader's time minus the age of the record, so that a wrong
- * clock cannot move events into the future or the past.
+ * Returns when the agent observed the change, in Unix milliseconds. The agent's timestamp is used only if its
+ * clock agrees with the leader's. Otherwise the result is the leader's time minus the age of the record, so
+ * that a wrong clock cannot move events into the future or the past.
  */
 function observedWallMsOf({ wallMs }: Change, { observedAtWallMs, ageMs }: JournalRecord): number {
   const byLeaderWallMs = Math.max(0, wallMs - (ageMs ?? Math.max(0, wallMs - observedAtWallMs)));
@@ -266,7 +279,8 @@ function applyRecord(
     case 'check.put':
       if (checkRowError('agent', record.check) !== null) return;
       if (startsAnew(change, node, record.check)) startedAgo(record.check.id, 0);
-      // Store the time limit even if the node has left, because its later full sync does not tell how wrong its clock is.
+      // Store the time limit even if the node has left, because its later full sync does not tell how wrong
+      // its clock is.
       if (
         admitTimeLimit(change, node, record.check, observedWallMs - record.observedAtWallMs) &&
         keepsRows(change, node)
@@ -314,9 +328,9 @@ function applyRecord(
 }
 
 /**
- * Applies a status change that the agent observed. The check can be missing from the catalog if the node has left or an
- * operator removed the check. The event is written anyway, so that subscribers miss no change, and the check is created
- * again unless the node has left.
+ * Applies a status change that the agent observed. The check can be missing from the catalog if the node has
+ * left or an operator removed the check. The event is written anyway, so that subscribers miss no change, and
+ * the check is created again unless the node has left.
  */
 function applyStatus(
   change: Change<AllowedServices>,
@@ -325,7 +339,8 @@ function applyStatus(
   marks: EventMeta,
   rows: LimitedRows,
 ): void {
-  // Ignore status changes of maintenance checks, which are always critical and are only ever added and removed.
+  // Ignore status changes of maintenance checks, which are always critical and are only ever added and
+  // removed.
   if (!mayWriteCheckId('agent', record.check) || isMaintenanceId(record.check)) return;
   const before = change.catalog.check(node, record.check);
   const { status, output } = record;
@@ -349,8 +364,8 @@ function applyStatus(
 }
 
 /**
- * Whether the catalog stores services and checks for this node. A node that has left can still emit events, but its
- * rows are not stored, because nothing would ever remove them.
+ * Whether the catalog stores services and checks for this node. A node that has left can still emit events,
+ * but its rows are not stored, because nothing would ever remove them.
  */
 function keepsRows(change: Change, node: string): boolean {
   return change.catalog.node(node)?.state !== 'left';

@@ -1,7 +1,7 @@
 /**
- * The time limits of maintenance mode (`rollcall maint --for`). An agent ends its maintenance itself, but the servers measure the time
- * too, because the host may never return, or may boot with a wrong clock. A limit is kept after its end, so that an agent that
- * returns late cannot start the same maintenance again.
+ * The time limits of maintenance mode (`rollcall maint --for`). An agent ends its maintenance itself, but the
+ * servers measure the time too, because the host may never return, or may boot with a wrong clock. A limit is
+ * kept after its end, so that an agent that returns late cannot start the same maintenance again.
  */
 import { z } from 'zod';
 import { isMaintenanceId } from '../../../../proto/schema/built-in-checks.ts';
@@ -36,7 +36,10 @@ type TableChange = Change<MaintenanceLimitsState & ClockState & Pick<ProblemsSta
 
 /** Maximum number of limits that one command ends. */
 const endedPerCommandMax = 500;
-/** A node may have this many limits in addition to two for each of its services and checks. Then the unused limits are deleted. */
+/**
+ * A node may have this many limits in addition to two for each of its services and checks. Then the unused
+ * limits are deleted.
+ */
 const spareLimits = 64;
 
 export const maintenanceLimitsTable = defineTable({
@@ -92,8 +95,9 @@ export function setTimeLimit(
 }
 
 /**
- * Call this for each check that an agent sends, to store the time limit of a maintenance check. Returns false if that time is over, and
- * the check must not be written. `behindMs` is by how much the clock of the agent was behind, if that is known.
+ * Call this for each check that an agent sends, to store the time limit of a maintenance check. Returns false
+ * if that time is over, and the check must not be written. `behindMs` is by how much the clock of the agent
+ * was behind, if that is known.
  */
 export function admitTimeLimit(
   change: Change<MaintenanceLimitsState>,
@@ -113,7 +117,10 @@ export function admitTimeLimit(
   return true;
 }
 
-/** Returns the milliseconds that are left at `wallMs`. As for a silence, an unconfirmed stop of all servers ends no maintenance. */
+/**
+ * Returns the milliseconds that are left at `wallMs`. As for a silence, an unconfirmed stop of all servers
+ * ends no maintenance.
+ */
 export function timeLeftMs(
   state: ClockState,
   { startWallMs, durationMs, isOver }: TimeLimit,
@@ -134,7 +141,10 @@ export function dueLimits(state: MaintenanceLimitsState & ClockState, wallMs: nu
   return allLimits(state).filter((limit) => !limit.isOver && timeLeftMs(state, limit, wallMs) === 0);
 }
 
-/** Returns when the maintenance with this check id ends, in Unix milliseconds, or null if it has no time limit. */
+/**
+ * Returns when the maintenance with this check id ends, in Unix milliseconds, or null if it has no time
+ * limit.
+ */
 export function maintenanceEndWallMs(
   limits: ReadonlyMap<string, TimeLimit> | undefined,
   check: string,
@@ -151,7 +161,8 @@ function applyExpire(change: TableChange, _body: object): ApplyResult {
   for (const limit of due.slice(0, endedPerCommandMax)) {
     const { node, check: id } = limit;
     store(state, { ...limit, isOver: true });
-    // The catalog keeps the checks of a failed host and of a server, but not those of a client host that was shut down.
+    // The catalog keeps the checks of a failed host and of a server, but not those of a client host that was
+    // shut down.
     const wasInCatalog = removeCheck(change, node, id, meta);
     const absent = state.absentNodes.get(node);
     if (absent?.maintenance[id] === undefined) continue;

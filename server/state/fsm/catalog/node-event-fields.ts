@@ -6,8 +6,9 @@ import { absenceSentence } from '../../../../proto/text/absence-sentence.ts';
 import { failureSentence, noEvidence } from '../../../../proto/text/failure-sentence.ts';
 
 /**
- * The fields of `node.failed` and `node.evidence`. An agent can send any JSON as evidence, but subscribers rely on one shape.
- * So evidence in another shape is replaced by the reason `unknown`. The failure itself is always written.
+ * The fields of `node.failed` and `node.evidence`. An agent can send any JSON as evidence, but subscribers
+ * rely on one shape. So evidence in another shape is replaced by the reason `unknown`. The failure itself is
+ * always written.
  */
 export function failureFields(
   evidence: unknown,
@@ -17,7 +18,10 @@ export function failureFields(
   return { Output: failureSentence(Evidence), Evidence };
 }
 
-/** The fields of `node.recovered` and `node.joined`. `Output` is '' unless the evidence says why the node was gone. */
+/**
+ * The fields of `node.recovered` and `node.joined`. `Output` is '' unless the evidence says why the node was
+ * gone.
+ */
 export function returnFields(evidence: unknown): Pick<HealthEvent, 'Output' | 'Evidence'> {
   // Most joins have no evidence, and a failed parse is slow.
   const Evidence = evidence === null ? null : (absenceEvidence.safeParse(evidence).data ?? null);

@@ -1,6 +1,7 @@
 /**
- * When each node was absent according to the event log. The servers need that to reap a node, to refer to its failure in later events,
- * and to tell whether an absence that an agent reports afterwards is already in the log.
+ * When each node was absent according to the event log. The servers need that to reap a node, to refer to its
+ * failure in later events, and to tell whether an absence that an agent reports afterwards is already in the
+ * log.
  */
 import { z } from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
@@ -57,7 +58,8 @@ export const nodeExitsTable = defineTable({
     },
   },
   restore({ state }: TableChange, saved, { isSameLog, shiftMs, catalogBefore }) {
-    // As in the catalog, agents that this cluster already knows keep their current rows instead of the snapshot's.
+    // As in the catalog, agents that this cluster already knows keep their current rows instead of the
+    // snapshot's.
     const isKept = (node: string) => catalogBefore.node(node)?.external === false;
     state.nodeExits = new Map([...state.nodeExits].filter(([node]) => isKept(node)));
     for (const [node, exit] of saved.nodeExits) {
@@ -85,7 +87,10 @@ export const nodeExitsTable = defineTable({
   },
 });
 
-/** The time that an agent reports for its return can be too late by this much, because the report takes time to reach the leader. */
+/**
+ * The time that an agent reports for its return can be too late by this much, because the report takes time
+ * to reach the leader.
+ */
 export const reportTransitMs = 3_000;
 /** Number of ended absences that are remembered for each node. An agent remembers as many of its own gaps. */
 const pastMax = 32;
@@ -113,7 +118,10 @@ export function isReturnRecorded(
   );
 }
 
-/** Stores that the node has failed or left. An operator who removes a failed node does not begin a new absence. */
+/**
+ * Stores that the node has failed or left. An operator who removes a failed node does not begin a new
+ * absence.
+ */
 export function recordExit(
   change: Change<NodeExitsState>,
   { life, name, state: stateBefore }: NodeRow,

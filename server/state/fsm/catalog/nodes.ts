@@ -16,7 +16,10 @@ import { maintenanceOfAbsent } from './maintenance-limits.ts';
 import { returnFields } from './node-event-fields.ts';
 import { putConsulService } from './servers.ts';
 
-/** The part of the enrollment table that keeps revoked hosts out of the catalog, and says which hosts are remote. */
+/**
+ * The part of the enrollment table that keeps revoked hosts out of the catalog, and says which hosts are
+ * remote.
+ */
 export type RevokedNames = EnrolledRoles & { readonly revokedNames: { has(node: string): boolean } };
 
 /** The outputs of the check `serfHealth`. Clients of Consul know the first two, so they must not change. */
@@ -57,9 +60,11 @@ export function identityRefusal(
 }
 
 /**
- * Creates or updates the catalog row of an agent's node. An existing node keeps its state (alive, failed or left). The
+ * Creates or updates the catalog row of an agent's node. An existing node keeps its state (alive, failed or
+ * left). The
  * node is marked as alive if the row is new, or if the agent has a new node id because it uses another data directory.
- * Returns an error if the name belongs to a node that was removed from the cluster, or to a running agent with another
+ * Returns an error if the name belongs to a node that was removed from the cluster, or to a running agent
+ * with another
  * node id.
  */
 export function upsertAgentNode(
@@ -100,8 +105,8 @@ export function upsertAgentNode(
 }
 
 /**
- * Returns the error for an attempt to use the catalog API on a node that `rollcall apply` manages: a cron job, or a
- * target (a host or URL without an agent).
+ * Returns the error for an attempt to use the catalog API on a node that `rollcall apply` manages: a cron
+ * job, or a target (a host or URL without an agent).
  */
 export function fleetNodeError({ name, appliedAs }: NodeRow): { error: CommandError } {
   if (appliedAs === 'sites')
@@ -138,8 +143,8 @@ export function deleteNode(change: Change, row: NodeRow, cause: EventCause): voi
 }
 
 /**
- * Writes Consul's `serfHealth` check, which shows the node's state in gossip. Emits no check event, because the node
- * events already report that state.
+ * Writes Consul's `serfHealth` check, which shows the node's state in gossip. Emits no check event, because
+ * the node events already report that state.
  */
 export function updateSerfHealth(change: Change, node: string, status: string, output: string): void {
   writeCheck(change, {
@@ -184,8 +189,9 @@ function comeAlive(
 }
 
 /**
- * Writes the maintenance checks that a host had when it was shut down. Its agent sends them only with the first full sync, and a
- * check that fails before that sync would be notified. The sync also removes maintenance that has ended meanwhile.
+ * Writes the maintenance checks that a host had when it was shut down. Its agent sends them only with the
+ * first full sync, and a check that fails before that sync would be notified. The sync also removes
+ * maintenance that has ended meanwhile.
  */
 function resumeMaintenance(change: Change<ProblemsState>, node: string): void {
   const absent = change.state.absentNodes.get(node);

@@ -1,10 +1,11 @@
 /**
- * The form of the command `catalog.register` in the Raft log: lists of values without their keys. API clients send this
- * command thousands of times a second, and the keys would be more than half of what each server decodes and stores.
+ * The form of the command `catalog.register` in the Raft log: lists of values without their keys. API clients
+ * send this command thousands of times a second, and the keys would be more than half of what each server
+ * decodes and stores.
  *
- * The first value is the version of the command, and other lists need a new version. `unpackRegister` writes the keys
- * in the order of the command's schema, because `repetitionKey` compares a proposed command with a decoded one byte by
- * byte.
+ * The first value is the version of the command, and other lists need a new version. `unpackRegister` writes
+ * the keys in the order of the command's schema, because `repetitionKey` compares a proposed command with a
+ * decoded one byte by byte.
  */
 import type { OwnService } from '../../../../proto/schema/catalog.ts';
 import type { WireBody } from '../../../../proto/schema/command.ts';
@@ -25,7 +26,10 @@ export function packRegister({ v, node, service, checks, limit }: Register) {
   ] as const;
 }
 
-/** For an unknown version, returns only the kind and the version, so that `decodeCommand` can name them in its error. */
+/**
+ * For an unknown version, returns only the kind and the version, so that `decodeCommand` can name them in its
+ * error.
+ */
 export function unpackRegister([v, node, service, checks, limit]: PackedRegister): Register {
   if (v !== 1) return { kind: 'catalog.register', v: v as number } as Register;
   const [name, id, address, datacenter, taggedAddresses, meta, skipUpdate] = node;

@@ -1,6 +1,7 @@
 /**
- * Compares the committed Raft configuration with the known servers, and emits an event for each server that was added
- * or removed. Also registers the service `consul` on each server, which Consul's API clients expect.
+ * Compares the committed Raft configuration with the known servers, and emits an event for each server that
+ * was added or removed. Also registers the service `consul` on each server, which Consul's API clients
+ * expect.
  */
 import type { Membership, ServerId } from '../../../../proto/raft/raft.ts';
 import { consulServiceName } from '../../../../proto/schema/constants.ts';
@@ -46,8 +47,8 @@ export function putConsulService(change: Change, id: ServerId): void {
 }
 
 /**
- * Removes the `consul` service of a server that was removed from Raft. If the node has already left, also removes its
- * other services and checks, which were kept only because it was a server.
+ * Removes the `consul` service of a server that was removed from Raft. If the node has already left, also
+ * removes its other services and checks, which were kept only because it was a server.
  */
 function removeConsulService(change: Change, id: ServerId): void {
   const node = change.catalog.nodeById(id);

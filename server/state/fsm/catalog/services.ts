@@ -1,4 +1,6 @@
-/** Writes rows of services and emits their events. Removing a service also removes its checks, with one event. */
+/**
+ * Writes rows of services and emits their events. Removing a service also removes its checks, with one event.
+ */
 
 import { withKeys } from '../../../../proto/runtime/with-keys.ts';
 import { type OwnService, ownService } from '../../../../proto/schema/catalog.ts';

@@ -1,7 +1,7 @@
 /**
- * Limits the number and total size of one node's services and checks. A node at its limit cannot add or enlarge rows.
- * It can still remove rows and change the status of its checks, so the limit never hides the failure of a check that is
- * already in the catalog.
+ * Limits the number and total size of one node's services and checks. A node at its limit cannot add or
+ * enlarge rows. It can still remove rows and change the status of its checks, so the limit never hides the
+ * failure of a check that is already in the catalog.
  */
 
 import { z } from 'zod';
@@ -26,8 +26,8 @@ import { type CheckInput, checkInput, type EventMeta, putCheck, removeCheck, wri
 import { putService, removeService } from './services.ts';
 
 /**
- * The limits for one node. The leader writes its own limits into each command, so that servers with different settings
- * still compute the same state.
+ * The limits for one node. The leader writes its own limits into each command, so that servers with different
+ * settings still compute the same state.
  */
 export const sizeLimit = z.object({ rowsMax: count, bytesMax: count, servicesMax: count });
 export type SizeLimit = z.infer<typeof sizeLimit>;
@@ -36,12 +36,15 @@ export const noSizeLimit: SizeLimit = { rowsMax: Infinity, bytesMax: Infinity, s
 
 /** Number of characters to which a check's output is cut when the whole output does not fit. */
 const shortOutputLength = 200;
-/** Size up to which a built-in check is written even if the node is at its limit. A node has only a few such checks. */
+/**
+ * Size up to which a built-in check is written even if the node is at its limit. A node has only a few such
+ * checks.
+ */
 const builtInBytesMax = 16 * 1024;
 /**
- * Factors by which some checks may exceed the limits. Maintenance checks and the first check of a service get 5 %
- * extra, so that service discovery stays correct on a full node. Fleet checks get 10 % extra, so that the node's
- * services cannot crowd them out.
+ * Factors by which some checks may exceed the limits. Maintenance checks and the first check of a service get
+ * 5 % extra, so that service discovery stays correct on a full node. Fleet checks get 10 % extra, so that the
+ * node's services cannot crowd them out.
  */
 const shares = { usual: 1, discovery: 1.05, fleet: 1.1 };
 /** The columns that the state machine adds to a row. Only their size matters here. */
@@ -56,8 +59,8 @@ export interface Growth {
 }
 
 /**
- * Whether the node stays within its size limits after the given rows and bytes are added. A write that adds nothing
- * always fits, even if the node is above a limit that was lowered.
+ * Whether the node stays within its size limits after the given rows and bytes are added. A write that adds
+ * nothing always fits, even if the node is above a limit that was lowered.
  */
 export function fits(
   { catalog }: Pick<Change, 'catalog'>,
@@ -81,8 +84,8 @@ export function checkGrowth({ catalog }: Pick<Change, 'catalog'>, input: CheckIn
 }
 
 /**
- * Returns how much the node grows when this service is written. That includes the service's checks, because each check
- * stores a copy of the service's name and tags.
+ * Returns how much the node grows when this service is written. That includes the service's checks, because
+ * each check stores a copy of the service's name and tags.
  */
 export function serviceGrowth(
   { catalog }: Pick<Change, 'catalog'>,
@@ -98,19 +101,22 @@ export function serviceGrowth(
   return { rows: Number(before === undefined), bytes, addsService: before === undefined };
 }
 
-/** Returns the existing check with only its status and a shortened output updated; undefined if the check is new. */
+/**
+ * Returns the existing check with only its status and a shortened output updated; undefined if the check is
+ * new.
+ */
 export function statusOnly({ catalog }: Pick<Change, 'catalog'>, input: CheckInput): CheckInput | undefined {
   const before = catalog.check(input.node, input.id);
   const isLong = input.output.length > shortOutputLength;
-  // Copy the text through a Buffer, because a plain slice would keep the whole output in memory and could end in half a
-  // character.
+  // Copy the text through a Buffer, because a plain slice would keep the whole output in memory and could end
+  // in half a character.
   const output = isLong ? `${Buffer.from(input.output.slice(0, shortOutputLength))}…` : input.output;
   return before && { ...before, status: input.status.slice(0, shortOutputLength), output };
 }
 
 /**
- * Writes the services and checks that an agent has sent in one command, as far as they fit within the node's limits
- * and the host may register them, and counts those that were refused.
+ * Writes the services and checks that an agent has sent in one command, as far as they fit within the node's
+ * limits and the host may register them, and counts those that were refused.
  */
 export class LimitedRows {
   /** Number of services and checks that were not written, or of which only the status was written. */
@@ -145,8 +151,9 @@ export class LimitedRows {
   }
 
   /**
-   * Writes as much of the check as fits. Returns true if the catalog changed. If only the output had to be shortened,
-   * the check does not count as refused. A fleet check that no longer applies to the node is ignored.
+   * Writes as much of the check as fits. Returns true if the catalog changed. If only the output had to be
+   * shortened, the check does not count as refused. A fleet check that no longer applies to the node is
+   * ignored.
    */
   putCheck(input: CheckInput, meta: EventMeta): boolean {
     const change = this.#change;
@@ -160,7 +167,8 @@ export class LimitedRows {
       this.refused += 1;
       return false;
     }
-    // Measure the check as it will be stored: the catalog keeps the old output while the status stays the same.
+    // Measure the check as it will be stored: the catalog keeps the old output while the status stays the
+    // same.
     const stored = before?.status === input.status ? { ...input, output: before.output } : input;
     const isBuiltIn = input.id.startsWith(agentPrefix) || input.id === nodeMaintenance;
     const growth = checkGrowth(change, stored);
@@ -174,8 +182,8 @@ export class LimitedRows {
       return putCheck(change, { ...input, output: short.output }, meta, 'ofStatus');
     this.refused += 1;
     if (short !== undefined) return putCheck(change, short, meta, 'ofStatus');
-    // If the check that did not fit was its service's only check, remove the service too. A service without checks
-    // would count as passing even while it is down.
+    // If the check that did not fit was its service's only check, remove the service too. A service without
+    // checks would count as passing even while it is down.
     const { node, serviceId } = input;
     return (
       this.#isUnchecked(serviceId) && removeService(change, node, serviceId, { ...meta, Cause: 'limit' })
@@ -224,13 +232,13 @@ export class LimitedRows {
 }
 
 /**
- * Adds the warning check `_agent_size_limit` to the node, and returns its text. `newRows` is the number of rows that
- * the refused write would have added.
+ * Adds the warning check `_agent_size_limit` to the node, and returns its text. `newRows` is the number of
+ * rows that the refused write would have added.
  */
 export function warnOfSize(change: Change, node: string, limit: SizeLimit, newRows = 1): string {
   const output = sizeWarning(change, node, limit, newRows);
-  // If the node already has this warning, keep its text. The warning is a check and counts toward the row limit itself,
-  // so a text computed now could blame the row limit when the byte limit was reached.
+  // If the node already has this warning, keep its text. The warning is a check and counts toward the row
+  // limit itself, so a text computed now could blame the row limit when the byte limit was reached.
   if (change.catalog.check(node, builtInChecks.sizeLimit.id) === undefined)
     setWarning(change, node, builtInChecks.sizeLimit, output);
   return output;
@@ -253,19 +261,28 @@ export function sizeWarning(
   return `${node} has reached ${reached}. New ones are not in the catalog, so their failures are not reported. Remove some, or raise the limit on all servers.`;
 }
 
-/** Sets the node's warning check `_agent_service_refused`, or removes it if there are no `names` of refused services. */
+/**
+ * Sets the node's warning check `_agent_service_refused`, or removes it if there are no `names` of refused
+ * services.
+ */
 export function warnOfServices(change: Change, node: string, names: Iterable<string>): void {
   setWarning(change, node, builtInChecks.serviceRefused, refusalText(node, names));
 }
 
 export const rateWarningBody = z.object({ node: boundedName, output: shortenedText });
 
-/** Sets a node's warning check `_agent_rate_limit` as the leader has proposed, or removes it if the output is ''. */
+/**
+ * Sets a node's warning check `_agent_rate_limit` as the leader has proposed, or removes it if the output is
+ * ''.
+ */
 export function applyRateWarning(change: Change, body: z.infer<typeof rateWarningBody>): ApplyResult {
   return setWarning(change, body.node, builtInChecks.rateLimit, body.output) ? {} : unchanged;
 }
 
-/** Sets a built-in warning check on the node, or removes it if `output` is ''. Returns true if the catalog changed. */
+/**
+ * Sets a built-in warning check on the node, or removes it if `output` is ''. Returns true if the catalog
+ * changed.
+ */
 export function setWarning(change: Change, node: string, check: BuiltInCheck, output: string): boolean {
   const meta: EventMeta = { Cause: 'limit' };
   if (output === '') return removeCheck(change, node, check.id, meta);

@@ -1,6 +1,6 @@
 /**
- * The state machine's table for nodes, services and checks, and for the servers of the Raft configuration. Its commands
- * are implemented in the other files of this folder.
+ * The state machine's table for nodes, services and checks, and for the servers of the Raft configuration.
+ * Its commands are implemented in the other files of this folder.
  */
 
 import { z } from 'zod';
@@ -49,8 +49,8 @@ export const catalogTable = defineTable({
       isImmutable: true,
       load: ({ catalog }, row) => catalog.putCheck(row),
     },
-    // Keep these entries after the nodes, services and checks. Loading a row changes the indexes for blocking queries,
-    // which would overwrite the saved indexes if those were loaded first.
+    // Keep these entries after the nodes, services and checks. Loading a row changes the indexes for blocking
+    // queries, which would overwrite the saved indexes if those were loaded first.
     indexFloor: {
       schema: count,
       save: ({ catalog }) => [catalog.indexes.floor],
@@ -91,11 +91,12 @@ export const catalogTable = defineTable({
 
 /**
  * Merges a restored snapshot's catalog with the current one.
- * - Agents and sites that the cluster knows keep their current rows, because gossip and the agents have newer data than any
- *   snapshot. Going back to an older position in an agent's journal of changes would also write events twice.
+ * - Agents and sites that the cluster knows keep their current rows, because gossip and the agents have newer
+ *   data than any snapshot. Going back to an older position in an agent's journal of changes would also write
+ *   events twice.
  * - External nodes and unknown agents are taken from the snapshot.
- * - A node that `rollcall apply` created (a target or cron job) and that exists in both keeps its current status. The
- *   table `applied` then restores its definition.
+ * - A node that `rollcall apply` created (a target or cron job) and that exists in both keeps its current
+ *   status. The table `applied` then restores its definition.
  */
 function mergeCatalogs(change: Change<AllowedServices>, saved: Catalog): Catalog {
   const { catalog: present } = change;
@@ -120,8 +121,8 @@ function mergeCatalogs(change: Change<AllowedServices>, saved: Catalog): Catalog
 }
 
 /**
- * Copies a node with its services and checks to another catalog. Every row gets the current index, so that all blocking
- * queries return.
+ * Copies a node with its services and checks to another catalog. Every row gets the current index, so that
+ * all blocking queries return.
  */
 function copyNode(
   { index, state }: Change<AllowedServices>,

@@ -1,4 +1,6 @@
-/** Changes which services an enrolled host may register, and removes the instances that are no longer allowed. */
+/**
+ * Changes which services an enrolled host may register, and removes the instances that are no longer allowed.
+ */
 import { z } from 'zod';
 import { servicePatterns } from '../../../../proto/schema/api/allowed-services.ts';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
@@ -14,7 +16,10 @@ import type { EnrollmentState } from './state.ts';
 
 export const servicesBody = z.object({ node: boundedName, services: servicePatterns });
 
-/** Applies the command `enrollment.services`. Rejects with NOT_FOUND unless the node is an enrolled client agent or remote agent. */
+/**
+ * Applies the command `enrollment.services`. Rejects with NOT_FOUND unless the node is an enrolled client
+ * agent or remote agent.
+ */
 export function applyServices(
   change: Change<EnrollmentState & ProblemsState>,
   { node, services }: z.infer<typeof servicesBody>,
@@ -30,7 +35,10 @@ export function applyServices(
   return { removed: removeForbiddenServices(change, node) };
 }
 
-/** Removes the node's instances of the services that it may not register. Returns the names of those that were in the catalog. */
+/**
+ * Removes the node's instances of the services that it may not register. Returns the names of those that were
+ * in the catalog.
+ */
 export function removeForbiddenServices(
   change: Change<EnrollmentState & ProblemsState>,
   node: string,

@@ -25,10 +25,12 @@ export const retireBody = z.object({
 const retiringMs = 120_000;
 
 /**
- * Applies the command `node.retire`. A failed or stopped node is no longer expected back, and an enrolled node loses its credentials.
+ * Applies the command `node.retire`. A failed or stopped node is no longer expected back, and an enrolled
+ * node loses its credentials.
  *
- * A node that is alive is only affected with one of two options. `isLeaving` announces `rollcall leave`, so the node is retired when it
- * leaves. `evenIfAlive` revokes an enrolled node and retires it at once; for a running server the command is rejected with `QUORUM`.
+ * A node that is alive is only affected with one of two options. `isLeaving` announces `rollcall leave`, so
+ * the node is retired when it leaves. `evenIfAlive` revokes an enrolled node and retires it at once; for a
+ * running server the command is rejected with `QUORUM`.
  */
 export function applyRetire(
   change: Change<ProblemsState & NodeExitsState> & EnrollmentChange,
@@ -45,13 +47,15 @@ export function applyRetire(
   change.markChanged('problems');
   const isRevoked = (row?.state !== 'alive' || evenIfAlive === true) && revokeNode(change, node);
   let hadInstances = false;
-  // The host may have left by itself in order to keep what it has registered, so its state does not matter here.
+  // The host may have left by itself in order to keep what it has registered, so its state does not matter
+  // here.
   if (evenIfAlive && state.revokedNames.has(node)) {
     hadInstances = forgetInstances(change, node, () => true);
     if (row?.state === 'left' && !state.servers.has(row.id)) catalog.clearNode(node, change.index);
     change.markChanged('catalog');
   }
-  // The agent of a revoked node can no longer report its checks, so its services must not stay in service discovery.
+  // The agent of a revoked node can no longer report its checks, so its services must not stay in service
+  // discovery.
   if (row?.state === 'failed' || (isRevoked && row?.state === 'alive')) {
     applyNodeLeft(change, { kind: 'node.left', v: 1, node, life: row.life, cause: 'operator' });
     change.markChanged('catalog');

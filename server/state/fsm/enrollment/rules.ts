@@ -1,6 +1,6 @@
 /**
- * Decides whether a host may enroll. The leader checks this before it proposes the command, and the state machine
- * checks again when it applies the command.
+ * Decides whether a host may enroll. The leader checks this before it proposes the command, and the state
+ * machine checks again when it applies the command.
  */
 
 import type { Refusal, RejoinRefusal } from '../../../../proto/enrollment/exchange.ts';
@@ -32,8 +32,8 @@ export function joinTokenState(token: JoinTokenRow, nowWallMs: number): ApiJoinT
 }
 
 /**
- * Whether this host has already enrolled with this join token. The host may be retrying after a lost response, so this
- * does not count as another use of the token.
+ * Whether this host has already enrolled with this join token. The host may be retrying after a lost
+ * response, so this does not count as another use of the token.
  */
 export function isRepetition(state: State, { host, joinSecretHash }: Applicant): boolean {
   const row = state.enrolledNodes.get(host.node);
@@ -51,7 +51,10 @@ export function limitsOfApplicant(
   return { ...(services && { services }), ...(token.site && { site: token.site }) };
 }
 
-/** A host that enrolls again with the same role keeps its list of services, unless it brings another join token that has a list. */
+/**
+ * A host that enrolls again with the same role keeps its list of services, unless it brings another join
+ * token that has a list.
+ */
 function servicesOfApplicant(
   state: State,
   applicant: Applicant,
@@ -63,8 +66,8 @@ function servicesOfApplicant(
 }
 
 /**
- * Returns why the host may not enroll, or null if it may. If the host has no valid join token, the function takes
- * constant time and its answer reveals nothing about other nodes.
+ * Returns why the host may not enroll, or null if it may. If the host has no valid join token, the function
+ * takes constant time and its answer reveals nothing about other nodes.
  */
 export function refusalOf(state: State, applicant: Applicant, nowWallMs: number): Refusal | null {
   const { host } = applicant;
@@ -90,7 +93,10 @@ export function refusalOf(state: State, applicant: Applicant, nowWallMs: number)
   return isRevoked ? { outcome: 'keyRevoked' } : null;
 }
 
-/** Returns why a host may not fetch the gossip keys, or null if it is a client agent or server that is enrolled with this public key. */
+/**
+ * Returns why a host may not fetch the gossip keys, or null if it is a client agent or server that is
+ * enrolled with this public key.
+ */
 export function rejoinRefusalOf(
   { revokedKeys, enrolledNodes }: Readonly<EnrollmentState>,
   { node, publicKey }: Pick<EnrollingHost, 'node' | 'publicKey'>,
@@ -101,7 +107,10 @@ export function rejoinRefusalOf(
   return row?.publicKey === publicKey && row.role !== 'remote' ? null : 'notEnrolled';
 }
 
-/** Returns why a host may not use the remote port, or null if it is enrolled as a remote agent with this public key and site. */
+/**
+ * Returns why a host may not use the remote port, or null if it is enrolled as a remote agent with this
+ * public key and site.
+ */
 export function remoteRefusalOf(
   { revokedKeys, enrolledNodes }: Readonly<EnrollmentState>,
   { node, publicKey }: Pick<EnrollingHost, 'node' | 'publicKey'>,
@@ -113,17 +122,19 @@ export function remoteRefusalOf(
 }
 
 /**
- * Whether a client agent with a valid certificate of the CA may be enrolled again without a join token. The servers remember every key
- * that they have signed, as enrolled or as revoked. So an unknown key was enrolled in a time that the servers have lost, such as after
- * the backup from which they were restored. That conclusion is wrong once old revoked keys have been forgotten.
+ * Whether a client agent with a valid certificate of the CA may be enrolled again without a join token. The
+ * servers remember every key that they have signed, as enrolled or as revoked. So an unknown key was enrolled
+ * in a time that the servers have lost, such as after the backup from which they were restored. That
+ * conclusion is wrong once old revoked keys have been forgotten.
  */
 export function mayReadmit(state: State, host: EnrollingHost): boolean {
   return host.role === 'client' && isLost(state, host);
 }
 
 /**
- * Like `mayReadmit`, for a remote agent whose certificate states `site`. The servers may also have lost only the step in which a known
- * host became a remote agent or moved to that site. The certificate is then newer than the host's enrollment.
+ * Like `mayReadmit`, for a remote agent whose certificate states `site`. The servers may also have lost only
+ * the step in which a known host became a remote agent or moved to that site. The certificate is then newer
+ * than the host's enrollment.
  */
 export function mayReadmitRemote(
   state: State,
@@ -178,8 +189,8 @@ function roleProblem({ node, role }: EnrollingHost, host: EnrollingHost): string
 }
 
 /**
- * Returns why the node name cannot be enrolled, or null. Names that differ only in case count as the same name, because
- * DNS ignores case.
+ * Returns why the node name cannot be enrolled, or null. Names that differ only in case count as the same
+ * name, because DNS ignores case.
  */
 function nameProblem(state: State, { node }: EnrollingHost): string | null {
   const lowerName = node.toLowerCase();
@@ -203,8 +214,8 @@ function nameProblem(state: State, { node }: EnrollingHost): string | null {
 }
 
 /**
- * Returns an error if one of the host's token secrets already belongs to someone else's token, which enrolling would
- * replace.
+ * Returns an error if one of the host's token secrets already belongs to someone else's token, which
+ * enrolling would replace.
  */
 function secretProblem({ acl }: State, { node, secretHashes }: EnrollingHost): string | null {
   const isForeign = (hash: string) => {

@@ -1,6 +1,7 @@
 /**
- * Keeps the names of sites and of other nodes apart. A name belongs to a site as soon as one host has enrolled in that site, even if no
- * agent has started yet. As for all nodes, names that differ only in case count as the same name.
+ * Keeps the names of sites and of other nodes apart. A name belongs to a site as soon as one host has
+ * enrolled in that site, even if no agent has started yet. As for all nodes, names that differ only in case
+ * count as the same name.
  */
 import { isSite } from '../../../../proto/schema/catalog.ts';
 import { siteNamed } from '../catalog/host-fields.ts';
@@ -8,7 +9,10 @@ import type { CoreState } from '../core-state.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import type { EnrollmentState } from './state.ts';
 
-/** Returns why no host can enroll in this site, or null. `node` is the name of the host that wants to, if there is one yet. */
+/**
+ * Returns why no host can enroll in this site, or null. `node` is the name of the host that wants to, if
+ * there is one yet.
+ */
 export function siteProblem(
   state: Readonly<CoreState & EnrollmentState & ProblemsState>,
   site: string | undefined,

@@ -15,15 +15,15 @@ export interface EnrollmentState {
   /** The enrolled nodes, by node name. */
   enrolledNodes: EnrolledNodes;
   /**
-   * The public keys of removed nodes, each with its node name, oldest first. Servers refuse these keys instead of
-   * accepting only enrolled keys, because a server that lags behind must accept a leader whose enrollment it has not
-   * seen yet.
+   * The public keys of removed nodes, each with its node name, oldest first. Servers refuse these keys
+   * instead of accepting only enrolled keys, because a server that lags behind must accept a leader whose
+   * enrollment it has not seen yet.
    */
   revokedKeys: Map<string, string>;
   /**
-   * Names of removed nodes, oldest first. Their hosts still have the gossip key, so this list keeps gossip from adding
-   * them to the catalog again. A name is dropped when an agent calls the servers with a token for that name. The value is
-   * the id of the join token with which the node had enrolled.
+   * Names of removed nodes, oldest first. Their hosts still have the gossip key, so this list keeps gossip
+   * from adding them to the catalog again. A name is dropped when an agent calls the servers with a token for
+   * that name. The value is the id of the join token with which the node had enrolled.
    */
   revokedNames: Map<string, string>;
 }
@@ -31,14 +31,14 @@ export interface EnrollmentState {
 export type EnrollmentChange = Change<EnrollmentState & SilencesState & { acl: AclState }>;
 
 /**
- * Maximum number of revoked keys, and of revoked names. Beyond that the oldest entry is forgotten, but the ACL tokens
- * of that node stay deleted.
+ * Maximum number of revoked keys, and of revoked names. Beyond that the oldest entry is forgotten, but the
+ * ACL tokens of that node stay deleted.
  */
 export const revokedKeysMax = 50_000;
 
 /**
- * The default ACL policy of enrolled hosts, which lets them read all nodes and services. Operators may change it, for
- * example to hide services from DNS.
+ * The default ACL policy of enrolled hosts, which lets them read all nodes and services. Operators may change
+ * it, for example to hide services from DNS.
  */
 const readPolicy: Omit<AclPolicy, 'createIndex' | 'modifyIndex'> = {
   id: '00000000-0000-0000-0000-0000000000e1',
@@ -58,8 +58,8 @@ export function ensureReadPolicy({ state: { acl }, index }: EnrollmentChange): v
 }
 
 /**
- * Stores an enrolled node and creates its ACL tokens. If the name was enrolled before, the old tokens are deleted, and
- * the old key is revoked unless it is the same key.
+ * Stores an enrolled node and creates its ACL tokens. If the name was enrolled before, the old tokens are
+ * deleted, and the old key is revoked unless it is the same key.
  */
 export function putEnrolledNode(change: EnrollmentChange, row: EnrolledNode, datacenter: string): void {
   const { state, index, wallMs } = change;
@@ -101,7 +101,10 @@ export function putEnrolledNode(change: EnrollmentChange, row: EnrolledNode, dat
   markAclChanged(change);
 }
 
-/** Revokes the key of a node, and deletes its tokens and its own silences. Returns false if the node is not enrolled. */
+/**
+ * Revokes the key of a node, and deletes its tokens and its own silences. Returns false if the node is not
+ * enrolled.
+ */
 export function revokeNode(change: EnrollmentChange, node: string): boolean {
   const { enrolledNodes, revokedKeys, revokedNames } = change.state;
   const row = enrolledNodes.get(node);

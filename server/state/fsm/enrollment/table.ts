@@ -1,6 +1,6 @@
 /**
- * The state machine's table for join tokens, enrolled nodes and the keys of removed nodes. The CA's private key is not
- * stored here, so it is never part of a snapshot.
+ * The state machine's table for join tokens, enrolled nodes and the keys of removed nodes. The CA's private
+ * key is not stored here, so it is never part of a snapshot.
  */
 
 import { z } from 'zod';
@@ -159,9 +159,9 @@ export const enrollmentTable = defineTable({
 });
 
 /**
- * Merges the enrollment state of a restored snapshot. Hosts that enrolled after the snapshot stay enrolled, and removed
- * hosts stay removed. Join tokens and hosts from a snapshot with another CA get no access, because creating a new
- * cluster is how operators lock out someone who has stolen a server.
+ * Merges the enrollment state of a restored snapshot. Hosts that enrolled after the snapshot stay enrolled,
+ * and removed hosts stay removed. Join tokens and hosts from a snapshot with another CA get no access,
+ * because creating a new cluster is how operators lock out someone who has stolen a server.
  */
 function restoreEnrollment(
   change: TableChange,
@@ -184,8 +184,8 @@ function restoreEnrollment(
     const { node, purpose } = token.enrolled;
     if (state.enrolledNodes.get(node)?.accessorIds[purpose] !== token.accessorId) removeToken(acl, token);
   }
-  // Rebuild the lookup by secret, because removing an old token above also removes the entry of a newer token with the
-  // same secret.
+  // Rebuild the lookup by secret, because removing an old token above also removes the entry of a newer token
+  // with the same secret.
   for (const token of acl.tokens.values())
     if (token.enrolled) acl.accessors.set(token.secretHash, token.accessorId);
   if (state.caFingerprint === '') return;
@@ -194,8 +194,8 @@ function restoreEnrollment(
 }
 
 /**
- * Stores the CA fingerprint, first host and join tokens that `rollcall init` prepared. This takes effect only once per
- * cluster, so that tokens that were deleted later do not come back.
+ * Stores the CA fingerprint, first host and join tokens that `rollcall init` prepared. This takes effect only
+ * once per cluster, so that tokens that were deleted later do not come back.
  */
 function applyInit(change: TableChange, body: TokenFields & InitialEnrollment): ApplyResult {
   const { state } = change;
@@ -277,12 +277,12 @@ function applyTokenCreate(change: TableChange, { token }: { token: JoinTokenDraf
   const { joinTokens, enrolledNodes } = change.state;
   const id = joinTokenId(token.secretHash);
   if (joinTokens.has(id)) return unchanged;
-  // Expired, revoked and used-up tokens are deleted only when the limit is reached, so that a host that tries one is
-  // told why it no longer works.
+  // Expired, revoked and used-up tokens are deleted only when the limit is reached, so that a host that tries
+  // one is told why it no longer works.
   if (joinTokens.size >= sharedLimits.join_tokens.max) {
     const unusable = [...joinTokens].filter(([, row]) => joinTokenState(row, change.wallMs) !== 'valid');
-    // Prefer to delete a token that has no enrolled hosts, because the list of join tokens is the only place that shows
-    // hosts that enrolled but never started.
+    // Prefer to delete a token that has no enrolled hosts, because the list of join tokens is the only place
+    // that shows hosts that enrolled but never started.
     const withHosts = new Set([...enrolledNodes.values()].map((row) => row.joinTokenId));
     const ended = unusable.find(([other]) => !withHosts.has(other)) ?? unusable[0];
     if (ended === undefined) return tooMany(sharedLimits.join_tokens);
@@ -293,8 +293,8 @@ function applyTokenCreate(change: TableChange, { token }: { token: JoinTokenDraf
 }
 
 /**
- * Revokes a join token. With `withHosts`, also removes the hosts that enrolled with it, except servers, because the
- * cluster could lose its quorum without them.
+ * Revokes a join token. With `withHosts`, also removes the hosts that enrolled with it, except servers,
+ * because the cluster could lose its quorum without them.
  */
 function applyTokenRevoke(
   change: TableChange,
@@ -313,14 +313,18 @@ function applyTokenRevoke(
     if (!isServer) applyRetire(change, { node, isLeaving: false, evenIfAlive: true });
     (isServer ? servers : revoked).push(node);
   }
-  // A host that has left for good is no longer enrolled, but its deregistered instances still count as failed.
+  // A host that has left for good is no longer enrolled, but its deregistered instances still count as
+  // failed.
   for (const node of withHosts ? hostsOfRemovedInstances(state) : [])
     if (state.revokedNames.get(node) === id && !state.enrolledNodes.has(node))
       forgetInstances(change, node, () => true);
   return { revoked: revoked.slice(0, listedHostsMax), revokedCount: revoked.length, servers };
 }
 
-/** Allows the name of a removed node again, after an agent with a valid token for that name has called the servers. */
+/**
+ * Allows the name of a removed node again, after an agent with a valid token for that name has called the
+ * servers.
+ */
 function applyAdmit({ state }: TableChange, { node, accessorId }: z.infer<typeof admitBody>): ApplyResult {
   // A call that was authorized before the revocation must not undo the revocation.
   if (accessorId !== '' && !state.acl.tokens.has(accessorId))
@@ -329,12 +333,12 @@ function applyAdmit({ state }: TableChange, { node, accessorId }: z.infer<typeof
 }
 
 /**
- * Revokes a node's enrollment when the node is removed for good. Only `rollcall leave` on the host and the Raft command
- * `node.retire` remove a node for good. A leave that is only reported by gossip does not, because any gossip member can
- * claim that a failed node has left.
+ * Revokes a node's enrollment when the node is removed for good. Only `rollcall leave` on the host and the
+ * Raft command `node.retire` remove a node for good. A leave that is only reported by gossip does not,
+ * because any gossip member can claim that a failed node has left.
  *
- * This table must handle each event before the problems table does, because it reads `retiringNodes`, from which the
- * problems table removes the node.
+ * This table must handle each event before the problems table does, because it reads `retiringNodes`, from
+ * which the problems table removes the node.
  */
 function onNodeEvent(change: TableChange, { Kind, Node, Cause }: HealthEvent): boolean {
   const { state, catalog } = change;
@@ -342,8 +346,9 @@ function onNodeEvent(change: TableChange, { Kind, Node, Cause }: HealthEvent): b
   if (row === undefined || !Kind.startsWith('node.')) return false;
   const node = catalog.node(Node);
   const hasLeft = Kind === 'node.left' && node?.state === 'left';
-  // A node that has asked to leave for good is revoked once it has left. The exception is a server that is still in the
-  // Raft configuration: its request to leave was refused, and it was merely shut down afterwards.
+  // A node that has asked to leave for good is revoked once it has left. The exception is a server that is
+  // still in the Raft configuration: its request to leave was refused, and it was merely shut down
+  // afterwards.
   if (hasLeft && state.retiringNodes.has(Node) && !state.servers.has(node.id))
     return revokeNode(change, Node);
   if (Kind === 'node.retired' && Cause === 'operator') return revokeNode(change, Node);

@@ -1,7 +1,7 @@
 /**
- * The commands of the table `applied`, which holds what `rollcall apply` has stored: fleet checks, targets (hosts or
- * URLs without an agent) and cron jobs. Targets and cron jobs are nodes in the catalog, and only these commands change
- * those nodes.
+ * The commands of the table `applied`, which holds what `rollcall apply` has stored: fleet checks, targets
+ * (hosts or URLs without an agent) and cron jobs. Targets and cron jobs are nodes in the catalog, and only
+ * these commands change those nodes.
  */
 
 import { z } from 'zod';
@@ -44,8 +44,8 @@ const named = z.object({ kind: z.enum(fleetKinds), name: boundedCheckId });
 export type Named = z.infer<typeof named>;
 
 /**
- * One definition from `rollcall apply`, together with the fields that the leader has parsed from it. The state machine
- * does no parsing itself, because servers could get different results.
+ * One definition from `rollcall apply`, together with the fields that the leader has parsed from it. The
+ * state machine does no parsing itself, because servers could get different results.
  */
 const putDefinition = named.extend({
   source: z.string().max(8 * 1024 * 1024),
@@ -58,8 +58,8 @@ const putDefinition = named.extend({
     .object({ address: boundedName, meta: boundedTexts, checks: commandList(definedCheck) })
     .exactOptional(),
   /**
-   * Set for a cron job that is new or whose schedule has changed. `secret` is used only for a new job; an existing job
-   * keeps its secret.
+   * Set for a cron job that is new or whose schedule has changed. `secret` is used only for a new job; an
+   * existing job keeps its secret.
    */
   schedule: z.object({ secret: boundedName }).exactOptional(),
 });
@@ -67,8 +67,8 @@ export type PutDefinition = z.infer<typeof putDefinition>;
 
 export const definitionsBody = z.object({
   /**
-   * Version of the stored definitions (`fleetRevision`) from which these changes were computed. The command is rejected
-   * if the definitions have changed since.
+   * Version of the stored definitions (`fleetRevision`) from which these changes were computed. The command
+   * is rejected if the definitions have changed since.
    */
   after: count,
   datacenter: boundedName,
@@ -83,7 +83,8 @@ export type Definitions = z.infer<typeof definitionsBody>;
 const byOperator: EventMeta = { Cause: 'operator' };
 
 /**
- * Stores and removes the definitions of one `rollcall apply`. Returns the offset of the `definitions.applied` event.
+ * Stores and removes the definitions of one `rollcall apply`. Returns the offset of the `definitions.applied`
+ * event.
  */
 export function applyDefinitions(
   change: Change<FleetState & EnrollmentState>,
@@ -130,8 +131,8 @@ export function applyDefinitions(
 }
 
 /**
- * Deletes the catalog rows of the fleet checks that no longer apply to their hosts. The passing checks of running hosts are left to their
- * agents, so that one command does not write an event for every host.
+ * Deletes the catalog rows of the fleet checks that no longer apply to their hosts. The passing checks of
+ * running hosts are left to their agents, so that one command does not write an event for every host.
  */
 export function dropRemovedFleetChecks(change: FleetChange): void {
   for (const node of change.catalog.nodes()) {
@@ -144,8 +145,8 @@ export function dropRemovedFleetChecks(change: FleetChange): void {
 }
 
 /**
- * Returns an error message for the first cron job or target (a host or URL without an agent) whose name is already used
- * by another node. Returns null if all names are free.
+ * Returns an error message for the first cron job or target (a host or URL without an agent) whose name is
+ * already used by another node. Returns null if all names are free.
  */
 export function takenName(
   { catalog, enrolledNodes }: Readonly<CoreState & EnrollmentState>,
@@ -171,8 +172,8 @@ export function takenName(
 }
 
 /**
- * Writes the catalog node and the checks of a cron job or a target (a host or URL without an agent). Checks that
- * already exist keep their status.
+ * Writes the catalog node and the checks of a cron job or a target (a host or URL without an agent). Checks
+ * that already exist keep their status.
  */
 export function putNode(
   change: FleetChange,
@@ -226,13 +227,13 @@ export function applyTargetAgents(
 const targetUpdate = z.object({
   target: boundedName,
   /**
-   * Version of the target's definition with which the agents ran the check. The update is ignored if the definition has
-   * changed since.
+   * Version of the target's definition with which the agents ran the check. The update is ignored if the
+   * definition has changed since.
    */
   revision: count,
   /**
-   * Id of the check to update: a check from the target's definition, or a built-in check that rollcall adds to the
-   * target.
+   * Id of the check to update: a check from the target's definition, or a built-in check that rollcall adds
+   * to the target.
    */
   check: boundedCheckId,
   /** New status of the check. '' removes a built-in check. */

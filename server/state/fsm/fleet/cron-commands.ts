@@ -20,7 +20,10 @@ type FleetChange = Change<FleetState>;
 
 /** Maximum number of runs of one job that have reported their start but not their end. */
 const startedMax = 32;
-/** Number of a job's newest reports that are remembered, so that a report that an agent sends again is applied only once. */
+/**
+ * Number of a job's newest reports that are remembered, so that a report that an agent sends again is applied
+ * only once.
+ */
 const recentMax = 8;
 /** Number of a job's last runs that are kept for its page. */
 const pastMax = 10;
@@ -63,7 +66,10 @@ function withClockShift({ clockShiftMs: _, ...run }: CronRun, clockShiftMs: numb
   return clockShiftMs === 0 ? run : { ...run, clockShiftMs };
 }
 
-/** Returns the state of a cron job after a step of the servers' clock. Its deadlines are as far away as before. */
+/**
+ * Returns the state of a cron job after a step of the servers' clock. Its deadlines are as far away as
+ * before.
+ */
 export function afterClockStep(run: CronRun, stepOf: StepOf): CronRun {
   // The next run moves as far as the time from which it was computed.
   const stepMs = stepOf(Math.max(run.changedWallMs, run.lastEnd?.atWallMs ?? 0));
@@ -72,7 +78,10 @@ export function afterClockStep(run: CronRun, stepOf: StepOf): CronRun {
   return withClockShift(stepped, (run.clockShiftMs ?? 0) + stepMs);
 }
 
-/** One report of a cron job. `cron.ping` in `proto/schema/rpc/fleet.ts` explains `sender`, `sequence` and `runId`. */
+/**
+ * One report of a cron job. `cron.ping` in `proto/schema/rpc/fleet.ts` explains `sender`, `sequence` and
+ * `runId`.
+ */
 const report = z.object({
   secret: boundedName,
   sender: boundedName,
@@ -81,8 +90,8 @@ const report = z.object({
   /** When the job sent the report to an agent, by the leader's clock. */
   atWallMs: z.number(),
   /**
-   * True if the report arrives late, because the job could not reach an agent, or the agent could not reach a leader. More reports
-   * of this job may then follow.
+   * True if the report arrives late, because the job could not reach an agent, or the agent could not reach a
+   * leader. More reports of this job may then follow.
    */
   isDelayed: z.boolean(),
 });
@@ -130,7 +139,8 @@ export function startsEndedBy(
   const hasOwn = runId !== '' || started.some((start) => start.runId === '');
   const endedId = hasOwn ? runId : started.find(({ isLate }) => !isLate)?.runId;
   // A report that an agent had stored arrives late, and must not end a run that started after the job sent
-  // that report. A start with the same id belongs to this run, even if it was delayed and so has a later time.
+  // that report. A start with the same id belongs to this run, even if it was delayed and so has a later
+  // time.
   const untilWallMs = isDelayed && runId === '' ? atWallMs + jitterMs : Number.POSITIVE_INFINITY;
   return started.filter((start) => start.runId === endedId && start.atWallMs <= untilWallMs);
 }
@@ -141,7 +151,9 @@ const tooManyStarts = reject(
   `${startedMax} runs of this job have started and have not reported their end`,
 );
 
-/** Returns the running starts after a start report. A start that arrives after the end of its run is left out. */
+/**
+ * Returns the running starts after a start report. A start that arrives after the end of its run is left out.
+ */
 function startedAfter(run: CronRun, ping: CronPing, wallMs: number): CronRun['started'] {
   const { sender, sequence, runId, atWallMs } = ping;
   const hasEnded = hasLaterEnd(run, ping, wallMs) && run.recent.some((report) => report.endedRunId === runId);
@@ -246,7 +258,10 @@ function applyReport(change: FleetChange, ping: CronPing, remoteHost: string | u
   return {};
 }
 
-/** Returns the next run that the leader has computed for a report, or null if the definition has changed since. */
+/**
+ * Returns the next run that the leader has computed for a report, or null if the definition has changed
+ * since.
+ */
 function nextRunOf(
   state: FleetChange['state'],
   name: string,

@@ -14,8 +14,8 @@ import type { FleetRow } from './state.ts';
 const parsedRows = new WeakMap<FleetRow, unknown>();
 
 /**
- * Returns the parsed definition, or null if this server cannot parse what another server has accepted, for example
- * because it runs an older version or lacks a time zone.
+ * Returns the parsed definition, or null if this server cannot parse what another server has accepted, for
+ * example because it runs an older version or lacks a time zone.
  */
 export function parsedOrNull<Kind extends FleetKind>(
   kind: Kind,
@@ -40,8 +40,9 @@ export function unreadableText({ kind, name }: FleetRow): string {
 }
 
 /**
- * Returns the nodes that run a rollcall agent, whether alive, failed or left. Such a node has a `journalId`, because
- * only rollcall agents send their journal of changes to the servers. Serf and Consul members never do.
+ * Returns the nodes that run a rollcall agent, whether alive, failed or left. Such a node has a `journalId`,
+ * because only rollcall agents send their journal of changes to the servers. Serf and Consul members never
+ * do.
  */
 export function agentNodes({ catalog }: Readonly<State>): NodeRow[] {
   return catalog.nodes().filter(({ external, journalId }) => !external && journalId !== '');

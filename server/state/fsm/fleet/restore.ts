@@ -1,6 +1,7 @@
 /**
- * Restores the definitions of `rollcall apply` from a snapshot. They replace the current definitions. Cron jobs and
- * targets (hosts or URLs without an agent) keep their current status, because it is newer than the snapshot's.
+ * Restores the definitions of `rollcall apply` from a snapshot. They replace the current definitions. Cron
+ * jobs and targets (hosts or URLs without an agent) keep their current status, because it is newer than the
+ * snapshot's.
  */
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
 import { fleetKinds } from '../../../../proto/schema/constants.ts';

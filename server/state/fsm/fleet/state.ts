@@ -1,6 +1,7 @@
 /**
- * The state of the table `applied`, which holds what `rollcall apply` has stored: fleet checks, targets (hosts or URLs
- * without an agent) and cron jobs. Also contains the functions that keep the table's lookup maps consistent.
+ * The state of the table `applied`, which holds what `rollcall apply` has stored: fleet checks, targets
+ * (hosts or URLs without an agent) and cron jobs. Also contains the functions that keep the table's lookup
+ * maps consistent.
  */
 
 import { z } from 'zod';
@@ -18,12 +19,18 @@ export const fleetSelector = z.object({
   meta: commandList(z.tuple([selectorText, patterns]).readonly()),
 });
 
-/** For each check of a target: its id, and how many milliseconds it can take to notice a failure and a recovery. */
+/**
+ * For each check of a target: its id, and how many milliseconds it can take to notice a failure and a
+ * recovery.
+ */
 export const detectionTimes = commandList(
   z.object({ check: boundedCheckId, failureMs: count, recoveryMs: count }),
 );
 
-/** A stored definition. `revision` is the Raft index of the command that wrote it. Only fleet checks have `select`, and only targets `detection`. */
+/**
+ * A stored definition. `revision` is the Raft index of the command that wrote it. Only fleet checks have
+ * `select`, and only targets `detection`.
+ */
 export const fleetRow = fleetSource.extend({
   name: z.string(),
   revision: count,
@@ -63,7 +70,10 @@ export type PastRun = Readonly<z.infer<typeof pastRun>>;
 /** The state of one cron job. Times are Unix milliseconds. */
 export const cronRun = z.object({
   name: z.string(),
-  /** The secret part of the URL to which the job reports. It must be shown only to tokens with `operator:write`. */
+  /**
+   * The secret part of the URL to which the job reports. It must be shown only to tokens with
+   * `operator:write`.
+   */
   secret: z.string(),
   createdWallMs: z.number(),
   /**
@@ -72,14 +82,15 @@ export const cronRun = z.object({
    */
   changedWallMs: z.number(),
   /**
-   * The scheduled time of the first run that the job has not reported. The job is late when the grace time after it has
-   * passed. Null until the leader has computed it; the state machine cannot, because servers may have different time
-   * zone data.
+   * The scheduled time of the first run that the job has not reported. The job is late when the grace time
+   * after it has passed. Null until the leader has computed it; the state machine cannot, because servers may
+   * have different time zone data.
    */
   expectedWallMs: z.number().nullable(),
   /**
-   * How far the servers' clock was stepped since the job last followed it; omitted for 0. A job with a `cron` schedule
-   * may still run by the time from before the step, and `expectedWallMs` is its next run by that time.
+   * How far the servers' clock was stepped since the job last followed it; omitted for 0. A job with a `cron`
+   * schedule may still run by the time from before the step, and `expectedWallMs` is its next run by that
+   * time.
    */
   clockShiftMs: z.number().optional(),
   started: z.array(startedRun).readonly(),
@@ -111,8 +122,8 @@ export interface FleetState {
   /** Raft index of the last change of `fleet` or `appliedNotify`; 0 if there was none. */
   fleetRevision: number;
   /**
-   * For each target (a host or URL without an agent), the names of the agents that check it. `agentTargets` is the
-   * reverse map. Neither map contains empty entries.
+   * For each target (a host or URL without an agent), the names of the agents that check it. `agentTargets`
+   * is the reverse map. Neither map contains empty entries.
    */
   readonly targetAgents: Map<string, readonly string[]>;
   readonly agentTargets: Map<string, Set<string>>;
@@ -125,9 +136,9 @@ export interface FleetState {
 export const cronCheckId = 'run';
 
 /**
- * Returns the two keys in `Indexes` on which an agent's blocking query waits for changes to the checks that the servers
- * assign to it. The first key covers the fleet checks of all agents. The second covers the targets (hosts or URLs
- * without an agent) that this agent checks.
+ * Returns the two keys in `Indexes` on which an agent's blocking query waits for changes to the checks that
+ * the servers assign to it. The first key covers the fleet checks of all agents. The second covers the
+ * targets (hosts or URLs without an agent) that this agent checks.
  */
 export function workTopics(node: string): readonly [ofAll: string, own: string] {
   return ['fleet checks', `targets of ${node}`];

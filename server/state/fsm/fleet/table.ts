@@ -1,4 +1,6 @@
-/** What `rollcall apply` has stored, the agents that check each target, and the last report of each cron job. */
+/**
+ * What `rollcall apply` has stored, the agents that check each target, and the last report of each cron job.
+ */
 
 import { z } from 'zod';
 import { fleetKinds } from '../../../../proto/schema/constants.ts';

@@ -1,13 +1,13 @@
 /**
- * The in-memory key/value store. It keeps the keys sorted, and keeps tombstones of deleted keys for blocking queries.
- * Rows are replaced, never changed in place.
+ * The in-memory key/value store. It keeps the keys sorted, and keeps tombstones of deleted keys for blocking
+ * queries. Rows are replaced, never changed in place.
  */
 import sortedBtree from 'sorted-btree';
 import type { KeyRow } from '../../../../proto/rpc/rpc.ts';
 import type { Indexes } from '../../catalog/indexes.ts';
 
-// `sorted-btree` is a CommonJS package. Node.js imports its whole exports object, while the test runner imports its
-// default export.
+// `sorted-btree` is a CommonJS package. Node.js imports its whole exports object, while the test runner
+// imports its default export.
 const BTree = sortedBtree.default ?? sortedBtree;
 export type Tree<Value> = sortedBtree.default<string, Value>;
 
@@ -15,31 +15,34 @@ function newTree<Value>(): Tree<Value> {
   return new BTree<string, Value>(undefined, (a, b) => (a < b ? -1 : a === b ? 0 : 1));
 }
 
-/** One write or deletion: the key's row before and after the change, or undefined where the key does not exist. */
+/**
+ * One write or deletion: the key's row before and after the change, or undefined where the key does not
+ * exist.
+ */
 export type KeyChange = readonly [before: KeyRow | undefined, after: KeyRow | undefined];
 
 /** Estimated memory overhead of one key in bytes, in addition to its name and value. */
 const rowBytes = 200;
 /**
- * Maximum memory for tombstones, enough for about 15,000 deleted keys. Beyond that, the older half of the tombstones is
- * dropped, and blocking queries see one common index (`floor`) for those keys.
+ * Maximum memory for tombstones, enough for about 15,000 deleted keys. Beyond that, the older half of the
+ * tombstones is dropped, and blocking queries see one common index (`floor`) for those keys.
  */
 const tombstoneBytesMax = 4 * 1024 * 1024;
 /**
- * Maximum number of changed keys for which blocking queries are woken individually. A larger transaction wakes all
- * queries, which is faster than finding the affected ones.
+ * Maximum number of changed keys for which blocking queries are woken individually. A larger transaction
+ * wakes all queries, which is faster than finding the affected ones.
  */
 export const trackedChangesMax = 10_000;
 const knownIndexesMax = 1_000;
 /**
- * A prefix counts as large once it has this many keys. When a key is written, the cached index of a large prefix is
- * updated instead of discarded, because recomputing it is slow.
+ * A prefix counts as large once it has this many keys. When a key is written, the cached index of a large
+ * prefix is updated instead of discarded, because recomputing it is slow.
  */
 const largePrefixKeys = 5_000;
 const largePrefixesMax = 32;
 /**
- * Maximum length of a prefix whose index is cached. Any API client can query a prefix of up to 512 KiB, which would
- * otherwise fill the memory.
+ * Maximum length of a prefix whose index is cached. Any API client can query a prefix of up to 512 KiB, which
+ * would otherwise fill the memory.
  */
 const knownPrefixLengthMax = 1_024;
 
@@ -60,8 +63,8 @@ export function valuesWithPrefix<Value>(tree: Tree<Value>, prefix: string): Valu
 }
 
 /**
- * Visits the values of all keys with this prefix. It computes the end of the range in advance, because testing each key
- * for the prefix would take most of the time.
+ * Visits the values of all keys with this prefix. It computes the end of the range in advance, because
+ * testing each key for the prefix would take most of the time.
  */
 function forEachWithPrefix<Value>(tree: Tree<Value>, prefix: string, visit: (value: Value) => void): void {
   let length = prefix.length;
@@ -82,8 +85,8 @@ export function deletePrefix(tree: Tree<KeyRow>, prefix: string): KeyRow[] {
     tree.deleteRange(prefix, last, true);
     return rows;
   }
-  // `deleteRange` removes one row at a time. When most rows are deleted, it is faster to clear the tree and insert the
-  // few remaining rows again.
+  // `deleteRange` removes one row at a time. When most rows are deleted, it is faster to clear the tree and
+  // insert the few remaining rows again.
   const kept = [...tree.getRange('', prefix), ...tree.getRange(last, tree.maxKey()!, true).slice(1)];
   tree.clear();
   tree.setPairs(kept);
@@ -98,15 +101,18 @@ export class KeyStore {
   #tombstones = newTree<number>();
   #tombstoneBytes = 0;
   /**
-   * The Raft index that blocking queries see for a missing key that has no tombstone. It is at least as high as the
-   * index of every deletion whose tombstone was dropped.
+   * The Raft index that blocking queries see for a missing key that has no tombstone. It is at least as high
+   * as the index of every deletion whose tombstone was dropped.
    */
   floor = 0;
-  /** Cache of `indexOfPrefix`, cleared at every change. It helps because many agents watch the same prefix. */
+  /**
+   * Cache of `indexOfPrefix`, cleared at every change. It helps because many agents watch the same prefix.
+   */
   readonly #knownIndexes = new Map<string, number>();
   /**
-   * Cache of `indexOfPrefix` for prefixes with many keys, oldest entry first. Each write updates the affected entries.
-   * The entries are not updated when `floor` rises, so readers must use the higher of the two values.
+   * Cache of `indexOfPrefix` for prefixes with many keys, oldest entry first. Each write updates the affected
+   * entries. The entries are not updated when `floor` rises, so readers must use the higher of the two
+   * values.
    */
   readonly #largePrefixes = new Map<string, number>();
 
@@ -130,7 +136,9 @@ export class KeyStore {
     return this.#held.keys();
   }
 
-  /** Returns the Raft index of a key's last write or deletion. For an existing key, that is its `modifyIndex`. */
+  /**
+   * Returns the Raft index of a key's last write or deletion. For an existing key, that is its `modifyIndex`.
+   */
   indexOfKey(key: string): number {
     return this.#rows.get(key)?.modifyIndex ?? this.#tombstones.get(key) ?? this.floor;
   }
@@ -155,9 +163,9 @@ export class KeyStore {
   }
 
   /**
-   * Completes the write of the Raft entry `index`, after the caller has made its changes in the tree `rows`. Updates
-   * the store's size, locks and tombstones, and wakes blocking queries. `unlistedBytes` is the size of deleted rows
-   * that `changes` does not list.
+   * Completes the write of the Raft entry `index`, after the caller has made its changes in the tree `rows`.
+   * Updates the store's size, locks and tombstones, and wakes blocking queries. `unlistedBytes` is the size
+   * of deleted rows that `changes` does not list.
    */
   commit(
     rows: Tree<KeyRow>,
@@ -196,8 +204,8 @@ export class KeyStore {
   }
 
   /**
-   * Returns a view of the current rows that later writes do not affect. This takes constant time, because the tree is
-   * copy-on-write.
+   * Returns a view of the current rows that later writes do not affect. This takes constant time, because the
+   * tree is copy-on-write.
    */
   frozenRows(): Iterable<KeyRow> {
     const rows = this.#rows.clone();
@@ -205,9 +213,9 @@ export class KeyStore {
   }
 
   /**
-   * Sets the indexes of all rows during a restore, before any client has read them. The rows are changed in place,
-   * because copying them all would block the thread. A snapshot that is being written may pick up the new indexes. That
-   * is harmless, because the restore command follows that snapshot in the Raft log.
+   * Sets the indexes of all rows during a restore, before any client has read them. The rows are changed in
+   * place, because copying them all would block the thread. A snapshot that is being written may pick up the
+   * new indexes. That is harmless, because the restore command follows that snapshot in the Raft log.
    */
   setAllIndexes(index: number): void {
     this.floor = index;

@@ -1,6 +1,6 @@
 /**
- * The state machine's table for sessions, lock delays, and the agent restarts that sessions are waiting for. The rules
- * are in `server/state/fsm/kv/sessions.ts`.
+ * The state machine's table for sessions, lock delays, and the agent restarts that sessions are waiting for.
+ * The rules are in `server/state/fsm/kv/sessions.ts`.
  */
 import { z } from 'zod';
 import { sessionRow } from '../../../../proto/schema/rpc/sessions.ts';
@@ -46,9 +46,9 @@ export const sessionsTable = defineTable({
     },
   },
   /**
-   * Restores the snapshot's sessions and ends all newer sessions, as Consul does. This runs before the keys are
-   * replaced, so that every lock that is lost gets its lock delay. A restored session whose node or check has failed in
-   * the meantime is ended in `onCatalogChange`.
+   * Restores the snapshot's sessions and ends all newer sessions, as Consul does. This runs before the keys
+   * are replaced, so that every lock that is lost gets its lock delay. A restored session whose node or check
+   * has failed in the meantime is ended in `onCatalogChange`.
    */
   restore(change: SessionChange, saved) {
     const { state, index } = change;

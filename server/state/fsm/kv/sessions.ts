@@ -27,11 +27,13 @@ import type { KeyChange } from './key-store.ts';
 import { isOver, type KvState, pendingWait, type SessionsState, startWait, type Wait } from './state.ts';
 
 /**
- * How long sessions survive the shutdown of their agent. It covers a restart of 10 s, plus the time to stop and to
- * rejoin, which is 3 s on a busy host.
+ * How long sessions survive the shutdown of their agent. It covers a restart of 10 s, plus the time to stop
+ * and to rejoin, which is 3 s on a busy host.
  */
 export const restartMs = 15_000;
-/** Maximum effective lock delay. As in Consul, a longer value is stored, but only this much of it is applied. */
+/**
+ * Maximum effective lock delay. As in Consul, a longer value is stored, but only this much of it is applied.
+ */
 const lockDelayMsMax = 60_000;
 /** Maximum number of keys that a `session.ended` event lists, and the maximum length of each listed key. */
 const namedKeysMax = 10;
@@ -100,9 +102,9 @@ export function applyDestroy(change: SessionChange, { id }: z.infer<typeof destr
 export const expireBody = z.object({ ids: commandList(boundedName), appliedIndex: count });
 
 /**
- * Ends the sessions whose TTL has expired according to the leader. Also updates the timers for lock delays and agent
- * restarts: it finishes the timers that have run out, and starts those that have not been started in this term.
- * `appliedIndex` is the last entry that the leader had applied when it proposed this command.
+ * Ends the sessions whose TTL has expired according to the leader. Also updates the timers for lock delays
+ * and agent restarts: it finishes the timers that have run out, and starts those that have not been started
+ * in this term. `appliedIndex` is the last entry that the leader had applied when it proposed this command.
  */
 export function applyExpire(
   change: SessionChange,
@@ -129,8 +131,8 @@ export function applyExpire(
 }
 
 /**
- * Whether the timer of any lock delay or agent restart must be started or has run out. If so, the leader must propose a
- * `session.expire` command.
+ * Whether the timer of any lock delay or agent restart must be started or has run out. If so, the leader must
+ * propose a `session.expire` command.
  */
 export function hasDueWait(state: SessionsState, now: Pick<StateHead, 'term' | 'clusterMs'>): boolean {
   const waits = [...state.lockDelays.values(), ...state.restarts.values()];
@@ -150,15 +152,15 @@ function updateWaits<Row extends Wait>(
 }
 
 /**
- * Ends the sessions that an event invalidates, such as `node.failed`. Doing that per event lets each `session.ended`
- * event refer to its cause.
+ * Ends the sessions that an event invalidates, such as `node.failed`. Doing that per event lets each
+ * `session.ended` event refer to its cause.
  */
 export function onSessionEvent(change: SessionChange, event: HealthEvent): void {
   const { state, catalog } = change;
   if (!state.sessionsOfNode.has(event.Node)) return;
   const restart = state.restarts.get(event.Node);
-  // When a restarted agent has rejoined, reset the timer that keeps its sessions alive, because the agent needs more
-  // time to register its checks.
+  // When a restarted agent has rejoined, reset the timer that keeps its sessions alive, because the agent
+  // needs more time to register its checks.
   if (event.Kind === 'node.joined' && restart !== undefined) {
     state.restarts.set(event.Node, startWait(state, restart));
   }
@@ -176,13 +178,16 @@ export function onSessionEvent(change: SessionChange, event: HealthEvent): void 
   const node = catalog.node(event.Node);
   // If the event was recorded late, the node is already back and there is no restart to wait for.
   if (node?.state !== 'left') return;
-  // Start the timer for the agent's restart at once. Unlike a lock delay, it need not wait for this entry's commit,
-  // because the agent had already stopped when the entry was proposed.
+  // Start the timer for the agent's restart at once. Unlike a lock delay, it need not wait for this entry's
+  // commit, because the agent had already stopped when the entry was proposed.
   const wait = startWait(state, pendingWait(change.index, restartMs));
   state.restarts.set(node.name, { ...wait, nodeId: node.id, offset: event.Offset });
 }
 
-/** Returns a function that tells why the event ends a given session, or null if this kind of event ends no session. */
+/**
+ * Returns a function that tells why the event ends a given session, or null if this kind of event ends no
+ * session.
+ */
 function reasonsOf(
   change: SessionChange,
   event: HealthEvent,
@@ -191,8 +196,8 @@ function reasonsOf(
   const isBound = (session: SessionRow, id: string) => checksOf(session).includes(id);
   switch (Kind) {
     case 'node.failed': {
-      // If the failure is recorded only after the node has returned, it must not end the sessions that were created
-      // after the failure.
+      // If the failure is recorded only after the node has returned, it must not end the sessions that were
+      // created after the failure.
       const failedMs = change.catalog.node(Node)?.state === 'alive' ? Date.parse(event.ObservedAt) : Infinity;
       return (session) =>
         isBound(session, serfHealth) &&
@@ -216,8 +221,8 @@ function reasonsOf(
 }
 
 /**
- * Ends those sessions of a node that the current catalog invalidates. This catches catalog changes that emit no event.
- * If the node's agent is restarting, the function instead detects when the restart is complete.
+ * Ends those sessions of a node that the current catalog invalidates. This catches catalog changes that emit
+ * no event. If the node's agent is restarting, the function instead detects when the restart is complete.
  */
 export function checkSessionsOf(change: SessionChange, name: string): void {
   const { restarts } = change.state;
@@ -254,17 +259,17 @@ function reasonInCatalog({ catalog }: SessionChange, session: SessionRow): Reaso
 }
 
 /**
- * Whether the session depends only on its TTL. Neither a failure nor a shutdown of the agent ends such a session early,
- * because its holder relies on the full TTL. For example, Patroni keeps writing for 20 s after its last renewal, with a
- * lock delay of only 1 ms.
+ * Whether the session depends only on its TTL. Neither a failure nor a shutdown of the agent ends such a
+ * session early, because its holder relies on the full TTL. For example, Patroni keeps writing for 20 s after
+ * its last renewal, with a lock delay of only 1 ms.
  */
 function hasOnlyTtl(session: SessionRow): boolean {
   return session.ttlMs > 0 && checksOf(session).length === 0;
 }
 
 /**
- * Whether a check status ends the sessions that are bound to the check. A check that has no result yet, as after a
- * reload, does not end them.
+ * Whether a check status ends the sessions that are bound to the check. A check that has no result yet, as
+ * after a reload, does not end them.
  */
 function isFailing(status: string): boolean {
   return status === 'critical' || status === 'stale';
@@ -278,8 +283,8 @@ function checkReason(id: string, status: string | undefined): Reason {
 }
 
 /**
- * Ends a session: releases or deletes the keys that it has locked, and starts their lock delay. Emits `session.ended`
- * if the session held any lock.
+ * Ends a session: releases or deletes the keys that it has locked, and starts their lock delay. Emits
+ * `session.ended` if the session held any lock.
  */
 export function endSession(change: Change<KvState>, session: SessionRow, reason: Reason): void {
   const { state, index } = change;
@@ -321,7 +326,8 @@ export function endSession(change: Change<KvState>, session: SessionRow, reason:
 /** Starts the lock delay of a key, which gives the former holder time to notice that it has lost the lock. */
 export function startLockDelay({ state, index }: Change<KvState>, key: string, holder: SessionRow): void {
   const ownMs = Math.min(holder.lockDelayNs / 1e6, lockDelayMsMax);
-  // Never shorten an existing delay. After a restore, the lock delay of the key's previous holder may still be running.
+  // Never shorten an existing delay. After a restore, the lock delay of the key's previous holder may still
+  // be running.
   const delayMs = Math.max(ownMs, state.lockDelays.get(key)?.durationMs ?? 0);
   if (delayMs > 0) state.lockDelays.set(key, pendingWait(index, delayMs));
 }
@@ -334,7 +340,9 @@ function checksOf({ nodeChecks, serviceChecks }: SessionDraft): string[] {
   return [...nodeChecks, ...serviceChecks];
 }
 
-/** Returns the offset of the `node.failed` or `node.left` event if the node is still down, and otherwise 0. */
+/**
+ * Returns the offset of the `node.failed` or `node.left` event if the node is still down, and otherwise 0.
+ */
 function failureOf({ catalog, state }: SessionChange, node: string): number {
   return catalog.node(node)?.state === 'alive' ? 0 : (state.nodeExits.get(node)?.offset ?? 0);
 }

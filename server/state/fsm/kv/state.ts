@@ -6,9 +6,9 @@ import { count } from '../table.ts';
 import type { KeyStore } from './key-store.ts';
 
 /**
- * A timer in cluster time, used for lock delays and agent restarts. Cluster time can jump ahead when the leader
- * changes, so the timer is valid only within one Raft term, and a new leader starts it again. `term` is 0 until the
- * timer has started. `index` is the Raft entry that created the timer.
+ * A timer in cluster time, used for lock delays and agent restarts. Cluster time can jump ahead when the
+ * leader changes, so the timer is valid only within one Raft term, and a new leader starts it again. `term`
+ * is 0 until the timer has started. `index` is the Raft entry that created the timer.
  */
 export const wait = z.object({ durationMs: z.number(), index: count, term: count, endClusterMs: z.number() });
 export type Wait = Readonly<z.infer<typeof wait>>;
@@ -16,9 +16,9 @@ export type Wait = Readonly<z.infer<typeof wait>>;
 type Now = Pick<StateHead, 'term' | 'clusterMs'>;
 
 /**
- * Creates a timer that has not started yet. The leader starts it with a later Raft entry. An entry carries the time of
- * its proposal, but clients see its effect only after its commit, so a timer that started with the current entry would
- * be too short.
+ * Creates a timer that has not started yet. The leader starts it with a later Raft entry. An entry carries
+ * the time of its proposal, but clients see its effect only after its commit, so a timer that started with
+ * the current entry would be too short.
  */
 export function pendingWait(index: number, durationMs: number): Wait {
   return { durationMs, index, term: 0, endClusterMs: 0 };
@@ -33,8 +33,8 @@ export function isOver({ term, endClusterMs }: Wait, now: Now): boolean {
 }
 
 /**
- * The timer that keeps a node's sessions alive after its agent was shut down, in case the agent is only restarting.
- * `offset` is the offset of the `node.left` event.
+ * The timer that keeps a node's sessions alive after its agent was shut down, in case the agent is only
+ * restarting. `offset` is the offset of the `node.left` event.
  */
 export const restart = wait.extend({ nodeId: z.string(), offset: count });
 export type Restart = Readonly<z.infer<typeof restart>>;
@@ -51,8 +51,8 @@ export interface SessionsState {
   /** The lock delays, by key. Nobody can acquire a key until its delay is over. */
   readonly lockDelays: Map<string, Wait>;
   /**
-   * The timers of agents that were shut down while their node had sessions, by node name. The sessions survive if the
-   * agent returns in time.
+   * The timers of agents that were shut down while their node had sessions, by node name. The sessions
+   * survive if the agent returns in time.
    */
   readonly restarts: Map<string, Restart>;
 }

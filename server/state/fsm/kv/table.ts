@@ -32,8 +32,8 @@ export const keysTable = defineTable({
     },
   },
   /**
-   * Replaces all keys with those of the snapshot. They get the Raft index of the restore, so that no index goes
-   * backwards and every `cas` with an older index fails.
+   * Replaces all keys with those of the snapshot. They get the Raft index of the restore, so that no index
+   * goes backwards and every `cas` with an older index fails.
    */
   restore({ state, index }, saved) {
     saved.keys.setAllIndexes(index);

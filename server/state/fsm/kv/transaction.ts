@@ -1,6 +1,6 @@
 /**
- * Runs the operations of a KV transaction, with the same results and error messages as Consul. Each operation sees the
- * effects of the earlier ones.
+ * Runs the operations of a KV transaction, with the same results and error messages as Consul. Each operation
+ * sees the effects of the earlier ones.
  */
 
 import { z } from 'zod';
@@ -22,18 +22,18 @@ import {
 import { isOver, type KvState } from './state.ts';
 
 /**
- * Maximum number of keys that the `get-tree` operations of one transaction may return. Every server runs a transaction
- * synchronously, so a larger result would block Raft.
+ * Maximum number of keys that the `get-tree` operations of one transaction may return. Every server runs a
+ * transaction synchronously, so a larger result would block Raft.
  */
 const resultsMax = 250_000;
 /**
- * Maximum total length of the keys and values that the `get-tree` operations return. A transaction can read the same
- * tree 64 times, and an agent holds the whole response in memory.
+ * Maximum total length of the keys and values that the `get-tree` operations return. A transaction can read
+ * the same tree 64 times, and an agent holds the whole response in memory.
  */
 const treeLengthMax = 64 * 1024 * 1024;
 /**
- * A lock key of up to this size may still be written when the store is full, as long as the store stays within 110 % of
- * its limit. Otherwise a full store would keep a standby instance from taking over a lock.
+ * A lock key of up to this size may still be written when the store is full, as long as the store stays
+ * within 110 % of its limit. Otherwise a full store would keep a standby instance from taking over a lock.
  */
 const lockBytesMax = 4 * 1024;
 
@@ -49,8 +49,8 @@ export function applyTransaction(
   { operations, bytesMax }: z.infer<typeof transactionBody>,
 ): ApplyResult<TransactionResult> {
   const { keys } = change.state;
-  // If the changes may have to be rolled back, make them in a copy of the tree. The copy is cheap because it shares the
-  // unchanged parts.
+  // If the changes may have to be rolled back, make them in a copy of the tree. The copy is cheap because it
+  // shares the unchanged parts.
   const needsCopy = operations.length !== 1 || keys.bytes + sizeOf(operations[0]) > bytesMax;
   const transaction = new Transaction(change.state, needsCopy ? keys.rows.clone() : keys.rows, change.index);
   const result = transaction.run(operations);
@@ -68,14 +68,18 @@ export function applyTransaction(
     );
   }
   keys.commit(rows, changes, change.index, change.catalog.indexes, unlistedBytes);
-  // Delete the expired lock delay of a key that was just acquired. Otherwise a new leader would start that delay again.
+  // Delete the expired lock delay of a key that was just acquired. Otherwise a new leader would start that
+  // delay again.
   for (const [before, after] of changes) {
     if (after?.session && !before?.session) change.state.lockDelays.delete(after.key);
   }
   return result;
 }
 
-/** Runs a transaction that contains only read operations. Without `readsTrees`, `get-tree` visits and returns no keys. */
+/**
+ * Runs a transaction that contains only read operations. Without `readsTrees`, `get-tree` visits and returns
+ * no keys.
+ */
 export function readTransaction(
   state: StateHead & KvState & SkippedIndexesState,
   operations: readonly KeyOperation[],
@@ -93,8 +97,8 @@ class Transaction {
   readonly rows: Tree<KeyRow>;
   readonly changes: KeyChange[] = [];
   /**
-   * Total size of the deleted rows that `changes` leaves out. When a very large tree is deleted, `changes` lists only
-   * its locked keys, because listing all keys would block the thread.
+   * Total size of the deleted rows that `changes` leaves out. When a very large tree is deleted, `changes`
+   * lists only its locked keys, because listing all keys would block the thread.
    */
   unlistedBytes = 0;
   readonly #state: StateHead & KvState;

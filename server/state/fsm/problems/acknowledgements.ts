@@ -1,5 +1,6 @@
 /**
- * Stores who has acknowledged which failure. rollcall sends no reminders or escalations for an acknowledged failure.
+ * Stores who has acknowledged which failure. rollcall sends no reminders or escalations for an acknowledged
+ * failure.
  */
 import { z } from 'zod';
 import { boundedCheckId, boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
@@ -18,8 +19,8 @@ const acknowledgement = z.object({
   /** Time of the acknowledgement, in Unix milliseconds. */
   atWallMs: z.number(),
   /**
-   * Last offset of the event log at the time of the acknowledgement. A failure with a later offset is new, and is
-   * notified again.
+   * Last offset of the event log at the time of the acknowledgement. A failure with a later offset is new,
+   * and is notified again.
    */
   offset: count,
 });
@@ -53,8 +54,8 @@ export const acknowledgementsTable = defineTable({
     },
   },
   /**
-   * Restores acknowledgements only from a snapshot of the same event log, because offsets from another log are
-   * meaningless here.
+   * Restores acknowledgements only from a snapshot of the same event log, because offsets from another log
+   * are meaningless here.
    */
   restore({ state }, saved, { isSameLog }) {
     if (isSameLog) state.acknowledgements = new Map([...saved.acknowledgements, ...state.acknowledgements]);
@@ -70,8 +71,8 @@ export function ackKey({ incident, node, check }: AckTarget): string {
 }
 
 /**
- * Maximum number of stored acknowledgements. Beyond that the oldest is forgotten, and its failure may be notified
- * again.
+ * Maximum number of stored acknowledgements. Beyond that the oldest is forgotten, and its failure may be
+ * notified again.
  */
 export const acknowledgementsMax = 2_000;
 
@@ -96,8 +97,8 @@ function applyAcknowledge(
     Cause: 'operator',
     Evidence: { Incident: incident, By: by, AccessorID: token },
   });
-  // Also acknowledge the problem by its id, which stays the same when a scheduler registers the check again under a new
-  // check id.
+  // Also acknowledge the problem by its id, which stays the same when a scheduler registers the check again
+  // under a new check id.
   const problem = change.state.problems.get(node)?.get(check);
   for (const id of problem === undefined ? [incident] : [incident, problem.id]) {
     const added = { incident: id, node, check, by, atWallMs: change.wallMs, offset: events.last };

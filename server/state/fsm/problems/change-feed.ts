@@ -1,6 +1,6 @@
 /**
- * Tells the leader's notification task what the applied Raft entries have changed, so that the task does not have to look
- * at all problems. The feed is not replicated, and the state machine only writes to it.
+ * Tells the leader's notification task what the applied Raft entries have changed, so that the task does not
+ * have to look at all problems. The feed is not replicated, and the state machine only writes to it.
  */
 
 import type { CatalogChanges } from '../../catalog/catalog.ts';
@@ -11,8 +11,9 @@ import { feeds, type ProblemChange, type ProblemRow, type ProblemsState } from '
 export interface Inputs {
   readonly nodes: Set<string>;
   /**
-   * Nodes whose own row, services and maintenance mode matter, but not their ordinary checks. A check without `depends_on` has only this
-   * input, so that the 2,000th failure on a host does not review the 1,999 earlier problems.
+   * Nodes whose own row, services and maintenance mode matter, but not their ordinary checks. A check without
+   * `depends_on` has only this input, so that the 2,000th failure on a host does not review the 1,999 earlier
+   * problems.
    */
   readonly nodeSettings: Set<string>;
   readonly services: Set<string>;
@@ -25,7 +26,10 @@ export interface ProblemChanges extends Inputs {
   readonly rows: Map<string, ProblemRow | null>;
 }
 
-/** A feed that holds more problems and names than this closes itself, because its reader has stopped or is far behind. */
+/**
+ * A feed that holds more problems and names than this closes itself, because its reader has stopped or is far
+ * behind.
+ */
 export const feedSizeMax = 100_000;
 
 export class ChangeFeed {
@@ -50,7 +54,10 @@ export class ChangeFeed {
     this.#limit();
   }
 
-  /** Notes the nodes and services that a Raft entry has changed. A service has also changed if one of its hosts has. */
+  /**
+   * Notes the nodes and services that a Raft entry has changed. A service has also changed if one of its
+   * hosts has.
+   */
   addInputs({ state, events }: ProblemChange, changed: CatalogChanges): void {
     if (changed.nodes.length === 0 && events.length === 0) return;
     const { nodes, nodeSettings, services } = this.#changes;
@@ -70,8 +77,8 @@ export class ChangeFeed {
   }
 
   /**
-   * Returns the changes since the last call. Returns null if they are unknown, because the feed is closed or a snapshot
-   * has replaced the state or its catalog.
+   * Returns the changes since the last call. Returns null if they are unknown, because the feed is closed or
+   * a snapshot has replaced the state or its catalog.
    */
   take(state: ProblemsState & CoreState): ProblemChanges | null {
     const changes = this.#changes;

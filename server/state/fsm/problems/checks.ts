@@ -1,6 +1,6 @@
 /**
- * Keeps the problems of checks up to date. The code reacts to events instead of reading the catalog, because one command can contain
- * both a failure and its recovery, and the catalog would only show the recovery.
+ * Keeps the problems of checks up to date. The code reacts to events instead of reading the catalog, because
+ * one command can contain both a failure and its recovery, and the catalog would only show the recovery.
  */
 
 import {
@@ -105,9 +105,9 @@ export function startsAnew(
 }
 
 /**
- * Lets a newly registered check take over the problem of its predecessor, so that a crash loop is one problem. Schedulers often register
- * a restarted instance with new ids. The predecessor is therefore the check with the same id, or else a removed check on the same node
- * with the same check name and service name.
+ * Lets a newly registered check take over the problem of its predecessor, so that a crash loop is one
+ * problem. Schedulers often register a restarted instance with new ids. The predecessor is therefore the
+ * check with the same id, or else a removed check on the same node with the same check name and service name.
  */
 function inheritProblem(change: ProblemChange, subject: ProblemSubject, at: Moment): void {
   const { state, catalog } = change;
@@ -142,7 +142,8 @@ export function onChecksRemoved(change: ProblemChange, event: HealthEvent): void
       : [change.state.problems.get(event.Node)?.get(event.Check) ?? []].flat();
   for (const row of rows) {
     const { check } = row.subject;
-    // rollcall removes a built-in check such as `_agent_disk` when the trouble is over, so that removal is normally a recovery.
+    // rollcall removes a built-in check such as `_agent_disk` when the trouble is over, so that removal is
+    // normally a recovery.
     if (isReservedCheckId(check)) end(change, row, at, endsInFailure(change, row) ? '' : 'passing');
     else pause(change, countFailedStart(change, row, at.clusterMs), 'deregistered', at);
   }

@@ -18,8 +18,9 @@ import {
 } from './state.ts';
 
 /**
- * Maximum number of nodes or problems for which one `problems.expire` handles each kind of deadline that writes events. If 5,000
- * nodes become missing in the same second, the leader proposes 25 commands, and other work can run between them.
+ * Maximum number of nodes or problems for which one `problems.expire` handles each kind of deadline that
+ * writes events. If 5,000 nodes become missing in the same second, the leader proposes 25 commands, and other
+ * work can run between them.
  */
 export const deadlinesPerCommandMax = 200;
 
@@ -39,7 +40,10 @@ export function dueCommand(state: ProblemsState, { clusterMs }: { readonly clust
   return isDue ? ({ kind: 'problems.expire', v: 1 } as const) : null;
 }
 
-/** Applies the command `problems.expire`: handles the deadlines that have passed, up to `deadlinesPerCommandMax`. */
+/**
+ * Applies the command `problems.expire`: handles the deadlines that have passed, up to
+ * `deadlinesPerCommandMax`.
+ */
 export function applyExpire(change: ProblemChange, _body: object): ApplyResult {
   const { state } = change;
   const { clusterMs } = state;

@@ -20,13 +20,14 @@ type DependencyState = Readonly<
 export const nodeDependenciesKey = 'depends_on';
 
 /**
- * Maximum number of failed dependencies that are examined for one failure. If no root cause is found within this limit,
- * the failure is notified.
+ * Maximum number of failed dependencies that are examined for one failure. If no root cause is found within
+ * this limit, the failure is notified.
  */
 const visitsMax = 500;
 /**
- * Maximum number of entries of `depends_on` on one node that are examined, with the same result. Without this limit, one
- * host whose checks all depend on each other could keep the leader from notifying anything for minutes.
+ * Maximum number of entries of `depends_on` on one node that are examined, with the same result. Without this
+ * limit, one host whose checks all depend on each other could keep the leader from notifying anything for
+ * minutes.
  */
 const entriesPerNodeMax = 300;
 
@@ -44,8 +45,8 @@ interface Cause extends Failure {
 }
 
 /**
- * Caches the failures of each service until the Raft index changes, because thousands of checks can depend on one service with hundreds
- * of instances.
+ * Caches the failures of each service until the Raft index changes, because thousands of checks can depend on
+ * one service with hundreds of instances.
  */
 const caches = new WeakMap<
   DependencyState,
@@ -53,11 +54,11 @@ const caches = new WeakMap<
 >();
 
 /**
- * Follows `depends_on` to the root cause of a failure: a dependency that is down and does not itself depend on anything
- * that is down. Returns null if there is no such cause, which includes failures that only depend on each other in a
- * cycle. If `inputs` is given, adds the names of the nodes and services whose state the search has read. A failure on
- * a node for which `isFollowed` returns false counts as a root cause. A failure for which `isIgnored` returns true is
- * no cause at all.
+ * Follows `depends_on` to the root cause of a failure: a dependency that is down and does not itself depend
+ * on anything that is down. Returns null if there is no such cause, which includes failures that only depend
+ * on each other in a cycle. If `inputs` is given, adds the names of the nodes and services whose state the
+ * search has read. A failure on a node for which `isFollowed` returns false counts as a root cause. A failure
+ * for which `isIgnored` returns true is no cause at all.
  */
 export function causeOf(
   state: DependencyState,
@@ -107,8 +108,8 @@ export function causeOf(
 }
 
 /**
- * Empties the cache of `causeOf`. A command that calls `causeOf` must call this before and afterwards, because the state
- * changes while the Raft index stays the same.
+ * Empties the cache of `causeOf`. A command that calls `causeOf` must call this before and afterwards,
+ * because the state changes while the Raft index stays the same.
  */
 export function forgetCauses(state: DependencyState): void {
   caches.delete(state);
@@ -121,9 +122,9 @@ export function hasParent(catalog: Catalog, { node, check }: Failure): boolean {
 }
 
 /**
- * Returns the dependencies that were shut down gracefully, such as `node db-1` or `service db`. A service counts if a
- * host with an instance was shut down and no other instance is up. Unlike a failed dependency, such a dependency does
- * not suppress the notifications of its dependents, unless it is in maintenance.
+ * Returns the dependencies that were shut down gracefully, such as `node db-1` or `service db`. A service
+ * counts if a host with an instance was shut down and no other instance is up. Unlike a failed dependency,
+ * such a dependency does not suppress the notifications of its dependents, unless it is in maintenance.
  */
 export function stoppedParents(
   state: DependencyState,
@@ -156,8 +157,8 @@ function keyOf({ node, check }: Failure): string {
 }
 
 /**
- * Returns what the failed node or check depends on. Besides its own `depends_on`, a check depends on its node and on
- * that node's dependencies.
+ * Returns what the failed node or check depends on. Besides its own `depends_on`, a check depends on its node
+ * and on that node's dependencies.
  */
 function dependenciesOfFailure(catalog: Catalog, { node, check }: Failure): readonly Dependency[] {
   const row = catalog.node(node);
@@ -204,8 +205,9 @@ function failuresOf(
 }
 
 /**
- * Returns the stale check of a parent target if the dependent check is a stale check of a target too, and otherwise []. Agents
- * that have lost their route can check neither target. A stale parent explains no critical check, because that parent may be up.
+ * Returns the stale check of a parent target if the dependent check is a stale check of a target too, and
+ * otherwise []. Agents that have lost their route can check neither target. A stale parent explains no
+ * critical check, because that parent may be up.
  */
 function staleParentOf(
   catalog: Catalog,
@@ -223,9 +225,10 @@ function staleParentOf(
 }
 
 /**
- * Returns the failure that makes a node count as down, if any. An external node has no agent, so its node checks decide
- * whether it is down. As in the uptime history, checks with `affects_discovery: false` do not count: a certificate that
- * expires soon must not suppress the failures of everything that depends on the node.
+ * Returns the failure that makes a node count as down, if any. An external node has no agent, so its node
+ * checks decide whether it is down. As in the uptime history, checks with `affects_discovery: false` do not
+ * count: a certificate that expires soon must not suppress the failures of everything that depends on the
+ * node.
  */
 function nodeFailures(state: DependencyState, name: string): readonly Failure[] {
   const { catalog } = state;

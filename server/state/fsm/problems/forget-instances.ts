@@ -1,6 +1,6 @@
 /**
- * Ends the influence of a host on the problems of services, after an operator has revoked the host or limited its services. Instances
- * that are no longer in the catalog would otherwise keep counting as failed.
+ * Ends the influence of a host on the problems of services, after an operator has revoked the host or limited
+ * its services. Instances that are no longer in the catalog would otherwise keep counting as failed.
  */
 import { peakWithout } from './instance-peak.ts';
 import { end, momentOf, put } from './lifecycle.ts';
@@ -9,8 +9,8 @@ import { retireService, updateService } from './services.ts';
 import { type ProblemChange, type ProblemsState, type RemovedInstances, rowWithKey } from './state.ts';
 
 /**
- * Forgets the stopped and the deregistered instances that the node had of the services for whose names `fits` is true.
- * Returns false if there were none.
+ * Forgets the stopped and the deregistered instances that the node had of the services for whose names `fits`
+ * is true. Returns false if there were none.
  */
 export function forgetInstances(
   change: ProblemChange,
@@ -53,7 +53,10 @@ export function forgetInstances(
   return names.size > 0;
 }
 
-/** Takes the node's instances out of the number with which the problem of the service began, because later removals read that number. */
+/**
+ * Takes the node's instances out of the number with which the problem of the service began, because later
+ * removals read that number.
+ */
 function lowerInitialCount(change: ProblemChange, name: string, node: string): void {
   const { problems, removedInstances } = change.state;
   const problem = problems.get('')?.get(name);
@@ -68,7 +71,10 @@ function countOfOthers({ catalog }: ProblemChange, name: string, node: string): 
   return [...up, ...down, ...maintenance].filter(({ row }) => row.node !== node).length;
 }
 
-/** Stops counting the deregistered instances that one node had of the service `name`. Call `updateService` afterwards. */
+/**
+ * Stops counting the deregistered instances that one node had of the service `name`. Call `updateService`
+ * afterwards.
+ */
 export function forgetRemovals(
   change: ProblemChange,
   name: string,

@@ -1,6 +1,6 @@
 /**
- * Limits what the problems keep about the former checks and instances of one host. The catalog no longer has them, so the size limit of
- * the node does not count them.
+ * Limits what the problems keep about the former checks and instances of one host. The catalog no longer has
+ * them, so the size limit of the node does not count them.
  */
 import type { CatalogChanges } from '../../catalog/catalog.ts';
 import { forgetRemovals } from './forget-instances.ts';
@@ -12,9 +12,15 @@ import { deleteRow, type ProblemChange } from './state.ts';
 const inactiveLengthMax = 32 * 1024 * 1024;
 /** Maximum size of the deregistered instances of one host that count as failed. */
 const removedBytesMax = 8 * 1024 * 1024;
-/** The least that the deregistered instances of one service count, so that a host has at most 2,048 such services. */
+/**
+ * The least that the deregistered instances of one service count, so that a host has at most 2,048 such
+ * services.
+ */
 const removedBytesMin = 4 * 1024;
-/** A host above a limit is reduced to this share of the limit, so that its entries are not sorted again for each command. */
+/**
+ * A host above a limit is reduced to this share of the limit, so that its entries are not sorted again for
+ * each command.
+ */
 const keptShare = 0.9;
 
 /** Enforces the limits for the hosts that a command has changed. */

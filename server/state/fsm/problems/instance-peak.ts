@@ -1,11 +1,15 @@
 /**
- * Remembers how much each host has added to the number of instances that a service should have. When an operator revokes a host,
- * the service then stops waiting for replacements of that host's instances, even if the host has deregistered them before.
+ * Remembers how much each host has added to the number of instances that a service should have. When an
+ * operator revokes a host, the service then stops waiting for replacements of that host's instances, even if
+ * the host has deregistered them before.
  */
 import type { ServiceInstances } from '../../catalog/discovery.ts';
 import type { InstancePeak } from './state.ts';
 
-/** Returns the peak that includes the present instances. One command can remove hundreds of instances, so each `index` counts once. */
+/**
+ * Returns the peak that includes the present instances. One command can remove hundreds of instances, so each
+ * `index` counts once.
+ */
 export function peakWith(
   known: InstancePeak | undefined,
   { up, down, maintenance }: ServiceInstances,

@@ -1,9 +1,12 @@
 /**
- * Begins, pauses and ends problems. Checks, nodes and services all use these functions. A problem is in one of three states:
+ * Begins, pauses and ends problems. Checks, nodes and services all use these functions. A problem is in one
+ * of three states:
  *
  * - failing: the subject has a bad status, and the durations of the problem grow.
- * - paused: the problem is still open, but the subject has no current result, for example while an instance restarts.
- * - ended: the subject has recovered or is gone. If the subject fails again soon, the same problem is reopened.
+ * - paused: the problem is still open, but the subject has no current result, for example while an instance
+ *   restarts.
+ * - ended: the subject has recovered or is gone. If the subject fails again soon, the same problem is
+ *   reopened.
  */
 
 import { hash } from 'node:crypto';
@@ -47,7 +50,8 @@ const deregisteredMs = 30_000;
 const keepEndedMs = 10 * 60_000;
 /**
  * Maximum number of ended problems that are kept after a newer problem has replaced them
- * (`ProblemsState.earlierProblems`). Beyond this number, the oldest of the hosts that have the most are dropped.
+ * (`ProblemsState.earlierProblems`). Beyond this number, the oldest of the hosts that have the most are
+ * dropped.
  */
 const earlierMax = 10_000;
 /** Maximum number of characters of a check's output that a problem stores. */
@@ -141,7 +145,8 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
 function continued(row: ProblemRow, { start }: Failure, at: Moment): ProblemRow | undefined {
   const breakMs = at.clusterMs - row.countedClusterMs;
   if (row.ended === null) {
-    // A failure of less than 3 s may only have been the old instance stopping, so a new instance gets its own start period.
+    // A failure of less than 3 s may only have been the old instance stopping, so a new instance gets its own
+    // start period.
     const wasStopping = row.start === null && row.failingMs - row.earlierMs < stoppingMs;
     // Give a service a new start period when its hosts return from a reboot or maintenance. Nothing else
     // pauses the problem of a service for more than 30 s. Only problems of services have `causes`.
@@ -161,7 +166,10 @@ function continued(row: ProblemRow, { start }: Failure, at: Moment): ProblemRow 
   return withKeys(row, { start: null, healthyMs, reopenedWallMs: at.wallMs });
 }
 
-/** Whether a problem key belongs to a node. Keys look like `web-1/` for a node, `web-1/disk` for a check and `/shop` for a service. */
+/**
+ * Whether a problem key belongs to a node. Keys look like `web-1/` for a node, `web-1/disk` for a check and
+ * `/shop` for a service.
+ */
 export function isNodeKey(key: string): boolean {
   return key.indexOf('/') === key.length - 1;
 }

@@ -1,4 +1,7 @@
-/** Finds the link that explains a failure without any `depends_on`: the site of a remote host, or the link of the servers. */
+/**
+ * Finds the link that explains a failure without any `depends_on`: the site of a remote host, or the link of
+ * the servers.
+ */
 import { isRemoteHost, isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
 import type { CoreState } from '../core-state.ts';
 import type { Inputs } from './change-feed.ts';
@@ -17,8 +20,9 @@ interface JobRun {
 }
 
 /**
- * Returns the node that the reports of a cron job need: the remote host of its newest report, or else the site in its metadata. A host
- * becomes that node only with a report, and so only with the job's secret or a token for the job.
+ * Returns the node that the reports of a cron job need: the remote host of its newest report, or else the
+ * site in its metadata. A host becomes that node only with a report, and so only with the job's secret or a
+ * token for the job.
  */
 export function reportingNodeOf(
   { catalog, cronRuns }: Readonly<LinkState>,
@@ -32,7 +36,9 @@ export function reportingNodeOf(
   return isSite(site) ? site : undefined;
 }
 
-/** Whether a cron job is critical only because a report is missing, and not because it has reported a failure. */
+/**
+ * Whether a cron job is critical only because a report is missing, and not because it has reported a failure.
+ */
 export function isOnlyLate({ cronRuns }: Readonly<LinkState>, job: string): boolean {
   const results = cronRuns.get(job)?.past.map(({ result }) => result) ?? [];
   return results.at(-1) === 'late' && results.findLast((result) => result !== 'late') !== 'failed';
@@ -42,8 +48,9 @@ export function isOnlyLate({ cronRuns }: Readonly<LinkState>, job: string): bool
 export const serversLink = '';
 
 /**
- * Returns the name of the site that explains the failure of this node or check, `serversLink`, or null. A target has such a parent while
- * it is stale and all its agents have one. Adds the nodes that it reads to `inputs`.
+ * Returns the name of the site that explains the failure of this node or check, `serversLink`, or null. A
+ * target has such a parent while it is stale and all its agents have one. Adds the nodes that it reads to
+ * `inputs`.
  */
 export function linkParentOf(
   state: Readonly<LinkState>,

@@ -1,6 +1,6 @@
 /**
- * Turns the stored problems into the list that notifications, `rollcall problems`, the web page and metrics use. The cost depends on the
- * number of problems, and not on the number of checks.
+ * Turns the stored problems into the list that notifications, `rollcall problems`, the web page and metrics
+ * use. The cost depends on the number of problems, and not on the number of checks.
  */
 
 import { mapSliced, sortSliced } from '../../../../proto/runtime/slices/lists.ts';
@@ -35,7 +35,10 @@ export function listOpenProblems(state: Readonly<State>, now: Now): Problem[] {
   return runAtOnce(listOpenProblemsInSteps(state, now));
 }
 
-/** Like `listOpenProblems`, with pauses. The result has the problems as they were when this function was called. */
+/**
+ * Like `listOpenProblems`, with pauses. The result has the problems as they were when this function was
+ * called.
+ */
 export function listOpenProblemsInSteps(state: Readonly<State>, now: Now): Work<Problem[]> {
   const { open, removed } = state.problemIndex;
   const causes = rowsOf(state, '').flatMap((row) => (row.ended === null ? row.causes : []));
@@ -82,7 +85,9 @@ function toWallMsOf(state: Readonly<State>): number {
   return state.events.wallMs - state.clusterMs;
 }
 
-/** Converts a stored problem to a list entry. Adding `toWallMs` to a cluster time gives the wall clock time. */
+/**
+ * Converts a stored problem to a list entry. Adding `toWallMs` to a cluster time gives the wall clock time.
+ */
 function problemOf(row: ProblemRow, clusterMs: number, toWallMs: number): Problem {
   const durations = durationsOf(row, clusterMs);
   const { subject, start } = row;

@@ -1,6 +1,7 @@
 /**
- * Finds the service instances of missing hosts. A shutdown removes the instances of a host from the catalog. If the host does not return
- * within `missing_after`, those instances count as failed, so that a service whose hosts were all switched off becomes a problem.
+ * Finds the service instances of missing hosts. A shutdown removes the instances of a host from the catalog.
+ * If the host does not return within `missing_after`, those instances count as failed, so that a service
+ * whose hosts were all switched off becomes a problem.
  */
 
 import { isAbsentInMaintenance } from '../silences/maintenance.ts';
@@ -22,8 +23,8 @@ export function missingInstances({ absentNodes }: ProblemsState, name: string): 
 
 /**
  * Returns the names of the services whose problems must be updated because this command reported a node as
- * missing, or ended the maintenance or the problem of a node. The catalog cannot report these services as changed, because the
- * instances of a stopped node are no longer in the catalog.
+ * missing, or ended the maintenance or the problem of a node. The catalog cannot report these services as
+ * changed, because the instances of a stopped node are no longer in the catalog.
  */
 export function servicesOfMissingNodes({ state, events }: ProblemChange): string[] {
   if (!events.some(({ Kind }) => Kind.startsWith('node.') || Kind === 'maintenance.ended')) return [];

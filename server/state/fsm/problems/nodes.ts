@@ -1,6 +1,7 @@
 /**
- * Keeps the problems of nodes up to date. Consul forgets a node that has left, so a host that never returns from a reboot goes unnoticed.
- * rollcall instead expects a failed or stopped node back until the node is retired, for example with `rollcall force-leave`.
+ * Keeps the problems of nodes up to date. Consul forgets a node that has left, so a host that never returns
+ * from a reboot goes unnoticed. rollcall instead expects a failed or stopped node back until the node is
+ * retired, for example with `rollcall force-leave`.
  */
 
 import type { AbsenceEvidence } from '../../../../proto/schema/absence.ts';
@@ -19,13 +20,16 @@ import { end, fail, momentOf, pause, put, storedOutput } from './lifecycle.ts';
 import { type AbsentNode, type ProblemChange, type ProblemRow, rowsOf } from './state.ts';
 import { serviceSubject, subjectOf } from './subject.ts';
 
-/** Maximum number of nodes that are expected back. Beyond this number, the node that stopped first is retired. */
+/**
+ * Maximum number of nodes that are expected back. Beyond this number, the node that stopped first is retired.
+ */
 const absentMax = 10_000;
 
 /**
- * Remembers a node that is leaving, or a failed node that is being reaped, together with its services and maintenance. Call this function
- * before the catalog removes the services and checks of the node. Does nothing after `rollcall leave` or with `missing_after: never`.
- * If the leave `isUnconfirmed`, `never` counts as the default time, because a forged leave would otherwise hide a failure for ever.
+ * Remembers a node that is leaving, or a failed node that is being reaped, together with its services and
+ * maintenance. Call this function before the catalog removes the services and checks of the node. Does
+ * nothing after `rollcall leave` or with `missing_after: never`. If the leave `isUnconfirmed`, `never` counts
+ * as the default time, because a forged leave would otherwise hide a failure for ever.
  */
 export function expectBack(
   change: ProblemChange,
@@ -73,7 +77,10 @@ export function unconfirmedLeaveText(node: string): string {
   return `${node} was reported as shut down, but no server could confirm that it has not crashed.`;
 }
 
-/** Emits `node.missing` for a node that has not returned from a shutdown in time. That event begins the problem of the node. */
+/**
+ * Emits `node.missing` for a node that has not returned from a shutdown in time. That event begins the
+ * problem of the node.
+ */
 export function reportMissing(change: ProblemChange, absent: AbsentNode): void {
   const { node } = absent.subject;
   change.state.absentNodes.set(node, { ...absent, missingClusterMs: null });
@@ -89,7 +96,10 @@ export function reportMissing(change: ProblemChange, absent: AbsentNode): void {
   });
 }
 
-/** Handles the events whose kind begins with `node.`. They affect the problem of the node itself and the problems of its checks. */
+/**
+ * Handles the events whose kind begins with `node.`. They affect the problem of the node itself and the
+ * problems of its checks.
+ */
 export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
   const { state, catalog } = change;
   const { Node: node, Output: output } = event;
@@ -123,7 +133,8 @@ export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
       resumeChecks(change, node, at);
       return;
     case 'node.left':
-      // The event can describe a past shutdown that is only logged now. The node is back already, so its problems must stay as they are.
+      // The event can describe a past shutdown that is only logged now. The node is back already, so its
+      // problems must stay as they are.
       if (catalog.node(node)?.state === 'alive') return;
       if (absent === undefined) closeProblems(change, event, 'left');
       else pauseChecks(change, event);
@@ -150,7 +161,8 @@ function withRealStart(problem: ProblemRow, { Evidence }: HealthEvent, returnedW
   const sinceWallMs = Math.min(problem.sinceWallMs, goneWallMs);
   const { healthyMs, reopenedWallMs } = problem;
   if (healthyMs === undefined || reopenedWallMs === undefined) return { ...problem, sinceWallMs };
-  // The node has failed more than once. It was not healthy in the time that the servers needed to notice its last absence.
+  // The node has failed more than once. It was not healthy in the time that the servers needed to notice its
+  // last absence.
   const unnoticedMs = Math.min(healthyMs, Math.max(0, reopenedWallMs - goneWallMs));
   return {
     ...problem,
@@ -160,10 +172,14 @@ function withRealStart(problem: ProblemRow, { Evidence }: HealthEvent, returnedW
   };
 }
 
-/** Keeps the problems of a node's checks open while the node is away, because a reboot is no proof that they are repaired. */
+/**
+ * Keeps the problems of a node's checks open while the node is away, because a reboot is no proof that they
+ * are repaired.
+ */
 function pauseChecks(change: ProblemChange, event: HealthEvent): void {
   for (const row of rowsOf(change.state, event.Node)) {
-    // A copy of the host is still not monitored when the original stops, so that problem must still be notified.
+    // A copy of the host is still not monitored when the original stops, so that problem must still be
+    // notified.
     if (isAboutSecondAgent(row.subject.check, row.subject.labels)) continue;
     if (row.subject.check !== '' && row.paused !== 'deregistered')
       pause(change, row, 'left', momentOf(change, event));

@@ -1,8 +1,10 @@
 /**
- * Secondary indexes of the stored problems. A large cluster stores tens of thousands of problems, most of them ended, and the leader
- * asks every second whether a deadline has passed. With these indexes, the answer costs only as much as the problems that are due.
+ * Secondary indexes of the stored problems. A large cluster stores tens of thousands of problems, most of
+ * them ended, and the leader asks every second whether a deadline has passed. With these indexes, the answer
+ * costs only as much as the problems that are due.
  *
- * The indexes are not saved in snapshots. Their order therefore differs between servers: sort with `byBeginning` wherever it matters.
+ * The indexes are not saved in snapshots. Their order therefore differs between servers: sort with
+ * `byBeginning` wherever it matters.
  */
 
 import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
@@ -66,7 +68,10 @@ class Counts {
   }
 }
 
-/** The least number of characters that a problem counts, so that a limit for the size also limits the number of problems. */
+/**
+ * The least number of characters that a problem counts, so that a limit for the size also limits the number
+ * of problems.
+ */
 const rowLengthMin = 1_024;
 
 /** The ended and paused problems of each host, with their sizes in characters. */
@@ -107,7 +112,10 @@ export function hostOf({ subject: { node, nodes } }: Indexed): string {
   return nodes?.length === 1 ? nodes[0]! : node;
 }
 
-/** The paused problem of a service that still has instances stays active, because the catalog limits the number of such services. */
+/**
+ * The paused problem of a service that still has instances stays active, because the catalog limits the
+ * number of such services.
+ */
 const isInactive = ({ subject, paused, ended }: Indexed) =>
   ended !== null || (subject.node === '' ? paused === 'deregistered' : paused !== '');
 const isMoved = ({ key, subject }: Indexed) =>
@@ -116,7 +124,10 @@ const isDeregistered = ({ paused, ended }: Indexed) => paused === 'deregistered'
 const namesOf = ({ node, serviceName, checkName }: Indexed['subject']) =>
   `${node}/${serviceName}/${checkName}`;
 
-/** The indexes of all rows in `ProblemsState.problems` and `ProblemsState.earlierProblems`. `storeRow` and its neighbors update them. */
+/**
+ * The indexes of all rows in `ProblemsState.problems` and `ProblemsState.earlierProblems`. `storeRow` and its
+ * neighbors update them.
+ */
 export class ProblemIndex<Row extends Indexed> {
   /** The problems that have not ended. */
   readonly open = new Set<Row>();
@@ -133,7 +144,10 @@ export class ProblemIndex<Row extends Indexed> {
   /** The problems of deregistered checks, by `namesOf`. */
   readonly #deregistered = new Counts();
 
-  /** Whether a problem with this key belongs to a check with another id. Only then must a node's problems be searched. */
+  /**
+   * Whether a problem with this key belongs to a check with another id. Only then must a node's problems be
+   * searched.
+   */
   hasMoved(key: string): boolean {
     return this.#moved.has(key);
   }
@@ -172,8 +186,8 @@ export class ProblemIndex<Row extends Indexed> {
 }
 
 /**
- * Orders problems by the event with which they began, in the same way on all servers. The problems of whole services come after
- * their causes.
+ * Orders problems by the event with which they began, in the same way on all servers. The problems of whole
+ * services come after their causes.
  */
 export function byBeginning(a: Indexed, b: Indexed): number {
   return (

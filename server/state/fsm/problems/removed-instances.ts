@@ -1,7 +1,8 @@
 /**
- * Keeps a service down when its failed instances are deregistered, as `deregister_critical_service_after` and schedulers do. Removing
- * a failed instance repairs nothing. So the instance counts as failed, in the problem of its service and in the uptime history, until
- * the service has enough instances again or an operator runs `rollcall retire`.
+ * Keeps a service down when its failed instances are deregistered, as `deregister_critical_service_after` and
+ * schedulers do. Removing a failed instance repairs nothing. So the instance counts as failed, in the problem
+ * of its service and in the uptime history, until the service has enough instances again or an operator runs
+ * `rollcall retire`.
  */
 
 import { startPeriodDefaultMs, stoppingMs } from '../../../../proto/schema/constants.ts';
@@ -99,14 +100,20 @@ function isRealFailure(row: ProblemRow): boolean {
   return isCrashLoop(row) || criticalMsOf(row) >= (isStarting(row) ? brokenMs : stoppingMs);
 }
 
-/** How long the current failure has lasted. A warning keeps an instance in service discovery, so only critical time counts. */
+/**
+ * How long the current failure has lasted. A warning keeps an instance in service discovery, so only critical
+ * time counts.
+ */
 function criticalMsOf({ failingMs, earlierMs, criticalMs }: ProblemRow): number {
   return Math.min(failingMs - earlierMs, criticalMs);
 }
 
 type RemovalState = Pick<ProblemChange['state'], 'catalog' | 'removedInstances'>;
 
-/** How many failed instances of the service were removed and have not been replaced. An instance in maintenance is a replacement too. */
+/**
+ * How many failed instances of the service were removed and have not been replaced. An instance in
+ * maintenance is a replacement too.
+ */
 export function removedCount(state: RemovalState, name: string): number {
   return Math.max(0, (state.removedInstances.get(name)?.expected ?? 0) - registeredCount(state, name));
 }

@@ -15,7 +15,10 @@ import { end, momentOf, put } from './lifecycle.ts';
 import { updateService } from './services.ts';
 import { deleteRow, newestRows, type ProblemsState, rowsOf } from './state.ts';
 
-/** Merges the problems of the snapshot (`saved`) into the current state. The catalog must have been restored before. */
+/**
+ * Merges the problems of the snapshot (`saved`) into the current state. The catalog must have been restored
+ * before.
+ */
 export function restoreProblems(
   change: Change<FleetSelectors & ProblemsState>,
   saved: FleetSelectors & ProblemsState,

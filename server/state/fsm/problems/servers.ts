@@ -1,4 +1,7 @@
-/** Presents the warnings of the servers about themselves, such as a full disk, as problems, so that they appear in the same list. */
+/**
+ * Presents the warnings of the servers about themselves, such as a full disk, as problems, so that they
+ * appear in the same list.
+ */
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { isLimitName, sharedLimits } from '../shared-limits.ts';
 import type { State } from '../state.ts';
@@ -24,7 +27,10 @@ export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'n
   return { node, service: '', check: `_server_${kind}`, name };
 }
 
-/** A warning is critical if it means that notifications or reports are not arriving, because other failures then go unnoticed. */
+/**
+ * A warning is critical if it means that notifications or reports are not arriving, because other failures
+ * then go unnoticed.
+ */
 export function severityOf(warning: ServerWarning): Problem['severity'] {
   return ['delivery', 'notify', 'remote'].includes(warning.kind) ? 'critical' : 'warning';
 }

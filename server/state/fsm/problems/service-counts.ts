@@ -1,4 +1,7 @@
-/** Counts the healthy and the expected instances of each service, for the summary that comes with the list of problems. */
+/**
+ * Counts the healthy and the expected instances of each service, for the summary that comes with the list of
+ * problems.
+ */
 import { consulServiceName } from '../../../../proto/schema/constants.ts';
 import type { ProblemList } from '../../../../proto/schema/rpc/problems.ts';
 import type { State } from '../state.ts';

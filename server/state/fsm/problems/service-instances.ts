@@ -11,7 +11,10 @@ import { type MissingInstance, missingInstances } from './missing-instances.ts';
 import { removedCount } from './removed-instances.ts';
 import type { ProblemChange, ProblemRow } from './state.ts';
 
-/** The instances of a service in the catalog, and those that count as failed although the catalog no longer has them. */
+/**
+ * The instances of a service in the catalog, and those that count as failed although the catalog no longer
+ * has them.
+ */
 export interface Instances extends ServiceInstances {
   /**
    * The instances that count as failed but are no longer in the catalog: first the instances on hosts that
@@ -23,8 +26,8 @@ export interface Instances extends ServiceInstances {
 }
 
 /**
- * Whether the service has an instance in service discovery and no `min_passing`. This test is much faster than
- * `instancesOf`, which reads the records of all stopped hosts.
+ * Whether the service has an instance in service discovery and no `min_passing`. This test is much faster
+ * than `instancesOf`, which reads the records of all stopped hosts.
  */
 export function hasEnoughInstances({ catalog }: ProblemChange, name: string): boolean {
   const registered = catalog.discovery.of(name);
@@ -44,8 +47,9 @@ export function instancesOf({ state, catalog }: ProblemChange, name: string): In
 }
 
 /**
- * How many instances have to be in service discovery: `min_passing`, and at least one. If the instances have different values, the
- * highest applies. A percentage leaves out instances in maintenance and is rounded up, so 50% of three instances is two.
+ * How many instances have to be in service discovery: `min_passing`, and at least one. If the instances have
+ * different values, the highest applies. A percentage leaves out instances in maintenance and is rounded up,
+ * so 50% of three instances is two.
  */
 export function neededOf({ up, down, missing, minimums }: Instances): number {
   const counts = [...minimums.keys()].map((minimum) =>

@@ -1,7 +1,8 @@
 /**
- * The start period of a whole service. A service with too few instances is not notified while enough instances are still starting. For
- * example, a service with `min_passing: 2` and one passing instance waits for a second instance that was registered 10 s ago. The service
- * does not wait for an instance that had passed before and fails now, nor for an instance on a failed host.
+ * The start period of a whole service. A service with too few instances is not notified while enough
+ * instances are still starting. For example, a service with `min_passing: 2` and one passing instance waits
+ * for a second instance that was registered 10 s ago. The service does not wait for an instance that had
+ * passed before and fails now, nor for an instance on a failed host.
  */
 import { startPeriodDefaultMs, stoppingMs } from '../../../../proto/schema/constants.ts';
 import { type Failure, fail, isNodeKey, momentOf, put } from './lifecycle.ts';
@@ -26,7 +27,10 @@ interface Wait {
   readonly periodMs: number;
 }
 
-/** Records that a service has too few instances, and sets the start period of its problem. `known` is the newest problem of the service. */
+/**
+ * Records that a service has too few instances, and sets the start period of its problem. `known` is the
+ * newest problem of the service.
+ */
 export function failWithStartPeriod(
   change: ProblemChange,
   known: ProblemRow | undefined,

@@ -1,6 +1,7 @@
 /**
- * Keeps the problems of whole services up to date. A service is a problem if none of its instances is in service discovery, or fewer
- * than `min_passing`. This lets a team be notified of an outage of its service instead of each failing instance.
+ * Keeps the problems of whole services up to date. A service is a problem if none of its instances is in
+ * service discovery, or fewer than `min_passing`. This lets a team be notified of an outage of its service
+ * instead of each failing instance.
  */
 
 import type { CheckRow } from '../../../../proto/schema/catalog.ts';
@@ -14,9 +15,14 @@ import { failWithStartPeriod } from './service-start-period.ts';
 import { counted, type ProblemChange, type ProblemRow } from './state.ts';
 import { serviceSubject } from './subject.ts';
 
-/** How long to wait for the checks of a new instance. Nomad registers an instance first, and its checks with further requests. */
+/**
+ * How long to wait for the checks of a new instance. Nomad registers an instance first, and its checks with
+ * further requests.
+ */
 const checksFollowMs = 3_000;
-/** Maximum number of failing checks, and of missing nodes, that the problem of a service lists as its causes. */
+/**
+ * Maximum number of failing checks, and of missing nodes, that the problem of a service lists as its causes.
+ */
 const causesMax = 100;
 /** Maximum number of causes that the output of the problem describes in words. */
 const namedCausesMax = 3;
@@ -24,8 +30,8 @@ const namedCausesMax = 3;
 const nodesMax = 100;
 
 /**
- * Begins, updates or ends the problem of the service with this name. Call this function after the problems of checks and nodes have been
- * updated, because the problem of the service refers to them as its causes.
+ * Begins, updates or ends the problem of the service with this name. Call this function after the problems of
+ * checks and nodes have been updated, because the problem of the service refers to them as its causes.
  */
 export function updateService(change: ProblemChange, name: string): void {
   const { state } = change;
@@ -67,9 +73,9 @@ export function updateService(change: ProblemChange, name: string): void {
 }
 
 /**
- * Prevents a false recovery. An instance is in service discovery as long as it has no checks, so each run of a crash loop looks healthy
- * for a moment. If the service has enough instances only because of such a new instance, this function pauses the problem for 3 s.
- * Returns true while that wait lasts.
+ * Prevents a false recovery. An instance is in service discovery as long as it has no checks, so each run of
+ * a crash loop looks healthy for a moment. If the service has enough instances only because of such a new
+ * instance, this function pauses the problem for 3 s. Returns true while that wait lasts.
  */
 function waitForChecks(change: ProblemChange, known: ProblemRow, instances: Instances): boolean {
   const { state, catalog, index } = change;
@@ -87,7 +93,10 @@ function waitForChecks(change: ProblemChange, known: ProblemRow, instances: Inst
   return true;
 }
 
-/** Whether `waitForChecks` has paused this problem. When the wait expires, `updateService` has to decide whether the service has recovered. */
+/**
+ * Whether `waitForChecks` has paused this problem. When the wait expires, `updateService` has to decide
+ * whether the service has recovered.
+ */
 export function isWaitingForChecks({ subject, paused, expiresClusterMs }: ProblemRow): boolean {
   return subject.node === '' && paused === 'pending' && expiresClusterMs !== null;
 }

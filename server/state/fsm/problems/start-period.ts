@@ -1,9 +1,11 @@
 /**
- * The start period of a check. A new instance is usually critical until it listens on its port, and nobody should be notified of that. So
- * the problem of a check that has not passed yet is held back for `start_period`, one minute by default.
+ * The start period of a check. A new instance is usually critical until it listens on its port, and nobody
+ * should be notified of that. So the problem of a check that has not passed yet is held back for
+ * `start_period`, one minute by default.
  *
- * A crash loop also consists of new instances. If each run had a whole period, an instance that crashes after 15 s would never be
- * notified. The functions here therefore decide what is left of the period after each kind of restart:
+ * A crash loop also consists of new instances. If each run had a whole period, an instance that crashes after
+ * 15 s would never be notified. The functions here therefore decide what is left of the period after each
+ * kind of restart:
  *
  * | the check returns                                | its unfinished start period                                 |
  * | ------------------------------------------------ | ----------------------------------------------------------- |
@@ -12,8 +14,9 @@
  * | after a shutdown of its agent                    | begins again (`afterShutdown`)                              |
  * | later, or on another node                        | is a new period, until the fourth run (`failed-starts.ts`)  |
  *
- * The third slow restart or shutdown without a passing result ends the period. A period that has ended is not carried over to a later
- * problem, so the deployment that repairs a crash loop has a whole period again if it comes more than 30 s after the last run.
+ * The third slow restart or shutdown without a passing result ends the period. A period that has ended is not
+ * carried over to a later problem, so the deployment that repairs a crash loop has a whole period again if it
+ * comes more than 30 s after the last run.
  */
 import { startPeriodOf } from '../../../../proto/schema/check-labels.ts';
 import type { ProblemChange, ProblemRow, StartPeriod } from './state.ts';
@@ -52,7 +55,10 @@ export function isStarting({ start, countedClusterMs }: ProblemRow): boolean {
   return start !== null && start.periodMs > 0 && countedClusterMs < endClusterMsOf(start);
 }
 
-/** Begins the start period again if a shutdown has interrupted it, because after a reboot the service has to start from the beginning. */
+/**
+ * Begins the start period again if a shutdown has interrupted it, because after a reboot the service has to
+ * start from the beginning.
+ */
 export function afterShutdown(row: ProblemRow, returnClusterMs: number): ProblemRow {
   return row.paused === 'left' && isStarting(row) ? restarted(row, returnClusterMs) : row;
 }
@@ -68,7 +74,10 @@ export function afterSlowRestart(row: ProblemRow, breakMs: number): ProblemRow |
   return restarted(row, row.start!.clusterMs + breakMs);
 }
 
-/** Counts a restart and moves the beginning of the start period to `fromClusterMs`. After too many restarts, ends the period instead. */
+/**
+ * Counts a restart and moves the beginning of the start period to `fromClusterMs`. After too many restarts,
+ * ends the period instead.
+ */
 function restarted(row: ProblemRow, fromClusterMs: number): ProblemRow {
   const { periodMs } = row.start!;
   const clusterMs = row.restarts < restartsMax ? fromClusterMs : row.countedClusterMs - periodMs;
@@ -80,7 +89,10 @@ export function asCrashLoop(row: ProblemRow): ProblemRow {
   return { ...row, start: { clusterMs: row.start!.clusterMs, periodMs: 0 }, restarts: restartsMax + 1 };
 }
 
-/** Whether the start period of this problem was ended early, because the check or service restarted too often without passing. */
+/**
+ * Whether the start period of this problem was ended early, because the check or service restarted too often
+ * without passing.
+ */
 export function isCrashLoop({ start, restarts }: ProblemRow): boolean {
   return start !== null && restarts > restartsMax;
 }

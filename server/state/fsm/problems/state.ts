@@ -1,6 +1,7 @@
 /**
- * The data that the servers keep about problems. A problem is one period in which a check, a node or a whole service is failing. The
- * catalog only has the current status; a problem adds since when, for how long and why, which is what notifications need.
+ * The data that the servers keep about problems. A problem is one period in which a check, a node or a whole
+ * service is failing. The catalog only has the current status; a problem adds since when, for how long and
+ * why, which is what notifications need.
  */
 import { z } from 'zod';
 import { type ByNode, deleteIn, setIn } from '../../catalog/by-node.ts';
@@ -29,16 +30,25 @@ const subject = z.object({
   nodes: names.optional(),
 });
 
-/** The time in which a failure is not notified, because the check or service is still starting. See `start-period.ts`. */
+/**
+ * The time in which a failure is not notified, because the check or service is still starting. See
+ * `start-period.ts`.
+ */
 const startPeriod = z.object({
-  /** When the period began. After a restart this time is moved forward, so that the break does not use up the period. */
+  /**
+   * When the period began. After a restart this time is moved forward, so that the break does not use up the
+   * period.
+   */
   clusterMs: z.number(),
   /** The length of the period. */
   periodMs: z.number(),
 });
 export type StartPeriod = Readonly<z.infer<typeof startPeriod>>;
 
-/** One stored problem. `Problem` in `proto/schema/rpc/problems.ts` explains the fields that have no comment here. */
+/**
+ * One stored problem. `Problem` in `proto/schema/rpc/problems.ts` explains the fields that have no comment
+ * here.
+ */
 export const problemRow = z.object({
   subject,
   key: z.string(),
@@ -63,7 +73,10 @@ export const problemRow = z.object({
   paused: z.enum(['', 'deregistered', 'left', 'pending']),
   /** The start period in which the problem began, or null if there was none. */
   start: startPeriod.nullable(),
-  /** How often the check was restarted in its start period without having passed. Too many restarts end the period. */
+  /**
+   * How often the check was restarted in its start period without having passed. Too many restarts end the
+   * period.
+   */
   restarts: count,
   /**
    * The highest number of instances that were in service discovery during the start period of a service. The
@@ -75,12 +88,18 @@ export const problemRow = z.object({
    * problems of checks and nodes.
    */
   instances: count.optional(),
-  /** The name of the fleet check from which a check comes, or ''. It is stored because the catalog has no checks of a host that is shut down. */
+  /**
+   * The name of the fleet check from which a check comes, or ''. It is stored because the catalog has no
+   * checks of a host that is shut down.
+   */
   fleetCheck: z.string().optional(),
   isMarked: z.boolean(),
   causes: names,
   ended: z.object({ atWallMs: z.number(), status: z.string(), output: z.string() }).nullable(),
-  /** When a paused problem will end, or when an ended problem may be deleted. Null if the problem has no such deadline. */
+  /**
+   * When a paused problem will end, or when an ended problem may be deleted. Null if the problem has no such
+   * deadline.
+   */
   expiresClusterMs: z.number().nullable(),
 });
 export type ProblemRow = Readonly<z.infer<typeof problemRow>>;
@@ -93,20 +112,30 @@ const formerInstance = z.object({
 });
 
 /**
- * A node that is expected back: its agent was shut down, or the node failed and was reaped after `reconnect_timeout`. The catalog no
- * longer has the services and checks of such a node, so this record keeps what is needed to report the node and its services.
+ * A node that is expected back: its agent was shut down, or the node failed and was reaped after
+ * `reconnect_timeout`. The catalog no longer has the services and checks of such a node, so this record keeps
+ * what is needed to report the node and its services.
  */
 export const absentNode = z.object({
   subject,
-  /** When the node will be reported as missing. Null if the node has been reported as missing or failed already. */
+  /**
+   * When the node will be reported as missing. Null if the node has been reported as missing or failed
+   * already.
+   */
   missingClusterMs: z.number().nullable(),
   /** The `missing_after` of the node's agent. */
   missingAfterMs: z.number(),
   /** Set if the servers were down, so that the enrolled agent may have crashed instead. */
   isUnconfirmed: z.boolean().optional(),
-  /** Whether the node ran a rollcall agent, which sends its changes as a journal. The agents of Consul and Serf send none. */
+  /**
+   * Whether the node ran a rollcall agent, which sends its changes as a journal. The agents of Consul and
+   * Serf send none.
+   */
   hadJournal: z.boolean().optional(),
-  /** The service name of each instance that ran on the node. A name occurs twice if the node had two instances of that service. */
+  /**
+   * The service name of each instance that ran on the node. A name occurs twice if the node had two instances
+   * of that service.
+   */
   services: names,
   /**
    * The service instances of the node. Those that are not in maintenance count as failed once
@@ -124,7 +153,10 @@ export type AbsentNode = Readonly<z.infer<typeof absentNode>>;
 /** The most instances that a service had when a failed instance was deregistered. See `instance-peak.ts`. */
 const instancePeak = z.object({
   count,
-  /** For each host, by how much `count` would be lower without that host. Sorted by node, and without shares of 0. */
+  /**
+   * For each host, by how much `count` would be lower without that host. Sorted by node, and without shares
+   * of 0.
+   */
   shares: z.array(z.tuple([z.string(), count])),
   /** The Raft index of the command that last counted the instances. */
   index: count,
@@ -132,8 +164,8 @@ const instancePeak = z.object({
 export type InstancePeak = Readonly<z.infer<typeof instancePeak>>;
 
 /**
- * The failed instances that were deregistered while their service was down. They still count as failed, until the service has enough
- * instances again or an operator retires them. See `removed-instances.ts`.
+ * The failed instances that were deregistered while their service was down. They still count as failed, until
+ * the service has enough instances again or an operator retires them. See `removed-instances.ts`.
  */
 export const removedInstances = z.object({
   /** The name, tags and labels of the service, by which routes and silences select its problem. */
@@ -149,12 +181,18 @@ export const removedInstances = z.object({
   peak: instancePeak,
   /** The keys of the problems that kept the last removed instance out of service discovery. */
   causes: names,
-  /** For each host, the instance that it removed last, how many it has removed, and the size that `host-limits.ts` counts. The newest comes last. */
+  /**
+   * For each host, the instance that it removed last, how many it has removed, and the size that
+   * `host-limits.ts` counts. The newest comes last.
+   */
   hosts: z.array(formerInstance.extend({ count, bytes: count })),
 });
 export type RemovedInstances = Readonly<z.infer<typeof removedInstances>>;
 
-/** How often in a row a check of a service was deregistered in its start period without having passed. See `failed-starts.ts`. */
+/**
+ * How often in a row a check of a service was deregistered in its start period without having passed. See
+ * `failed-starts.ts`.
+ */
 export const failedStarts = z.object({
   count,
   /** Only a run that begins at or after this time is counted. */
@@ -176,11 +214,20 @@ export interface ProblemsState {
    * are kept because the leader may still have to send notifications about them.
    */
   earlierProblems: Map<string, ProblemRow>;
-  /** The indexes of the two maps above. Change these maps only with `storeRow`, `storeEarlierRow` and `deleteRow`. */
+  /**
+   * The indexes of the two maps above. Change these maps only with `storeRow`, `storeEarlierRow` and
+   * `deleteRow`.
+   */
   problemIndex: ProblemIndex<ProblemRow>;
-  /** The cluster time at which each check was registered or its agent started. The entry is deleted when the check passes. */
+  /**
+   * The cluster time at which each check was registered or its agent started. The entry is deleted when the
+   * check passes.
+   */
   checkStarts: ByNode<number>;
-  /** The failed starts of service checks, by service name and check name. The check that failed to start last comes last. */
+  /**
+   * The failed starts of service checks, by service name and check name. The check that failed to start last
+   * comes last.
+   */
   failedStarts: Map<string, FailedStarts>;
   /** The nodes that are expected back, by name, in the order in which they stopped. */
   absentNodes: Map<string, AbsentNode>;
@@ -188,7 +235,10 @@ export interface ProblemsState {
    * The failed instances that were deregistered while their service was down, by service name, oldest first.
    */
   removedInstances: Map<string, RemovedInstances>;
-  /** The nodes on which `rollcall leave` is running, each with a deadline in cluster time. A node that leaves by then is not expected back. */
+  /**
+   * The nodes on which `rollcall leave` is running, each with a deadline in cluster time. A node that leaves
+   * by then is not expected back.
+   */
   retiringNodes: Map<string, number>;
 }
 
@@ -212,7 +262,10 @@ export function counted(row: ProblemRow, clusterMs: number): ProblemRow {
     : { ...row, failingMs, criticalMs, countedClusterMs };
 }
 
-/** Returns the fields that `counted` changes. This saves a copy of the problem where thousands of them are handled at once. */
+/**
+ * Returns the fields that `counted` changes. This saves a copy of the problem where thousands of them are
+ * handled at once.
+ */
 export function durationsOf(
   row: ProblemRow,
   clusterMs: number,
@@ -258,18 +311,24 @@ export function deleteRow(state: ProblemsState, row: ProblemRow): void {
   feeds.get(state)?.addRow(row.id, null);
 }
 
-/** The newest problems of a node and its checks. For the node name '', the newest problems of whole services. */
+/**
+ * The newest problems of a node and its checks. For the node name '', the newest problems of whole services.
+ */
 export function rowsOf({ problems }: ProblemsState, node: string): ProblemRow[] {
   return [...(problems.get(node)?.values() ?? [])];
 }
 
-/** Returns the newest problem with this key, such as `web-1/disk`. A key begins with the name of the node, in which `/` and `%` are escaped. */
+/**
+ * Returns the newest problem with this key, such as `web-1/disk`. A key begins with the name of the node, in
+ * which `/` and `%` are escaped.
+ */
 export function rowWithKey({ problems, problemIndex }: ProblemsState, key: string): ProblemRow | undefined {
   const slash = key.indexOf('/');
   const rows = problems.get(key.slice(0, slash).replaceAll('%2F', '/').replaceAll('%25', '%'));
   const row = rows?.get(key.slice(slash + 1));
-  // A key normally ends with the id of the check. But when a scheduler registers a restarted check under a new id, the problem
-  // moves to the new id and keeps its old key. Such a problem is found only by searching all problems of the node.
+  // A key normally ends with the id of the check. But when a scheduler registers a restarted check under a
+  // new id, the problem moves to the new id and keeps its old key. Such a problem is found only by searching
+  // all problems of the node.
   if (row?.key === key) return row;
   return problemIndex.hasMoved(key)
     ? [...(rows?.values() ?? [])].find((each) => each.key === key)

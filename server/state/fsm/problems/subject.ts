@@ -1,6 +1,6 @@
 /**
- * Collects the names, tags and labels by which routes and silences select a problem. The problem stores a copy of them, because it can
- * outlive its check in the catalog.
+ * Collects the names, tags and labels by which routes and silences select a problem. The problem stores a
+ * copy of them, because it can outlive its check in the catalog.
  */
 
 import { isMaintenanceId } from '../../../../proto/schema/built-in-checks.ts';
@@ -11,15 +11,19 @@ import { shownCheckName } from '../../../../proto/text/plain-words.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 
 /**
- * Maximum number of characters in the tags of a problem, and in its labels. The leader saves copies of a problem in Raft, and a copy that
- * did not fit into a command would stop all notifications.
+ * Maximum number of characters in the tags of a problem, and in its labels. The leader saves copies of a
+ * problem in Raft, and a copy that did not fit into a command would stop all notifications.
  */
 const textsLengthMax = 32 * 1024;
-/** Maximum number of characters in the metadata of a problem. All that an agent accepts for a node and a service together fits. */
+/**
+ * Maximum number of characters in the metadata of a problem. All that an agent accepts for a node and a
+ * service together fits.
+ */
 const metaLengthMax = 96 * 1024;
 /**
- * The size limit of a node counts metadata at most once, but the problem of each check has a copy. So the services and checks of a node
- * share this number of characters equally, and each gets at least `metaLengthMin`.
+ * The size limit of a node counts metadata at most once, but the problem of each check has a copy. So the
+ * services and checks of a node share this number of characters equally, and each gets at least
+ * `metaLengthMin`.
  */
 const sharedMetaLength = 8 * 1024 * 1024;
 const metaLengthMin = 1_024;
@@ -43,7 +47,10 @@ export function subjectLength(subject: ProblemSubject): number {
   return length + textsLength(labels) + textsLength(meta);
 }
 
-/** Leaves out the longest entries until the metadata fits, because routes select by short values such as the name of a team. */
+/**
+ * Leaves out the longest entries until the metadata fits, because routes select by short values such as the
+ * name of a team.
+ */
 function fittingMeta(meta: Texts, lengthMax: number): Texts {
   if (textsLength(meta) <= lengthMax) return meta;
   const lengthOf = ([name, value]: [string, string]) => entryLength + name.length + value.length;
@@ -51,7 +58,10 @@ function fittingMeta(meta: Texts, lengthMax: number): Texts {
   return Object.fromEntries(fitting(entries, lengthOf, lengthMax));
 }
 
-/** The last shortened metadata of each service or node, because one command can need it for thousands of checks. */
+/**
+ * The last shortened metadata of each service or node, because one command can need it for thousands of
+ * checks.
+ */
 const shortened = new WeakMap<object, { ofNode: NodeRow['meta']; lengthMax: number; meta: Texts }>();
 
 /** Returns the metadata of a node and a service together, for one of at most `copies` problems. */
@@ -123,9 +133,9 @@ export function subjectOf(catalog: Catalog, node: string, check = ''): ProblemSu
 }
 
 /**
- * Describes a whole service for routes and silences. A service has no tags, metadata or labels of its own, so this function takes them
- * from the given instance. A route that selects the instances of a team then also selects the service. `checks` must include the checks
- * of the instance, sorted by id.
+ * Describes a whole service for routes and silences. A service has no tags, metadata or labels of its own, so
+ * this function takes them from the given instance. A route that selects the instances of a team then also
+ * selects the service. `checks` must include the checks of the instance, sorted by id.
  */
 export function serviceSubject(
   { catalog }: { readonly catalog: Catalog },

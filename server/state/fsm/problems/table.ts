@@ -1,7 +1,8 @@
 /**
- * Connects problems to the state machine: what a snapshot contains, which Raft commands exist, and which code runs after other commands.
- * Start with `state.ts` for the data and `lifecycle.ts` for the states of a problem. `checks.ts`, `nodes.ts` and `services.ts` have the rules.
- * The state machine records only what fails and since when. The leader decides who is told, in `server/notify/`.
+ * Connects problems to the state machine: what a snapshot contains, which Raft commands exist, and which code
+ * runs after other commands. Start with `state.ts` for the data and `lifecycle.ts` for the states of a
+ * problem. `checks.ts`, `nodes.ts` and `services.ts` have the rules. The state machine records only what
+ * fails and since when. The leader decides who is told, in `server/notify/`.
  */
 
 import { z } from 'zod';
@@ -136,7 +137,10 @@ export const problemsTable = defineTable({
   },
 });
 
-/** Maximum number of services whose removed instances are remembered. Beyond it, the oldest service of the host with the most is retired. */
+/**
+ * Maximum number of services whose removed instances are remembered. Beyond it, the oldest service of the
+ * host with the most is retired.
+ */
 const removedServicesMax = 10_000;
 
 /** Applies the command `service.retire`, which `rollcall retire` sends. */

@@ -12,8 +12,8 @@ interface MaintenanceState {
 }
 
 /**
- * Returns the reason of the maintenance, or undefined if there is none. `service` is '' for the node itself. Maintenance
- * remains in effect while the node is shut down.
+ * Returns the reason of the maintenance, or undefined if there is none. `service` is '' for the node itself.
+ * Maintenance remains in effect while the node is shut down.
  */
 export function maintenanceReason(
   { catalog, absentNodes }: MaintenanceState,

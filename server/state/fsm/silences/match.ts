@@ -8,7 +8,10 @@ import { type NextTime, parseCron } from '../../../../proto/text/cron.ts';
 import { matchesGlob } from '../../../../proto/text/glob.ts';
 import { checkPattern, namesForPatterns } from '../../../../proto/text/plain-words.ts';
 
-/** The properties of a node or check against which a silence's patterns are matched. Names that do not apply are ''. */
+/**
+ * The properties of a node or check against which a silence's patterns are matched. Names that do not apply
+ * are ''.
+ */
 export type Subject = Omit<ProblemSubject, 'datacenter' | 'meta' | 'nodes'>;
 
 /** Whether the silence is for this subject, at whatever time. */
@@ -28,7 +31,10 @@ export function matchesSubject(match: SilenceMatch, subject: Subject): boolean {
   );
 }
 
-/** A failed host has no check in its subject. It matches only the whole name of its built-in check, and no wildcard. */
+/**
+ * A failed host has no check in its subject. It matches only the whole name of its built-in check, and no
+ * wildcard.
+ */
 function matchesCheck(given: string, { check, checkName, service, serviceName }: Subject): boolean {
   if (given === '') return true;
   const pattern = checkPattern(given);
@@ -37,16 +43,17 @@ function matchesCheck(given: string, { check, checkName, service, serviceName }:
 }
 
 /**
- * Whether the pattern matches any of the names. An empty pattern matches everything. Any other pattern, even `*`, needs
- * a name that is not empty.
+ * Whether the pattern matches any of the names. An empty pattern matches everything. Any other pattern, even
+ * `*`, needs a name that is not empty.
  */
 function matchesOne(pattern: string, names: readonly string[]): boolean {
   return pattern === '' || names.some((name) => name !== '' && matchesGlob(pattern, name));
 }
 
 /**
- * Returns when the silence ends, in Unix milliseconds, if it is active at `nowWallMs`; otherwise null. A stop of all servers
- * does not count toward the silence while the length of that stop is unconfirmed (`../unconfirmed-stop.ts`).
+ * Returns when the silence ends, in Unix milliseconds, if it is active at `nowWallMs`; otherwise null. A stop
+ * of all servers does not count toward the silence while the length of that stop is unconfirmed
+ * (`../unconfirmed-stop.ts`).
  */
 export function activeUntil(silence: Silence, nowWallMs: number): number | null {
   const { bootStop } = silence;
@@ -61,7 +68,8 @@ function scheduledUntil(silence: Silence, nowWallMs: number): number | null {
   const { startWallMs, durationMs, recurring } = silence;
   if (nowWallMs < startWallMs) return null;
   if (recurring === null) return nowWallMs < startWallMs + durationMs ? startWallMs + durationMs : null;
-  // Find the first occurrence of the recurring silence that has not ended yet. Only that one can be active now.
+  // Find the first occurrence of the recurring silence that has not ended yet. Only that one can be active
+  // now.
   const begunWallMs = nextOf(silence)(Math.max(startWallMs - 1_000, nowWallMs - durationMs));
   if (begunWallMs === null || begunWallMs > nowWallMs || begunWallMs >= (recurring.endWallMs ?? Infinity))
     return null;
@@ -84,8 +92,8 @@ function nextStart(silence: Silence, nowWallMs: number): number | null {
 }
 
 /**
- * Caches which recurring silences are active. The cron expressions are evaluated again only when a silence begins or
- * ends.
+ * Caches which recurring silences are active. The cron expressions are evaluated again only when a silence
+ * begins or ends.
  */
 export class RecurringSilences {
   #known: ReadonlyMap<string, Silence> | null = null;
@@ -94,8 +102,8 @@ export class RecurringSilences {
   #ids: readonly string[] = [];
 
   /**
-   * Returns the ids of the recurring silences that are active at `nowWallMs`. When the silences change, the caller must
-   * pass a new map, or the cache is not refreshed.
+   * Returns the ids of the recurring silences that are active at `nowWallMs`. When the silences change, the
+   * caller must pass a new map, or the cache is not refreshed.
    */
   at(silences: ReadonlyMap<string, Silence>, nowWallMs: number): readonly string[] {
     if (silences !== this.#known || nowWallMs < this.#fromWallMs || nowWallMs >= this.#untilWallMs) {

@@ -1,6 +1,6 @@
 /**
- * Decides whether maintenance or a silence applies to a failure. This determines both the `Suppressed` field of events
- * and whether the failure is notified.
+ * Decides whether maintenance or a silence applies to a failure. This determines both the `Suppressed` field
+ * of events and whether the failure is notified.
  */
 import { labelsOf } from '../../../../proto/schema/check-labels.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
@@ -18,8 +18,8 @@ export interface PlannedSuppression {
 }
 
 /**
- * Identifies a node or a check; `name` is the check's name. The optional fields serve as a fallback if the catalog no
- * longer contains the node or service.
+ * Identifies a node or a check; `name` is the check's name. The optional fields serve as a fallback if the
+ * catalog no longer contains the node or service.
  */
 export type Named = Pick<Subject, 'node' | 'service' | 'check' | 'labels'> &
   Partial<Pick<Subject, 'serviceName' | 'tags'>> & { readonly name: string; readonly datacenter?: string };
@@ -30,8 +30,8 @@ export function namedOf(subject: ProblemSubject): Named {
 }
 
 /**
- * Returns the maintenance or silence that applies at `nowWallMs` (Unix milliseconds), or null. The state machine must not
- * call this, because it uses time zone data, which may differ between servers.
+ * Returns the maintenance or silence that applies at `nowWallMs` (Unix milliseconds), or null. The state
+ * machine must not call this, because it uses time zone data, which may differ between servers.
  */
 export function plannedOf(
   state: Readonly<State>,
@@ -41,7 +41,10 @@ export function plannedOf(
   return maintenanceOf(state, alert) ?? silenceOf(state, alert, (silence) => activeUntil(silence, nowWallMs));
 }
 
-/** Whether only a silence that the host has added itself applies at `nowWallMs`. Like `plannedOf`, not for the state machine. */
+/**
+ * Whether only a silence that the host has added itself applies at `nowWallMs`. Like `plannedOf`, not for the
+ * state machine.
+ */
 export function isSilencedByHost(state: Readonly<State>, alert: Named, nowWallMs: number): boolean {
   const has = (isOfHost: boolean) =>
     silenceOf(state, alert, (silence) =>
@@ -52,7 +55,10 @@ export function isSilencedByHost(state: Readonly<State>, alert: Named, nowWallMs
 
 const hostsBySilences = new WeakMap<State['silences'], ReadonlySet<string>>();
 
-/** Returns the hosts with a silence of their own, active or not. It is cached, because it is needed for each instance of a failed parent. */
+/**
+ * Returns the hosts with a silence of their own, active or not. It is cached, because it is needed for each
+ * instance of a failed parent.
+ */
 export function silencedHosts({ silences }: Readonly<State>): ReadonlySet<string> {
   if (!hostsBySilences.has(silences))
     hostsBySilences.set(silences, new Set([...silences.values()].flatMap(({ host }) => host ?? [])));
@@ -66,8 +72,8 @@ export function maintenanceOf(state: Readonly<State>, { node, service }: Named):
 }
 
 /**
- * Returns the active silence that matches the alert; if there are several, the one that ends last. `endOf` returns the
- * end of an active silence in Unix milliseconds, and null for an inactive one.
+ * Returns the active silence that matches the alert; if there are several, the one that ends last. `endOf`
+ * returns the end of an active silence in Unix milliseconds, and null for an inactive one.
  */
 function silenceOf(
   state: Readonly<State>,
@@ -90,9 +96,10 @@ function silenceOf(
 }
 
 /**
- * Returns the text for the `Suppressed` field of a failure event, or null if no maintenance or silence applies. The
- * state machine calls this function, so it must not evaluate schedules with time zone data, which may differ between
- * servers. Instead, the leader passes the ids of the active recurring silences in `recurring`.
+ * Returns the text for the `Suppressed` field of a failure event, or null if no maintenance or silence
+ * applies. The state machine calls this function, so it must not evaluate schedules with time zone data,
+ * which may differ between servers. Instead, the leader passes the ids of the active recurring silences in
+ * `recurring`.
  */
 export function markOf(
   state: Readonly<State>,

@@ -1,6 +1,6 @@
 /**
- * The state machine's table for silences. A silence that has ended is deleted only when the table is full and a new
- * silence needs the room.
+ * The state machine's table for silences. A silence that has ended is deleted only when the table is full and
+ * a new silence needs the room.
  */
 
 import { z } from 'zod';
@@ -40,7 +40,10 @@ export const silencesTable = defineTable({
   restore({ state }, saved) {
     state.silences = new Map([...saved.silences, ...state.silences]);
   },
-  /** Moves the start of each silence that has begun, so that it keeps its remaining time. A later start stays a time of day. */
+  /**
+   * Moves the start of each silence that has begun, so that it keeps its remaining time. A later start stays
+   * a time of day.
+   */
   onClockStep(state, { stepOf, hasPassed }) {
     const moved = (row: Silence): Silence =>
       row.isElapsed || (row.recurring === null && hasPassed(row.startWallMs))
@@ -77,8 +80,9 @@ export function removeSilencesOfHost(change: Change<SilencesState>, host: string
 type PutBody = z.infer<typeof silencePutBody>;
 
 /**
- * Returns the id of the ended silence that must make room for this silence, null if there is room, or the error. The silences of
- * hosts have their own limits, so that hosts cannot keep an operator from adding a silence.
+ * Returns the id of the ended silence that must make room for this silence, null if there is room, or the
+ * error. The silences of hosts have their own limits, so that hosts cannot keep an operator from adding a
+ * silence.
  */
 function roomFor({ silences }: SilencesState, { silence: { id }, host }: PutBody, wallMs: number) {
   const before = silences.get(id);
@@ -133,8 +137,8 @@ function applySilenceRemove(
 }
 
 /**
- * Returns the latest time at which the silence can end. It does not evaluate the cron expression, because servers with
- * different time zone data would then delete different silences.
+ * Returns the latest time at which the silence can end. It does not evaluate the cron expression, because
+ * servers with different time zone data would then delete different silences.
  */
 export function lastEnd({ startWallMs, durationMs, recurring }: Silence): number {
   return (recurring === null ? startWallMs : (recurring.endWallMs ?? Number.POSITIVE_INFINITY)) + durationMs;

@@ -1,6 +1,6 @@
 /**
- * The commands with which the leader logs that remote hosts have failed together with their link, and that such a host is a problem of its
- * own after all. `server/leader/liveness/remote/links.ts` decides when.
+ * The commands with which the leader logs that remote hosts have failed together with their link, and that
+ * such a host is a problem of its own after all. `server/leader/liveness/remote/links.ts` decides when.
  */
 import { z } from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
@@ -25,7 +25,10 @@ export const linkFailedBody = z.object({
 });
 type LinkFailedBody = z.infer<typeof linkFailedBody>;
 
-/** Fails the site of each host, and then the host. Hosts and sites that have failed by themselves stay as they are. */
+/**
+ * Fails the site of each host, and then the host. Hosts and sites that have failed by themselves stay as they
+ * are.
+ */
 export function applyLinkFailed(change: SiteChange, { link, hosts }: LinkFailedBody): ApplyResult {
   const { catalog, state } = change;
   for (const failure of hosts) {
@@ -73,7 +76,10 @@ function failSite(change: SiteChange, site: NodeRow, link: LinkFailedBody['link'
   });
 }
 
-/** A site depends on the nodes on which all its hosts depend. So no host can hide the failure of the others with its own `depends_on`. */
+/**
+ * A site depends on the nodes on which all its hosts depend. So no host can hide the failure of the others
+ * with its own `depends_on`.
+ */
 function sharedDependencies(hosts: readonly RemoteRow[]): string {
   const namesOf = ({ meta }: RemoteRow) =>
     new Set((meta?.[nodeDependenciesKey] ?? '').split(',').map((name) => name.trim()));
@@ -83,7 +89,10 @@ function sharedDependencies(hosts: readonly RemoteRow[]): string {
 
 export const failedAloneBody = z.object({ node: boundedName, life: count, evidence: eventEvidence });
 
-/** Makes a host that has not returned with its link a problem of its own. `evidence` says how many other hosts of its site answer. */
+/**
+ * Makes a host that has not returned with its link a problem of its own. `evidence` says how many other hosts
+ * of its site answer.
+ */
 export function applyFailedAlone(
   change: Change<NodeExitsState>,
   { node, life, evidence }: z.infer<typeof failedAloneBody>,

@@ -1,6 +1,6 @@
 /**
- * A site recovers with its first host. Its problem ends a little later, when the other hosts have said why they were gone and have sent
- * their journals. So one notification can tell what happened.
+ * A site recovers with its first host. Its problem ends a little later, when the other hosts have said why
+ * they were gone and have sent their journals. So one notification can tell what happened.
  */
 import { z } from 'zod';
 import type { AbsenceEvidence, AbsenceReason } from '../../../../proto/schema/absence.ts';
@@ -27,7 +27,10 @@ export function onHostEvent(change: SiteChange, { Kind, Node, Evidence }: Health
   return recoverLinks(change, row, absence);
 }
 
-/** Handles `journal.lost`, so that the recovery can say that its list of checks is incomplete. Returns whether the table has changed. */
+/**
+ * Handles `journal.lost`, so that the recovery can say that its list of checks is incomplete. Returns whether
+ * the table has changed.
+ */
 export function onLostChanges({ catalog, state }: SiteChange, { Node, Cause }: HealthEvent): boolean {
   const site = catalog.node(Node)?.remote?.site ?? '';
   const known = state.siteFailures.get(site);
@@ -37,7 +40,10 @@ export function onLostChanges({ catalog, state }: SiteChange, { Node, Cause }: H
   return true;
 }
 
-/** Ends the outage of the servers' link if all its hosts were removed or have become client agents, because none of them can end it now. */
+/**
+ * Ends the outage of the servers' link if all its hosts were removed or have become client agents, because
+ * none of them can end it now.
+ */
 function endEmptyOutage({ catalog, state }: SiteChange): boolean {
   if (!state.remoteOutage?.isOpen || catalog.lookups.hostFailedWith.count('servers') > 0) return false;
   state.remoteOutage = { isOpen: false, changedClusterMs: state.clusterMs };
@@ -46,7 +52,9 @@ function endEmptyOutage({ catalog, state }: SiteChange): boolean {
 
 export const linkRecoveredBody = z.object({ node: boundedName });
 
-/** For a host that answers again before it has failed itself, such as one with a long `remote.failed_after`. */
+/**
+ * For a host that answers again before it has failed itself, such as one with a long `remote.failed_after`.
+ */
 export function applyLinkRecovered(
   change: SiteChange,
   { node }: z.infer<typeof linkRecoveredBody>,
@@ -70,7 +78,8 @@ function recoverLinks(change: SiteChange, host: RemoteRow, absence: AbsenceEvide
     siteFailures.set(name, { ...known, returns });
     return true;
   }
-  // Nobody was told about a site that had failed with the servers' link, so there is no notification to wait for.
+  // Nobody was told about a site that had failed with the servers' link, so there is no notification to wait
+  // for.
   const isOwnFailure = site.failedWith === undefined;
   siteFailures.set(name, { ...known, changedClusterMs: clusterMs, returns: isOwnFailure ? returns : null });
   if (!isOwnFailure) end(change, state.problems.get(name)?.get(''), momentOf(change), 'alive');
@@ -93,8 +102,8 @@ function recoverLinks(change: SiteChange, host: RemoteRow, absence: AbsenceEvide
 }
 
 /**
- * The time since the last known contact with a host of the site that is still gone, or Infinity. The site cannot have been down for longer,
- * whatever the first host that returns says about its own absence.
+ * The time since the last known contact with a host of the site that is still gone, or Infinity. The site
+ * cannot have been down for longer, whatever the first host that returns says about its own absence.
  */
 function silentMs({ catalog, state, wallMs }: SiteChange, site: string): number {
   let lastWallMs = Number.NEGATIVE_INFINITY;

@@ -14,7 +14,9 @@ export function putFailedWith(change: Change, row: NodeRow, failedWith: NodeRow[
   change.catalog.putNode({ ...kept, ...(failedWith && { failedWith }), modifyIndex: change.index });
 }
 
-/** Stores the row of a site. The check `serfHealth` shows the state to clients of Consul's API, as for a host. */
+/**
+ * Stores the row of a site. The check `serfHealth` shows the state to clients of Consul's API, as for a host.
+ */
 export function putSite(change: Change, row: NodeRow, failedWith?: NodeRow['failedWith']): void {
   putFailedWith(change, row, failedWith);
   if (row.state === 'alive') updateSerfHealth(change, row.name, 'passing', 'The site has not failed');
@@ -48,8 +50,9 @@ export function addSiteOf(change: Change, { remote, state, datacenter }: NodeRow
 }
 
 /**
- * Removes a site whose hosts are all gone for good. A failed site also goes when only hosts are left that sleep, were shut down or had
- * failed alone, because such hosts never make a site fail. The site returns with the first of them. Returns whether the site was removed.
+ * Removes a site whose hosts are all gone for good. A failed site also goes when only hosts are left that
+ * sleep, were shut down or had failed alone, because such hosts never make a site fail. The site returns with
+ * the first of them. Returns whether the site was removed.
  */
 export function removeUnusedSite(change: SiteChange, name: string): boolean {
   const { catalog, state } = change;

@@ -1,6 +1,6 @@
 /**
- * What the servers keep about sites besides their rows in the catalog. A site is a group of remote hosts that share one link to the
- * servers; see `docs/reference/remote-agents.md`.
+ * What the servers keep about sites besides their rows in the catalog. A site is a group of remote hosts that
+ * share one link to the servers; see `docs/reference/remote-agents.md`.
  */
 import { z } from 'zod';
 import { isRemoteHost, type RemoteRow } from '../../../../proto/schema/catalog.ts';
@@ -8,7 +8,9 @@ import type { Catalog } from '../../catalog/catalog.ts';
 import { isSameData } from '../plain-data.ts';
 import { count } from '../table.ts';
 
-/** Counts the hosts that had failed with their site and are back, by what their agents say about the absence. */
+/**
+ * Counts the hosts that had failed with their site and are back, by what their agents say about the absence.
+ */
 const returns = z.object({
   keptRunning: count,
   lostPower: count,
@@ -21,7 +23,10 @@ const returns = z.object({
 });
 export type Returns = Readonly<z.infer<typeof returns>>;
 
-/** The hosts that did not return with a recovery of their site, and for how many recoveries in a row exactly these hosts were missing. */
+/**
+ * The hosts that did not return with a recovery of their site, and for how many recoveries in a row exactly
+ * these hosts were missing.
+ */
 const missed = z.object({ hosts: z.array(z.string()).readonly(), times: count });
 type Missed = Readonly<z.infer<typeof missed>>;
 
@@ -30,7 +35,10 @@ export const siteFailure = z.object({
   offset: count,
   /** When the site failed, or when it recovered if it is alive. */
   changedClusterMs: z.number(),
-  /** Set from the recovery of the site until its problem ends, because the other hosts need some seconds to report. */
+  /**
+   * Set from the recovery of the site until its problem ends, because the other hosts need some seconds to
+   * report.
+   */
   returns: returns.nullable(),
   /** Set if hosts were still missing from the failure before. */
   missed: missed.optional(),
@@ -48,7 +56,10 @@ export const remoteOutage = z.object({
 export interface SitesState {
   /** The last failure of each site, by name. */
   siteFailures: Map<string, SiteFailure>;
-  /** The last time that the servers lost all remote agents at once, or null. While it is open, `_server_remote` is raised. */
+  /**
+   * The last time that the servers lost all remote agents at once, or null. While it is open,
+   * `_server_remote` is raised.
+   */
   remoteOutage: Readonly<z.infer<typeof remoteOutage>> | null;
 }
 
@@ -58,7 +69,9 @@ export function hostsOfSite(catalog: Catalog, site: string): RemoteRow[] {
   return names.map((name) => catalog.node(name)).filter(isRemoteHost);
 }
 
-/** For a site that is alive and about to fail again. Undefined if no host is missing from its last failure. */
+/**
+ * For a site that is alive and about to fail again. Undefined if no host is missing from its last failure.
+ */
 export function missedRecovery(
   { catalog, siteFailures }: Pick<SitesState, 'siteFailures'> & { readonly catalog: Catalog },
   site: string,

@@ -1,4 +1,7 @@
-/** Connects sites to the state machine. Sites exist only together with remote hosts, and so only from command level 2. */
+/**
+ * Connects sites to the state machine. Sites exist only together with remote hosts, and so only from command
+ * level 2.
+ */
 import { z } from 'zod';
 import { isSite } from '../../../../proto/schema/catalog.ts';
 import { defineTable, sortedEntries } from '../table.ts';
@@ -67,7 +70,8 @@ export const sitesTable = defineTable({
     for (const site of sites) if (removeUnusedSite(change, site)) hasChanged = true;
     if (!hasChanged) return;
     change.markChanged('sites');
-    // The changes that the other tables are about to receive were collected before the rows of the sites changed.
+    // The changes that the other tables are about to receive were collected before the rows of the sites
+    // changed.
     change.informTables();
   },
 });

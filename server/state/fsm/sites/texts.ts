@@ -1,4 +1,7 @@
-/** The sentences about the failure and the recovery of a site. They claim no more than the agents have reported. */
+/**
+ * The sentences about the failure and the recovery of a site. They claim no more than the agents have
+ * reported.
+ */
 import { serversLinkSentence } from '../../../../proto/text/failure-sentence.ts';
 import type { Returns } from './state.ts';
 
@@ -31,8 +34,9 @@ export function siteFailureText(
 }
 
 /**
- * Says why a site was gone. One agent that kept running shows that the link was down. A power cut needs two hosts, because one host can
- * crash alone. `away` is the number of hosts that are not back yet. Returns '' if nothing is known.
+ * Says why a site was gone. One agent that kept running shows that the link was down. A power cut needs two
+ * hosts, because one host can crash alone. `away` is the number of hosts that are not back yet. Returns '' if
+ * nothing is known.
  */
 export function siteRecoveryText(returns: Returns, away: number): string {
   const { keptRunning, lostPower, rebooted, killed, stopped, paused, unknown } = returns;

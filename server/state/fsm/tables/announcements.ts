@@ -1,6 +1,7 @@
 /**
- * Turns what the leader announces into `problem.*` and `alert.*` events, and remembers which of them are open. Nothing is decided here: see
- * `server/notify/subscribers/`. An announcement states how a problem is now, so repeating it writes no second event.
+ * Turns what the leader announces into `problem.*` and `alert.*` events, and remembers which of them are
+ * open. Nothing is decided here: see `server/notify/subscribers/`. An announcement states how a problem is
+ * now, so repeating it writes no second event.
  */
 import { earlierStatesMax } from '../../../../proto/schema/constants.ts';
 import type { EventDraft, HealthEvent, ProblemEvidence } from '../../../../proto/schema/event.ts';
@@ -21,8 +22,8 @@ export interface Announcement extends Pick<EventDraft, 'Output' | 'ObservedAt'> 
 
 export interface AnnouncementsState {
   /**
-   * The first event of everything that subscribers know as open, by `Announcement.name`, oldest first. `To`, `Output` and `Suppressed`
-   * are those of the newest change.
+   * The first event of everything that subscribers know as open, by `Announcement.name`, oldest first. `To`,
+   * `Output` and `Suppressed` are those of the newest change.
    */
   announced: Map<string, HealthEvent>;
 }
@@ -59,7 +60,8 @@ export function announce(
   };
   const known = announced.get(name);
   if (known !== undefined) {
-    // Later events have the names of the first, even if a restarted check has a new id by now, so that a filter selects all of them.
+    // Later events have the names of the first, even if a restarted check has a new id by now, so that a
+    // filter selects all of them.
     const followUp = { From: known.To, Ref: known.Offset };
     const end = endOf(known, announcement, change.state.lostHistory.offset);
     if (end === null) {
@@ -79,17 +81,22 @@ export function announce(
 
 /** Returns the `Output` with which the events of `known` end, or null if they continue. */
 function endOf(known: HealthEvent, { subject, To, Output }: Announcement, lostOffset: number): string | null {
-  // The id of a check can be used again for another service, whose output the readers of the first service may not see.
+  // The id of a check can be used again for another service, whose output the readers of the first service
+  // may not see.
   if (subject !== null && subject.ServiceName !== known.ServiceName)
     return 'The check now belongs to another service.';
   if (To === 'passing') return Output;
-  // Subscribers may have got the end already, in an event that was lost. So the failure needs a new beginning.
+  // Subscribers may have got the end already, in an event that was lost. So the failure needs a new
+  // beginning.
   return known.Offset <= lostOffset
     ? 'The servers have lost events. This failure still exists, and the next event opens it again.'
     : null;
 }
 
-/** Adds the state of this event to `Evidence.Earlier`, from which `proto/filter/problem-ends.ts` tells who needs the end. */
+/**
+ * Adds the state of this event to `Evidence.Earlier`, from which `proto/filter/problem-ends.ts` tells who
+ * needs the end.
+ */
 function withEarlierState({ Evidence, To, Suppressed = '' }: HealthEvent): ProblemEvidence {
   const evidence = Evidence as ProblemEvidence;
   const others = (evidence.Earlier ?? []).filter((each) => each.To !== To || each.Suppressed !== Suppressed);

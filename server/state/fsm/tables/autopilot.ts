@@ -35,8 +35,8 @@ export const autopilotTable = defineTable({
 });
 
 /**
- * Stores the autopilot settings. If `ifIndex` is given, this is a check-and-set: the settings must still have that
- * index, where 0 means that they were never set.
+ * Stores the autopilot settings. If `ifIndex` is given, this is a check-and-set: the settings must still have
+ * that index, where 0 means that they were never set.
  */
 function applyAutopilotConfig(
   change: Change<AutopilotState>,

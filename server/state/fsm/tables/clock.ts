@@ -1,8 +1,9 @@
 /**
- * The state machine's table for steps of the wall clock. Silences, tokens and cron jobs store wall clock times, but their
- * durations are elapsed time. So when the servers' clock is stepped, the command `clock.step` moves these times by the
- * same amount (`Table.onClockStep`). For example, a token that expires at 14:00 expires at 15:00 after the clock was set
- * an hour ahead. `server/raft/consensus/wall-clock.ts` makes sure that no server uses the new time before this command.
+ * The state machine's table for steps of the wall clock. Silences, tokens and cron jobs store wall clock
+ * times, but their durations are elapsed time. So when the servers' clock is stepped, the command
+ * `clock.step` moves these times by the same amount (`Table.onClockStep`). For example, a token that expires
+ * at 14:00 expires at 15:00 after the clock was set an hour ahead. `server/raft/consensus/wall-clock.ts`
+ * makes sure that no server uses the new time before this command.
  */
 import { z } from 'zod';
 import type { CheckRow } from '../../../../proto/schema/catalog.ts';
@@ -19,7 +20,9 @@ export const clockToleranceMs = 2_000;
 /** For how long after a stop of all servers a step back may prove that they started with a wrong clock. */
 const correctionMs = 24 * 3_600_000;
 
-/** How many stops are kept. An operator may restart a server several times before they notice its wrong clock. */
+/**
+ * How many stops are kept. An operator may restart a server several times before they notice its wrong clock.
+ */
 const stopsMax = 16;
 
 /** How many steps are kept, to correct the times that `onClockStep` cannot move. */
@@ -71,8 +74,8 @@ export const clockTable = defineTable({
 });
 
 /**
- * Records a stop of all servers, which shows as wall clock time that has passed between two commands without cluster
- * time. Call this with the times of each command other than `clock.step`, before `state` gets them.
+ * Records a stop of all servers, which shows as wall clock time that has passed between two commands without
+ * cluster time. Call this with the times of each command other than `clock.step`, before `state` gets them.
  */
 export function noteStop(
   state: CoreState & ClockState,
@@ -94,7 +97,8 @@ export function noteStop(
 function addStop(state: ClockState, wallMs: number, lengthMs: number): void {
   if (lengthMs <= 2 * clockToleranceMs) return;
   const recent = state.clock.stops.filter(({ untilWallMs }) => wallMs - untilWallMs < correctionMs);
-  // The shortest stops are dropped, because a wrong clock that is mistaken for one of them does the least harm.
+  // The shortest stops are dropped, because a wrong clock that is mistaken for one of them does the least
+  // harm.
   const stops = [...recent, { untilWallMs: wallMs, lengthMs }]
     .sort((a, b) => a.lengthMs - b.lengthMs)
     .slice(-stopsMax);
@@ -106,8 +110,9 @@ function applyClockStep(change: Change<ClockState>, { stepMs }: z.infer<typeof c
   const { state, index, wallMs } = change;
   const { steps, steppedMs, steppedToWallMs, recentSteps } = state.clock;
   const unconfirmed = unconfirmedStop(state, wallMs - stepMs);
-  // A step that corrects the length of a stop does not move the times from before that stop. Agents report what happened during
-  // the stop by its age, so those times lie near the false end of the stop, and must move.
+  // A step that corrects the length of a stop does not move the times from before that stop. Agents report
+  // what happened during the stop by its age, so those times lie near the false end of the stop, and must
+  // move.
   const stoppedWallMs = unconfirmed?.fromWallMs ?? falseStopWallMs(state, wallMs - stepMs, stepMs);
   const keptBeforeWallMs = stoppedWallMs === null ? 0 : stoppedWallMs + Math.max(0, -stepMs / 2);
   const bootStop = unconfirmed && { ...unconfirmed, untilWallMs: unconfirmed.untilWallMs + stepMs };
@@ -130,9 +135,10 @@ function applyClockStep(change: Change<ClockState>, { stepMs }: z.infer<typeof c
 }
 
 /**
- * Returns the start of the stop that a step back at `wallMs` shows to be false, or null. A server that is off for a minute and
- * starts with its clock a year ahead seems to have been off for a year. Of several stops that are long enough, the shortest is
- * nearest to the size of the step. A real stop of almost that size cannot be told from a false one.
+ * Returns the start of the stop that a step back at `wallMs` shows to be false, or null. A server that is off
+ * for a minute and starts with its clock a year ahead seems to have been off for a year. Of several stops
+ * that are long enough, the shortest is nearest to the size of the step. A real stop of almost that size
+ * cannot be told from a false one.
  */
 function falseStopWallMs({ clock }: ClockState, wallMs: number, stepMs: number): number | null {
   const stop = clock.stops.find(
@@ -142,7 +148,10 @@ function falseStopWallMs({ clock }: ClockState, wallMs: number, stepMs: number):
   return stop === undefined ? null : stop.untilWallMs - stop.lengthMs;
 }
 
-/** Returns the sum of the steps that a time has missed which was stored or read at `index`, as `Change.index` counts. */
+/**
+ * Returns the sum of the steps that a time has missed which was stored or read at `index`, as `Change.index`
+ * counts.
+ */
 export function stepsAfter({ clock }: ClockState, index: number): StepOf {
   return boundedStep((wallMs) => {
     let sumMs = 0;
@@ -153,8 +162,8 @@ export function stepsAfter({ clock }: ClockState, index: number): StepOf {
 }
 
 /**
- * Returns `lastChange` of a check in Unix milliseconds on the present clock, or NaN without a check. A step does not rewrite the
- * catalog, because that would send every check to every reader again.
+ * Returns `lastChange` of a check in Unix milliseconds on the present clock, or NaN without a check. A step
+ * does not rewrite the catalog, because that would send every check to every reader again.
  */
 export function lastChangeWallMs(state: ClockState, check: CheckRow | undefined): number {
   if (check === undefined) return Number.NaN;

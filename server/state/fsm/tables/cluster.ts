@@ -1,6 +1,6 @@
 /**
- * The state machine's table for elections and banned servers. It also raises the command level, a version number that
- * determines which Raft commands the servers may use.
+ * The state machine's table for elections and banned servers. It also raises the command level, a version
+ * number that determines which Raft commands the servers may use.
  */
 import { z } from 'zod';
 import type { ServerId } from '../../../../proto/raft/raft.ts';
@@ -14,18 +14,20 @@ export interface ClusterState {
   /** Newest term with a `leader.elected` event. */
   electedTerm: number;
   /**
-   * The most recent periods of at least 5 s without a leader, oldest first, in Unix milliseconds. Agents may report
-   * late that a node was down during such a period.
+   * The most recent periods of at least 5 s without a leader, oldest first, in Unix milliseconds. Agents may
+   * report late that a node was down during such a period.
    */
   leaderless: ReadonlyArray<readonly [fromWallMs: number, untilWallMs: number]>;
   /** Servers that an operator removed; autopilot does not add them again. Oldest first. */
   readonly bannedServers: Set<ServerId>;
   /**
-   * Since when all servers have supported a `level` above that of the cluster, without interruption; otherwise null.
-   * The leader finalizes the upgrade a day after this time.
+   * Since when all servers have supported a `level` above that of the cluster, without interruption;
+   * otherwise null. The leader finalizes the upgrade a day after this time.
    */
   upgraded: { readonly level: number; readonly sinceClusterMs: number } | null;
-  /** Raft index of the last entry that changed the set of voters; 0 while the cluster has its first voters. */
+  /**
+   * Raft index of the last entry that changed the set of voters; 0 while the cluster has its first voters.
+   */
   votersIndex: number;
 }
 
@@ -34,7 +36,8 @@ const leaderElectedBody = z.object({
   nodeId: boundedName,
   term: count,
   /**
-   * Earliest time at which the period without a leader can have begun, in Unix milliseconds on the new leader's clock.
+   * Earliest time at which the period without a leader can have begun, in Unix milliseconds on the new
+   * leader's clock.
    */
   leaderlessSinceWallMs: unixMs.optional(),
 });
@@ -87,7 +90,8 @@ export const clusterTable = defineTable({
     },
   },
   restore: null,
-  // The periods are compared with times on the new clock, such as those that agents report for their absences.
+  // The periods are compared with times on the new clock, such as those that agents report for their
+  // absences.
   onClockStep(state, { stepOf }) {
     state.leaderless = state.leaderless.map(([from, until]) => [from + stepOf(from), until + stepOf(until)]);
   },
@@ -99,7 +103,9 @@ export const clusterTable = defineTable({
   },
 });
 
-/** Minimum length of a period without a leader for it to be recorded. An ordinary election takes less time. */
+/**
+ * Minimum length of a period without a leader for it to be recorded. An ordinary election takes less time.
+ */
 const leaderlessMsMin = 5_000;
 const leaderlessMax = 16;
 
@@ -131,8 +137,8 @@ function applyLeaderElected(
 }
 
 /**
- * Maximum number of banned servers. Beyond that the oldest ban is deleted, and autopilot would add that server again if
- * it were still running.
+ * Maximum number of banned servers. Beyond that the oldest ban is deleted, and autopilot would add that
+ * server again if it were still running.
  */
 const bannedMax = 1_000;
 
@@ -145,8 +151,8 @@ function applyBan({ state }: Change<ClusterState>, { id, banned }: z.infer<typeo
 }
 
 /**
- * Records the command level that all servers support now. A level above that of the cluster starts the wait for the
- * automatic finalization of the upgrade, and any other level ends it.
+ * Records the command level that all servers support now. A level above that of the cluster starts the wait
+ * for the automatic finalization of the upgrade, and any other level ends it.
  */
 function applyLevelSupported(
   { state }: Change<ClusterState>,
@@ -158,8 +164,8 @@ function applyLevelSupported(
 }
 
 /**
- * Finalizes an upgrade: raises the cluster's command level, the version number that determines which Raft commands may
- * be used.
+ * Finalizes an upgrade: raises the cluster's command level, the version number that determines which Raft
+ * commands may be used.
  */
 function applyLevelRaise(
   { state, index }: Change<ClusterState>,

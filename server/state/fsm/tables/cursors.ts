@@ -12,16 +12,25 @@ const warnAfterMsDefault = 5 * 60_000;
 const cursorRow = z.object({
   /** All events up to this offset are acknowledged. */
   offset: count,
-  /** The number of open problems that a new subscriber has to handle before it reads the log. 0 once the subscriber reads the log. */
+  /**
+   * The number of open problems that a new subscriber has to handle before it reads the log. 0 once the
+   * subscriber reads the log.
+   */
   pendingProblems: count,
   /** How long an event may wait before the leader warns. Null if the leader never warns. */
   warnAfterMs: z.number().positive().nullable(),
-  /** Since when the events after the offset `after` have waited. Null if no event waits, or if the cursor has just moved. */
+  /**
+   * Since when the events after the offset `after` have waited. Null if no event waits, or if the cursor has
+   * just moved.
+   */
   wait: z.object({ after: count, sinceClusterMs: z.number() }).nullable(),
 });
 export type CursorRow = Readonly<z.infer<typeof cursorRow>>;
 
-/** Says that the events after the offset `after` wait for a cursor from now on. `after` is null if no event waits any more. */
+/**
+ * Says that the events after the offset `after` wait for a cursor from now on. `after` is null if no event
+ * waits any more.
+ */
 const cursorWait = z.object({ name: cursorName, after: count.nullable() });
 export type CursorWait = z.infer<typeof cursorWait>;
 
@@ -46,9 +55,9 @@ export const cursorsTable = defineTable({
     },
   },
   /**
-   * Merges the snapshot's cursors, without ever moving a cursor back. If the snapshot is from another event log, its
-   * offsets mean nothing here. A new cursor is then set to where this log ended before the restore, so that its
-   * subscriber is told about the offsets that the restore skips.
+   * Merges the snapshot's cursors, without ever moving a cursor back. If the snapshot is from another event
+   * log, its offsets mean nothing here. A new cursor is then set to where this log ended before the restore,
+   * so that its subscriber is told about the offsets that the restore skips.
    */
   restore({ state: { cursors } }, saved, { isSameLog, offsetBefore }) {
     for (const [name, row] of saved.cursors) {
@@ -68,8 +77,9 @@ export const cursorsTable = defineTable({
 });
 
 /**
- * Whether an acknowledgement is progress. While a subscriber handles the open problems, only a lower number of these problems is progress,
- * because a subscriber that crashes at the same problem each time begins again with a newer offset.
+ * Whether an acknowledgement is progress. While a subscriber handles the open problems, only a lower number
+ * of these problems is progress, because a subscriber that crashes at the same problem each time begins again
+ * with a newer offset.
  */
 export function movesCursor(row: CursorRow | undefined, offset: number, pendingProblems = 0): boolean {
   if (row === undefined || pendingProblems < row.pendingProblems) return true;
@@ -77,8 +87,8 @@ export function movesCursor(row: CursorRow | undefined, offset: number, pendingP
 }
 
 /**
- * Stores a cursor's acknowledged offset. A cursor never moves back, so an acknowledgement that arrives late has no
- * effect.
+ * Stores a cursor's acknowledged offset. A cursor never moves back, so an acknowledgement that arrives late
+ * has no effect.
  */
 function applyCursorPut(change: Change<CursorsState>, body: z.infer<typeof cursorPutBody>): ApplyResult {
   const { cursors, events } = change.state;
@@ -91,7 +101,8 @@ function applyCursorPut(change: Change<CursorsState>, body: z.infer<typeof curso
   }
   if (!movesCursor(known, body.offset, body.pendingProblems)) return unchanged;
   cursors.set(body.name, {
-    // This offset is lower only if two subscribers handle the open problems of different offsets, and the earlier one is ahead.
+    // This offset is lower only if two subscribers handle the open problems of different offsets, and the
+    // earlier one is ahead.
     offset: body.offset,
     pendingProblems: body.pendingProblems ?? 0,
     warnAfterMs: known === undefined ? warnAfterMsDefault : known.warnAfterMs,

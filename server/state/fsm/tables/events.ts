@@ -1,6 +1,6 @@
 /**
- * Commands that trim the event log or skip offsets. This table has no state of its own: the offsets are in `StateHead`,
- * because every table can emit events.
+ * Commands that trim the event log or skip offsets. This table has no state of its own: the offsets are in
+ * `StateHead`, because every table can emit events.
  */
 
 import { z } from 'zod';
@@ -26,8 +26,8 @@ export const eventsTable = defineTable({
 });
 
 /**
- * Removes the events before `firstKept`. The log's first offset never decreases, and never moves beyond the end of the
- * log.
+ * Removes the events before `firstKept`. The log's first offset never decreases, and never moves beyond the
+ * end of the log.
  */
 function applyTrim(change: Change, body: z.infer<typeof trimBody>): ApplyResult {
   const { events } = change.state;
@@ -40,7 +40,10 @@ function applyTrim(change: Change, body: z.infer<typeof trimBody>): ApplyResult 
   return {};
 }
 
-/** Skips the offsets and indexes that lost Raft entries may have used: see `recover-quorum.ts` and `lost-history.ts`. */
+/**
+ * Skips the offsets and indexes that lost Raft entries may have used: see `recover-quorum.ts` and
+ * `lost-history.ts`.
+ */
 function applySkip(change: Change<SkippedIndexesState>, body: z.infer<typeof skipBody>): ApplyResult {
   if (body.to > change.state.events.last) skipLostHistory(change, body.to, body.reason);
   return {};

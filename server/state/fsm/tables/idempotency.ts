@@ -1,7 +1,7 @@
 /**
- * Stores the results of writes that had an Idempotency-Key. Because the table is replicated, any server can answer a
- * retry with the result of the first attempt. Results expire by cluster time, so that all servers delete the same
- * results at the same Raft entry.
+ * Stores the results of writes that had an Idempotency-Key. Because the table is replicated, any server can
+ * answer a retry with the result of the first attempt. Results expire by cluster time, so that all servers
+ * delete the same results at the same Raft entry.
  */
 
 import { z } from 'zod';
@@ -28,7 +28,9 @@ export const idempotencyLimits: IdempotencyLimits = { retentionMs: 24 * 60 * 60 
 
 export class IdempotencyKeys {
   readonly #limits: IdempotencyLimits;
-  /** The stored results, oldest first. A Map keeps its insertion order, which is the order of the Raft log. */
+  /**
+   * The stored results, oldest first. A Map keeps its insertion order, which is the order of the Raft log.
+   */
   readonly #results = new Map<string, StoredResult>();
 
   constructor(limits: IdempotencyLimits = idempotencyLimits) {
@@ -70,8 +72,8 @@ export class IdempotencyKeys {
 }
 
 /**
- * Joins client and key with a zero byte. HTTP headers cannot contain that byte, so two different pairs never produce
- * the same string.
+ * Joins client and key with a zero byte. HTTP headers cannot contain that byte, so two different pairs never
+ * produce the same string.
  */
 function keyOf(idempotencyKey: IdempotencyKey): string {
   return `${idempotencyKey.client}\0${idempotencyKey.key}`;
@@ -100,8 +102,8 @@ export const idempotencyTable = defineTable({
     },
   },
   /**
-   * Keeps both the snapshot's results and the current results, so that no retry of an earlier write is applied a second
-   * time.
+   * Keeps both the snapshot's results and the current results, so that no retry of an earlier write is
+   * applied a second time.
    */
   restore({ state }, saved, { shiftMs }) {
     const shifted = saved.idempotencyKeys

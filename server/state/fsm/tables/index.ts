@@ -1,6 +1,6 @@
 /**
- * Lists all tables of the state machine. The state, the set of commands and the snapshot format are derived from this
- * list.
+ * Lists all tables of the state machine. The state, the set of commands and the snapshot format are derived
+ * from this list.
  */
 
 import { aclTable } from '../acl/table.ts';
@@ -35,7 +35,8 @@ export const tableList = [
   catalogTable,
   nodeExitsTable,
   lostContactTable,
-  // This table adds and removes the rows of sites, so it comes before all other tables that follow the catalog.
+  // This table adds and removes the rows of sites, so it comes before all other tables that follow the
+  // catalog.
   sitesTable,
   eventsTable,
   skippedIndexesTable,
@@ -52,8 +53,9 @@ export const tableList = [
   notifyTable,
   linkKeyTable,
   serverWarningsTable,
-  // The sessions table must come before the problems table. Both handle `node.left`, and the sessions table needs
-  // `retiringNodes` (the nodes that are leaving for good) before the problems table removes the node from it.
+  // The sessions table must come before the problems table. Both handle `node.left`, and the sessions table
+  // needs `retiringNodes` (the nodes that are leaving for good) before the problems table removes the node
+  // from it.
   sessionsTable,
   keysTable,
   problemsTable,

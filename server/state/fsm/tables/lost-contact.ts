@@ -1,6 +1,7 @@
 /**
- * For how long each silent remote host has been silent. The leader counts in memory, and saves the count here from time to time, so that
- * the next leader goes on counting. Otherwise frequent elections or restarts would hide a dead host. Hosts that answer have no entry.
+ * For how long each silent remote host has been silent. The leader counts in memory, and saves the count here
+ * from time to time, so that the next leader goes on counting. Otherwise frequent elections or restarts would
+ * hide a dead host. Hosts that answer have no entry.
  */
 import { z } from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';

@@ -1,6 +1,7 @@
 /**
- * The state machine's table for what the leader has notified and still has to notify. `server/notify/records.ts` lists
- * its keys. When an operator restores a snapshot, only the incidents are taken from it.
+ * The state machine's table for what the leader has notified and still has to notify.
+ * `server/notify/records.ts` lists its keys. When an operator restores a snapshot, only the incidents are
+ * taken from it.
  */
 
 import { z } from 'zod';
@@ -14,8 +15,8 @@ import { type Announcement, type AnnouncementsState, announce } from './announce
 import type { SkippedIndexesState } from './skipped-indexes.ts';
 
 /**
- * Schema of a text in the saved notification state. The length limit is generous, because only the leader writes this
- * state and its writes must never be refused.
+ * Schema of a text in the saved notification state. The length limit is generous, because only the leader
+ * writes this state and its writes must never be refused.
  */
 export const text = shortenedTo(1024 * 1024);
 /** Schema of a number that may also be infinite, because an infinite time stands for "never". */
@@ -43,8 +44,8 @@ export const alertFields = {
 const severity = z.enum(['critical', 'warning']);
 
 /**
- * A member of an incident: a node, check or service that the receiver has been told is failing. It stays in the
- * incident until its recovery has been notified.
+ * A member of an incident: a node, check or service that the receiver has been told is failing. It stays in
+ * the incident until its recovery has been notified.
  */
 const member = z.object({
   /** Key that identifies the failing node, check or service. `problem` below is the id of its problem. */
@@ -52,8 +53,9 @@ const member = z.object({
   problem: text,
   alert: z.object(alertFields),
   /**
-   * The part of `alert.healthyMs` that lies before the start of `problem`. It is set when the member continues with a
-   * new problem, as a flapping check does. It is negative if the alert leaves out earlier failures of `problem`.
+   * The part of `alert.healthyMs` that lies before the start of `problem`. It is set when the member
+   * continues with a new problem, as a flapping check does. It is negative if the alert leaves out earlier
+   * failures of `problem`.
    */
   earlierHealthyMs: number.optional(),
   /** The severity with which this failure was notified to the receiver. */
@@ -63,28 +65,30 @@ const member = z.object({
   /** Cluster time at which `current` changed, in milliseconds. */
   changedClusterMs: number,
   /**
-   * Cluster time at which the failure was notified. `notifiedOffset` is the offset of the newest event at that time.
+   * Cluster time at which the failure was notified. `notifiedOffset` is the offset of the newest event at
+   * that time.
    */
   notifiedClusterMs: number,
   notifiedOffset: count,
   /** Whether the receiver was told that someone has acknowledged the problem. */
   isAcknowledged: z.boolean(),
   /**
-   * Whether the node, check or service is flapping, in which case short recoveries are not notified. `lasting` means
-   * that it was flapping, then kept failing, and the receiver has been told about that continuous failure.
+   * Whether the node, check or service is flapping, in which case short recoveries are not notified.
+   * `lasting` means that it was flapping, then kept failing, and the receiver has been told about that
+   * continuous failure.
    */
   flapping: z.enum(['no', 'yes', 'lasting']),
   /**
-   * Whether the receiver is told when the problem ends. This is the `resolved` setting of the route that notified the
-   * failure.
+   * Whether the receiver is told when the problem ends. This is the `resolved` setting of the route that
+   * notified the failure.
    */
   notifiesEnd: z.boolean(),
 });
 export type Member = Readonly<z.infer<typeof member>>;
 
 /**
- * An incident: the problems that one receiver was told about under one incident id. It is created with its first
- * notification.
+ * An incident: the problems that one receiver was told about under one incident id. It is created with its
+ * first notification.
  */
 export const incident = z.object({
   id: text,
@@ -92,9 +96,9 @@ export const incident = z.object({
   /** Name of the queue that keeps this incident's notifications in order. See `Notice.lane`. */
   lane: text,
   /**
-   * How the incident groups problems. `single` holds one problem. `group` holds the problems that have the same values
-   * in the fields that the route's `group` setting lists. `combined` holds many problems that began at about the same
-   * time.
+   * How the incident groups problems. `single` holds one problem. `group` holds the problems that have the
+   * same values in the fields that the route's `group` setting lists. `combined` holds many problems that
+   * began at about the same time.
    */
   kind: z.enum(['single', 'group', 'combined']),
   /** Scope of the outage that the incident reports, such as `datacenter dc1`; '' if it is not an outage. */
@@ -108,13 +112,16 @@ export const incident = z.object({
 });
 export type Incident = Readonly<z.infer<typeof incident>>;
 
-/** An incident in the command `notify.save`. A number stands for the member at that position in the stored incident. */
+/**
+ * An incident in the command `notify.save`. A number stands for the member at that position in the stored
+ * incident.
+ */
 export const writtenIncident = incident.extend({ members: z.array(z.union([count, member])).max(1_000_000) });
 type WrittenIncident = z.infer<typeof writtenIncident>;
 
 /**
- * Schema of one key-value pair of the notification state in a snapshot. It validates only incidents, because a restore
- * uses nothing else. The schemas of the other values are in `server/notify/record-schemas.ts`.
+ * Schema of one key-value pair of the notification state in a snapshot. It validates only incidents, because
+ * a restore uses nothing else. The schemas of the other values are in `server/notify/record-schemas.ts`.
  */
 const savedRecord: z.ZodType<[string, unknown]> = z.union([
   z.tuple([z.string().startsWith('incident/'), incident]),
@@ -177,14 +184,20 @@ function applyNotifySave(
   return {};
 }
 
-/** A position lacks its member only if an operator has skipped an earlier Raft entry. That failure is then notified again. */
+/**
+ * A position lacks its member only if an operator has skipped an earlier Raft entry. That failure is then
+ * notified again.
+ */
 function withStoredMembers(written: WrittenIncident, stored: unknown): Incident {
   const before = (stored as Incident | undefined)?.members ?? [];
   const members = written.members.map((each) => (typeof each === 'number' ? before[each] : each));
   return { ...written, members: members.filter((each) => each !== undefined) };
 }
 
-/** Moves the times in these records by a step of the clock. A notification stays as it is, so that each attempt sends the same text. */
+/**
+ * Moves the times in these records by a step of the clock. A notification stays as it is, so that each
+ * attempt sends the same text.
+ */
 export function withMovedRecords(records: RecordBatch['put'], stepOf: StepOf): RecordBatch['put'] {
   return records.map((record) =>
     /^(notice|failed)\//.test(record[0]) ? record : withMovedTimes(record, stepOf),
@@ -198,7 +211,9 @@ export function recordsOf<T>(records: SavedRecords, prefix: string): T[] {
   return entriesOf<T>(records, prefix).map(([, value]) => value);
 }
 
-/** Returns the records whose key starts with `prefix/`, each as a pair of the rest of the key and the value. */
+/**
+ * Returns the records whose key starts with `prefix/`, each as a pair of the rest of the key and the value.
+ */
 export function entriesOf<T>(records: SavedRecords, prefix: string): Array<[string, T]> {
   const start = `${prefix}/`;
   const entries: Array<[string, T]> = [];
@@ -212,9 +227,10 @@ export function incidentKey({ receiver, id }: Pick<Incident, 'receiver' | 'id'>)
 }
 
 /**
- * Returns the notification state to use after a restore. A cluster that restores its own snapshot keeps its current
- * state, which is newer. A new cluster takes from the snapshot only the incidents whose first notification was
- * delivered, so that their receivers hear of the end. All other problems are notified as new.
+ * Returns the notification state to use after a restore. A cluster that restores its own snapshot keeps its
+ * current state, which is newer. A new cluster takes from the snapshot only the incidents whose first
+ * notification was delivered, so that their receivers hear of the end. All other problems are notified as
+ * new.
  */
 function mergeRecords(
   present: SavedRecords,
@@ -222,8 +238,8 @@ function mergeRecords(
   isSameLog: boolean,
 ): Map<string, unknown> {
   if (isSameLog && present.size > 0) return new Map(present);
-  // Find the incidents whose first notification was still undelivered. Check the field types here, because a restore
-  // validates only the incidents and not the queued notifications.
+  // Find the incidents whose first notification was still undelivered. Check the field types here, because a
+  // restore validates only the incidents and not the queued notifications.
   const undelivered = recordsOf<Record<string, unknown> | null>(restored, 'notice').flatMap((notice) =>
     notice?.number === 1 && typeof notice.receiver === 'string' && typeof notice.incident === 'string'
       ? incidentKey({ receiver: notice.receiver, id: notice.incident })

@@ -1,6 +1,6 @@
 /**
- * The state machine's table for outages, in which a large share of the nodes in a datacenter or with a service tag
- * fails at once. `server/notify/suppression/outage-guard.ts` detects them.
+ * The state machine's table for outages, in which a large share of the nodes in a datacenter or with a
+ * service tag fails at once. `server/notify/suppression/outage-guard.ts` detects them.
  */
 import { z } from 'zod';
 import { boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
@@ -10,8 +10,8 @@ import { type ApplyResult, unchanged } from '../outcome.ts';
 import { commandList, count, defineTable } from '../table.ts';
 
 /**
- * The set of nodes that an outage affects: `datacenter NAME`, `tag NAME`, `remote hosts`, `targets` (hosts and URLs without an agent)
- * or `cron jobs`.
+ * The set of nodes that an outage affects: `datacenter NAME`, `tag NAME`, `remote hosts`, `targets` (hosts
+ * and URLs without an agent) or `cron jobs`.
  */
 export type OutageScope = string;
 
@@ -19,7 +19,10 @@ const outage = z.object({
   scope: z.string(),
   /** When the outage was detected, in Unix milliseconds. */
   startWallMs: z.number(),
-  /** Failures after this time belong to this outage. It is the time of the detection minus the setting `withinMs`. */
+  /**
+   * Failures after this time belong to this outage. It is the time of the detection minus the setting
+   * `withinMs`.
+   */
   sinceWallMs: z.number(),
   /** Offset of the `outage.started` event. */
   offset: count,

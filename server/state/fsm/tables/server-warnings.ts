@@ -1,6 +1,6 @@
 /**
- * Warnings about the servers themselves, such as a full disk. They are not checks, so they never affect service
- * discovery. They are not restored from an operator's snapshot.
+ * Warnings about the servers themselves, such as a full disk. They are not checks, so they never affect
+ * service discovery. They are not restored from an operator's snapshot.
  */
 import { z } from 'zod';
 import { boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
@@ -23,8 +23,8 @@ export const serverWarning = z.object({
     ...limitNames,
   ]),
   /**
-   * What the warning is about: the id of a server, the name of a receiver or cursor, or '' for the whole cluster. At most one
-   * warning of each kind is open per subject.
+   * What the warning is about: the id of a server, the name of a receiver or cursor, or '' for the whole
+   * cluster. At most one warning of each kind is open per subject.
    */
   subject: z.string(),
   node: z.string(),
@@ -35,7 +35,8 @@ export const serverWarning = z.object({
   sinceWallMs: z.number(),
   endedWallMs: z.number().nullable(),
   /**
-   * The receivers to notify. `sent` is 0 at first, 1 once the warning was delivered, and 2 once its end was delivered.
+   * The receivers to notify. `sent` is 0 at first, 1 once the warning was delivered, and 2 once its end was
+   * delivered.
    */
   receivers: z.array(z.object({ name: z.string(), sent: count })).readonly(),
 });
@@ -51,8 +52,8 @@ export type WarningDraft = z.infer<typeof warningDraft>;
 
 export interface ServerWarningsState {
   /**
-   * The warnings by event offset, oldest first. A warning that has ended is kept until all its receivers have been told
-   * about the end.
+   * The warnings by event offset, oldest first. A warning that has ended is kept until all its receivers have
+   * been told about the end.
    */
   serverWarnings: Map<number, ServerWarning>;
 }

@@ -1,11 +1,11 @@
 /**
- * Keeps indexes from being used twice after the servers have lost their newest Raft entries, for example because their
- * disks were restored from a backup. See "Restored disks" in docs/internals/raft.md.
+ * Keeps indexes from being used twice after the servers have lost their newest Raft entries, for example
+ * because their disks were restored from a backup. See "Restored disks" in docs/internals/raft.md.
  *
- * The index that API clients see (`ModifyIndex`, `X-Consul-Index`, the fencing token of a lock) is the index of the Raft
- * entry plus `indexOffset`. Servers cannot tell a restore from a restart, so a leader raises the offset whenever a
- * server that has just restarted took part in its election. No entry of this cluster has one of the skipped indexes.
- * Whoever has seen such an index has therefore seen entries that were lost.
+ * The index that API clients see (`ModifyIndex`, `X-Consul-Index`, the fencing token of a lock) is the index
+ * of the Raft entry plus `indexOffset`. Servers cannot tell a restore from a restart, so a leader raises the
+ * offset whenever a server that has just restarted took part in its election. No entry of this cluster has
+ * one of the skipped indexes. Whoever has seen such an index has therefore seen entries that were lost.
  */
 import { z } from 'zod';
 import type { Change } from '../change.ts';
@@ -26,7 +26,10 @@ export interface SkippedIndexesState {
   restartOffset: number;
   /** Subscribers have got a gap for all lost entries before this index. 0 if there has been no such gap. */
   gapIndex: number;
-  /** The last offset of that gap, and when the gap was written. See `server/notify/suppression/lost-history.ts`. */
+  /**
+   * The last offset of that gap, and when the gap was written. See
+   * `server/notify/suppression/lost-history.ts`.
+   */
   lostHistory: { readonly offset: number; readonly clusterMs: number };
 }
 
@@ -75,8 +78,9 @@ export function isSkippedIndex(ranges: readonly IndexRange[], index: number): bo
 }
 
 /**
- * Continues the event offsets and the indexes after `to`, because lost entries may have used the numbers up to there.
- * Subscribers get a gap with `reason`. Call this before the command changes a row or emits an event.
+ * Continues the event offsets and the indexes after `to`, because lost entries may have used the numbers up
+ * to there. Subscribers get a gap with `reason`. Call this before the command changes a row or emits an
+ * event.
  */
 export function skipLostHistory(change: Change<SkippedIndexesState>, to: number, reason: string): void {
   change.skip(to, reason);

@@ -27,7 +27,8 @@ test('a response with another id is ignored, and the next name server is asked a
     response.writeUInt16BE(query.readUInt16BE(0) ^ 1, 0);
     return response;
   });
-  // This server does not answer, because on a busy machine no answer is sure to come before the short timeout.
+  // This server does not answer, because on a busy machine no answer is sure to come before the short
+  // timeout.
   const askNext = vi.fn(() => null);
   const dns = await harness(forged, await dnsServer(askNext));
   dns.configure({ dns: { ...dns.config.dns, recursorTimeoutMs: 50 } });

@@ -2,7 +2,9 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { ConnectionBurst } from '../../../../agent/api/http/connection-burst.ts';
 
-/** Turns of the event loop for which a request waits, if one connection arrives in each of the first turns. */
+/**
+ * Turns of the event loop for which a request waits, if one connection arrives in each of the first turns.
+ */
 async function turnsWaited(connections: number): Promise<number> {
   const burst = new ConnectionBurst();
   let turns = 0;

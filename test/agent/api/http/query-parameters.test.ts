@@ -1,4 +1,7 @@
-/** Every route of rollcall reads its flags and numbers by the same rules. Consul's routes read them as Consul does. */
+/**
+ * Every route of rollcall reads its flags and numbers by the same rules. Consul's routes read them as Consul
+ * does.
+ */
 import { expect, test } from 'vitest';
 import { listRpc, type ProblemQuery } from '../../../../proto/schema/rpc/lists.ts';
 import { forwarded } from '../../../server/api/rpc/forwarded.ts';

@@ -1,6 +1,6 @@
 /**
- * Repeats recorded exchanges with a real Consul against this agent: same status, same text, same types of values in the same places.
- * `differs` lists the intended differences.
+ * Repeats recorded exchanges with a real Consul against this agent: same status, same text, same types of
+ * values in the same places. `differs` lists the intended differences.
  */
 import { expect, test } from 'vitest';
 import { recordedExchanges, shapeOf, startApi, type TestApi, type TestResponse } from './harness.ts';

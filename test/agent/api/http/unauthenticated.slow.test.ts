@@ -1,4 +1,7 @@
-/** What callers without credentials can take from the ports of a real agent, and that honest clients still get through. */
+/**
+ * What callers without credentials can take from the ports of a real agent, and that honest clients still get
+ * through.
+ */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { pipelinedMax } from '../../../../agent/api/http/pipelining.ts';
 import { freePort } from '../../../ports.ts';

@@ -74,7 +74,10 @@ function folderWithFile(access: Partial<SavedFile>): Partial<Backup> {
   return { files: [{ path, content: null, mode: 0o755, ...owner, ...access }, file(`${path}/a`)] };
 }
 
-/** Restores the backup with more files and other fields. Passes `--data-dir` unless `changes` has a data directory. */
+/**
+ * Restores the backup with more files and other fields. Passes `--data-dir` unless `changes` has a data
+ * directory.
+ */
 async function restore(changes: Partial<Backup>, ...options: string[]) {
   const configFiles = original.files.filter(({ path }) => path.startsWith(oldConfig));
   const files = [...configFiles.map((each) => ({ ...each, ...owner })), ...(changes.files ?? [])];

@@ -14,7 +14,10 @@ const thisUser = {
   group: accounts.nameOf('group', process.getegid!()),
 };
 
-/** Restores a private directory with one private file onto a host that has both already, readable for everybody. */
+/**
+ * Restores a private directory with one private file onto a host that has both already, readable for
+ * everybody.
+ */
 async function restoreOverExisting(owner: { user: string; group: string }) {
   const configDir = mkdtempSync(join(tmpdir(), 'rollcall-restored-'));
   onTestFinished(() => rmSync(configDir, { recursive: true }));

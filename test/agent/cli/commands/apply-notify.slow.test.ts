@@ -1,4 +1,7 @@
-/** `rollcall apply` with `notify`, against one real agent that also has receivers in its file. The tests run in order. */
+/**
+ * `rollcall apply` with `notify`, against one real agent that also has receivers in its file. The tests run
+ * in order.
+ */
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';

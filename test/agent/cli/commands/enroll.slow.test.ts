@@ -1,4 +1,7 @@
-/** `rollcall init` and `rollcall enroll` against the real port of a server, whose leader is replaced by a function. */
+/**
+ * `rollcall init` and `rollcall enroll` against the real port of a server, whose leader is replaced by a
+ * function.
+ */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import {

@@ -1,5 +1,8 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: the tests need this syntax in plain strings
-/** `rollcall validate` refuses what the start would refuse. test/e2e/validate.test.ts compares the two with real processes. */
+/**
+ * `rollcall validate` refuses what the start would refuse. test/e2e/validate.test.ts compares the two with
+ * real processes.
+ */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { dirname, join } from 'node:path';

@@ -1,4 +1,7 @@
-/** Commands with the tokens of an enrolled host, against the real HTTP API and against other programs at its address. */
+/**
+ * Commands with the tokens of an enrolled host, against the real HTTP API and against other programs at its
+ * address.
+ */
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';

@@ -24,7 +24,10 @@ type Entry = ReturnType<typeof opened | typeof gap>;
 const lastOffsetOf = (entry: Entry) => ('Gap' in entry ? entry.Gap.To : entry.Offset);
 const lines = (...records: object[]) => records.map((record) => `${JSON.stringify(record)}\n`).join('');
 
-/** `start` runs the subscriber once, up to the end of `log`. `cursor` is the offset that the servers have stored for it. */
+/**
+ * `start` runs the subscriber once, up to the end of `log`. `cursor` is the offset that the servers have
+ * stored for it.
+ */
 function subscriber() {
   const home = mkdtempSync(join(tmpdir(), 'rollcall-subscriber-'));
   onTestFinished(() => rmSync(home, { recursive: true }));

@@ -5,7 +5,9 @@ import { paint } from '../../../../agent/cli/output/colors.ts';
 import { printable } from '../../../../agent/cli/output/own-sequences.ts';
 import { ask, rollcall } from '../harness.ts';
 
-/** A color, a bell, a carriage return, DEL, CSI of C1, and characters that change the direction or end a line. */
+/**
+ * A color, a bell, a carriage return, DEL, CSI of C1, and characters that change the direction or end a line.
+ */
 const name = 'a\u001b[31m\u0007\r\u007f\u009b\u202e\u2066\u200f\u061c\u2028z';
 const isPrintable = (text: string) => /^[ -~\n\ufffd]*$/.test(text);
 

@@ -1,4 +1,7 @@
-/** The first tests visit every command and option, so they also cover those that are added later. No action runs in them. */
+/**
+ * The first tests visit every command and option, so they also cover those that are added later. No action
+ * runs in them.
+ */
 import { inspect } from 'node:util';
 import { type Argument, Command, type Option } from 'commander';
 import { expect, test } from 'vitest';
@@ -24,7 +27,10 @@ async function fresh(path: readonly string[]): Promise<Command> {
     .action(() => {});
 }
 
-/** Returns values that the parser accepts. Words of the description are tried too, for parsers with fixed words. */
+/**
+ * Returns values that the parser accepts. Words of the description are tried too, for parsers with fixed
+ * words.
+ */
 function samplesOf({ argChoices, parseArg, description }: Option | Argument): string[] {
   const usual = ['one=1', 'two=2', 'one', 'two', '11', '12', '11h', '12h', '192.0.2.1', '192.0.2.2'];
   return [...new Set(argChoices ?? [...usual, ...description.split(/[\s,;:()]+/)])].filter((text) => {

@@ -1,4 +1,7 @@
-/** The network of a host, described in a few words. test/network/addresses.ts runs the same rule against the kernel. */
+/**
+ * The network of a host, described in a few words. test/network/addresses.ts runs the same rule against the
+ * kernel.
+ */
 import { BlockList, isIP, isIPv6 } from 'node:net';
 import type {
   HostNetwork,
@@ -7,7 +10,10 @@ import type {
 } from '../../../../agent/config/address/host-network.ts';
 
 export interface FakeNetworkOptions {
-  /** Source addresses by subnet, such as `{ '0.0.0.0/0': '10.0.0.5' }`. The subnets of the interfaces have routes by themselves. */
+  /**
+   * Source addresses by subnet, such as `{ '0.0.0.0/0': '10.0.0.5' }`. The subnets of the interfaces have
+   * routes by themselves.
+   */
   readonly routes?: Readonly<Record<string, string>>;
   /** Default: `hardware`. */
   readonly kinds?: Readonly<Record<string, InterfaceKind>>;
@@ -17,7 +23,10 @@ export interface FakeNetworkOptions {
   readonly down?: readonly string[];
 }
 
-/** `interfaces` has the addresses of each interface, separated by spaces: `{ eth0: '10.0.0.5/24 10.0.0.9/32' }`. */
+/**
+ * `interfaces` has the addresses of each interface, separated by spaces:
+ * `{ eth0: '10.0.0.5/24 10.0.0.9/32' }`.
+ */
 export function fakeNetwork(
   interfaces: Readonly<Record<string, string>>,
   { routes = {}, kinds = {}, names = {}, shortLived = [], down = [] }: FakeNetworkOptions = {},

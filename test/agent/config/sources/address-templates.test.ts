@@ -28,7 +28,8 @@ function resolve(settings: object, complete = true) {
   return { resolved, problems: problems.sorted([]).map(formatProblem) };
 }
 
-// Consul 1.8.7 chose the same addresses on a host with these interfaces; the last form is for several listeners.
+// Consul 1.8.7 chose the same addresses on a host with these interfaces; the last form is for several
+// listeners.
 test.each([
   ['{{ GetPrivateIP }}', '10.1.2.3'],
   ['{{ GetPublicIP }}', '8.8.4.4'],

@@ -3,7 +3,9 @@ import type { Member, MembershipChange } from '../../../../agent/gossip/core/mem
 import { acknowledgingListener, Outbox } from '../../../../agent/gossip/runtime/flow-control.ts';
 import type { FromThread } from '../../../../agent/gossip/runtime/thread-messages.ts';
 
-/** Connects both sides. The main thread needs 1 ms for each message, and gets further turns only in `drain`. */
+/**
+ * Connects both sides. The main thread needs 1 ms for each message, and gets further turns only in `drain`.
+ */
 function connect() {
   const handled: FromThread[] = [];
   const turns: Array<() => void> = [];

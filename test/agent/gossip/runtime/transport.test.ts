@@ -228,7 +228,10 @@ test('an address that Node.js refuses is a failed exchange or an unsendable pack
   expect(transport.counters.packets_unsendable).toBe(1);
 });
 
-/** Returns a function that asks for a reply from the address `from`, never reads the reply, and resolves with whether it was sent. */
+/**
+ * Returns a function that asks for a reply from the address `from`, never reads the reply, and resolves with
+ * whether it was sent.
+ */
 async function withUnreadReplies() {
   const largest = new Uint8Array(16 * 1024 * 1024);
   const refused: string[] = [];

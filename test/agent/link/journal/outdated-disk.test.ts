@@ -1,4 +1,7 @@
-/** The real journal, sync loop and state machine, when the agent's disk has kept less than the servers have received. */
+/**
+ * The real journal, sync loop and state machine, when the agent's disk has kept less than the servers have
+ * received.
+ */
 import { describe, expect, test } from 'vitest';
 import { AntiEntropy } from '../../../../agent/link/journal/anti-entropy.ts';
 import { Journal } from '../../../../agent/link/journal/journal.ts';
@@ -81,7 +84,10 @@ class Host {
   }
 }
 
-/** Each fault begins when it is called. The function that it returns is called between the kill and the next start. */
+/**
+ * Each fault begins when it is called. The function that it returns is called between the kill and the next
+ * start.
+ */
 const faults: Record<string, (disk: SimDisk) => () => void> = {
   'a hanging disk': (disk) => {
     disk.hang();
@@ -103,7 +109,9 @@ const faults: Record<string, (disk: SimDisk) => () => void> = {
 };
 
 describe.each(Object.keys(faults))('after %s', (fault) => {
-  /** The servers have the records a to d. The disk ends with b, and by default has no acknowledgement of b. */
+  /**
+   * The servers have the records a to d. The disk ends with b, and by default has no acknowledgement of b.
+   */
   async function killedHost(networkOfB: Host['network'] = 'loses responses'): Promise<Host> {
     const host = new Host();
     await host.start();

@@ -1,4 +1,7 @@
-/** Compares what watchers and readers get from views with complete reads at the leader, after random writes and faults. */
+/**
+ * Compares what watchers and readers get from views with complete reads at the leader, after random writes
+ * and faults.
+ */
 import { setMaxListeners } from 'node:events';
 import { expect, test } from 'vitest';
 import { AccessControl } from '../../../../agent/api/acl/access-control.ts';

@@ -1,4 +1,7 @@
-/** The records in these tests have the form that systemd 252 writes for the unit in examples/systemd/. `test:hosts` uses the real systemd. */
+/**
+ * The records in these tests have the form that systemd 252 writes for the unit in examples/systemd/.
+ * `test:hosts` uses the real systemd.
+ */
 import { mkdir, mkdtemp, rm, utimes, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -4,7 +4,10 @@ import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { makeDataDirPrivate } from '../../../../agent/run/daemon/private-data-dir.ts';
 
-/** A folder with these files, in which everything has mode 0777. Returns it, and a function that reads modes in it. */
+/**
+ * A folder with these files, in which everything has mode 0777. Returns it, and a function that reads modes
+ * in it.
+ */
 function openFolder(files: readonly string[]) {
   const root = mkdtempSync(join(tmpdir(), 'rollcall-private-'));
   onTestFinished(() => rmSync(root, { recursive: true }));

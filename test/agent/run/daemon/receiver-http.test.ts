@@ -81,7 +81,10 @@ test.each([
   });
 });
 
-/** Sends two requests to a server that answers the first one. Returns the number of connections and the second result. */
+/**
+ * Sends two requests to a server that answers the first one. Returns the number of connections and the second
+ * result.
+ */
 async function twoRequests(onSecond: (socket: Socket) => void) {
   let connections = 0;
   let requests = 0;

@@ -1,4 +1,7 @@
-/** All remote agents: `node-0` and so on. The first ones are real processes, and the others are light agents in a few processes. */
+/**
+ * All remote agents: `node-0` and so on. The first ones are real processes, and the others are light agents
+ * in a few processes.
+ */
 
 import { getPriority, setPriority } from 'node:os';
 import { cpuMs } from '../../support/figures.ts';
@@ -24,8 +27,9 @@ export interface AgentsOptions extends HostOptions {
 /** An agent may have several attempts to connect open, and a process can open only 20,000 files. */
 const agentsPerDriver = 5_000;
 /**
- * The first agents have a process of their own, and only their changes count for the delay after the leader was killed. The other
- * processes are then so busy with handshakes that each turn of their event loop takes half a second, so their delays do not measure the servers.
+ * The first agents have a process of their own, and only their changes count for the delay after the leader
+ * was killed. The other processes are then so busy with handshakes that each turn of their event loop takes
+ * half a second, so their delays do not measure the servers.
  */
 export const promptAgents = 500;
 const enrollingMax = 40;

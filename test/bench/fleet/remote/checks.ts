@@ -12,7 +12,10 @@ export function outputOf(status: string): string {
   return `${status} at ${performance.now()} `.padEnd(100, '.');
 }
 
-/** The configuration of a real agent. Its TTL checks belong to the node, because the tokens of a host may not write services. */
+/**
+ * The configuration of a real agent. Its TTL checks belong to the node, because the tokens of a host may not
+ * write services.
+ */
 export function agentConfig(serviceNames: readonly string[], url: string): object {
   const http = { id: 'http', name: 'http', http: url, interval: '60s', timeout: '50s' };
   return {

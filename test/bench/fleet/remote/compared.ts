@@ -1,6 +1,7 @@
 /**
- * Reads the figures of commit 0efe64a1 from the output of its own `bench:fleet`. That commit has no remote agents, so it runs 5,000 client
- * agents without TLS and ACLs, and it has no burst: its figure for many changes is that of a steady 500 a second. Takes about ten minutes.
+ * Reads the figures of commit 0efe64a1 from the output of its own `bench:fleet`. That commit has no remote
+ * agents, so it runs 5,000 client agents without TLS and ACLs, and it has no burst: its figure for many
+ * changes is that of a steady 500 a second. Takes about ten minutes.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,6 +1,7 @@
 /**
- * Lets the thousands of light agents of one process take turns at connecting. A real agent has a CPU of its own. Without a queue, all
- * handshakes share one thread and time out, and their repetitions keep that thread busy for good.
+ * Lets the thousands of light agents of one process take turns at connecting. A real agent has a CPU of its
+ * own. Without a queue, all handshakes share one thread and time out, and their repetitions keep that thread
+ * busy for good.
  */
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { RpcConnection } from '../../../../proto/rpc/client.ts';
@@ -10,7 +11,10 @@ import { hostClock } from '../../../../proto/runtime/host-clock.ts';
 const limits = {
   /** The attempts of this process that run at a time. */
   attemptsMax: 200,
-  /** The attempts that begin in one turn of the event loop. A busy process has long turns, and so begins fewer attempts. */
+  /**
+   * The attempts that begin in one turn of the event loop. A busy process has long turns, and so begins fewer
+   * attempts.
+   */
   perTurnMax: 10,
 };
 const host = hostClock();
@@ -31,8 +35,9 @@ function startSoon(): void {
 }
 
 /**
- * The clock of one light agent. Its timers wait while the agent is in the queue and has no connection. Such an agent would only repeat
- * calls that reach no server, and the repetitions of 5,000 agents make each turn of the event loop last 20 s.
+ * The clock of one light agent. Its timers wait while the agent is in the queue and has no connection. Such
+ * an agent would only repeat calls that reach no server, and the repetitions of 5,000 agents make each turn
+ * of the event loop last 20 s.
  */
 export class QueueClock implements Clock {
   readonly nowMs = host.nowMs;

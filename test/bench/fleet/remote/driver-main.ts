@@ -1,4 +1,7 @@
-/** A process with thousands of light agents. Its argument is the first two bytes of their source addresses, such as `127.25`. */
+/**
+ * A process with thousands of light agents. Its argument is the first two bytes of their source addresses,
+ * such as `127.25`.
+ */
 import { Socket, type TcpSocketConnectOpts } from 'node:net';
 import tls from 'node:tls';
 import type { Logger } from '../../../../proto/runtime/logger.ts';

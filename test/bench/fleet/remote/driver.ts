@@ -19,8 +19,9 @@ export class Driver {
   constructor(network: string, onLog: (line: string) => void) {
     this.#child = fork(new URL('driver-main.ts', import.meta.url), [network], {
       execArgv: [...process.execArgv, ...nodeFlags],
-      // This process must leave the cores to the servers. The system's configuration of OpenSSL may ask for expensive key shares, and
-      // huge pages make it cheaper to go through the memory of thousands of connections.
+      // This process must leave the cores to the servers. The system's configuration of OpenSSL may ask for
+      // expensive key shares, and huge pages make it cheaper to go through the memory of thousands of
+      // connections.
       env: { OPENSSL_CONF: '/dev/null', GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1' },
     });
     endWithBenchmark(this.#child);

@@ -59,8 +59,9 @@ export interface BulkEnrollment {
 }
 
 /**
- * Takes the place of the server that hosts would connect to: asks the leader, and signs the certificates. The servers end up with the
- * same state as after `enrollHost`, without its four TLS handshakes, which would take 20 minutes for 20,000 hosts.
+ * Takes the place of the server that hosts would connect to: asks the leader, and signs the certificates. The
+ * servers end up with the same state as after `enrollHost`, without its four TLS handshakes, which would take
+ * 20 minutes for 20,000 hosts.
  */
 export async function enrollInBulk({
   nodes,

@@ -1,4 +1,7 @@
-/** A server or a real remote agent: the commands and the agent process of one host, with the Node.js flags of the packages. */
+/**
+ * A server or a real remote agent: the commands and the agent process of one host, with the Node.js flags of
+ * the packages.
+ */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';

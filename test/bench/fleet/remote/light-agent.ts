@@ -1,6 +1,7 @@
 /**
- * A remote agent without checks that run, files, listeners, or timers that only look at the host. Everything that talks to the servers
- * is the product's own code, put together as in `agent/run/start/remote-cluster.ts`, so the servers have the same work as with a real agent.
+ * A remote agent without checks that run, files, listeners, or timers that only look at the host. Everything
+ * that talks to the servers is the product's own code, put together as in
+ * `agent/run/start/remote-cluster.ts`, so the servers have the same work as with a real agent.
  */
 
 import { AntiEntropy } from '../../../../agent/link/journal/anti-entropy.ts';
@@ -41,7 +42,10 @@ export interface RemoteSettings {
 
 export interface LightAgent {
   isConnected(): boolean;
-  /** Whether the servers have acknowledged all changes, and the catalog was compared since the last connection began. */
+  /**
+   * Whether the servers have acknowledged all changes, and the catalog was compared since the last connection
+   * began.
+   */
   isInSync(): boolean;
   setStatus(check: string, status: 'passing' | 'critical'): void;
 }

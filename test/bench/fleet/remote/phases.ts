@@ -37,8 +37,9 @@ const failure = { shortMs: 1_000, lastingMs: 10_000, lastingEvery: 100 };
 const verdictMarginMs = 15_000;
 const waitMsMax = 600_000;
 /**
- * A prime, so that its multiples visit all hosts in a mixed order. In the order of their numbers, all real agents would have work at the
- * same moment. 50 such processes leave the leader less than a tenth of a core for several seconds, which causes an election.
+ * A prime, so that its multiples visit all hosts in a mixed order. In the order of their numbers, all real
+ * agents would have work at the same moment. 50 such processes leave the leader less than a tenth of a core
+ * for several seconds, which causes an election.
  */
 const stride = 104_729;
 
@@ -47,7 +48,10 @@ const waitFor = (what: string, isDone: () => boolean) =>
   until(what, async () => isDone() || undefined, waitMsMax);
 
 export class Phases {
-  /** The Raft terms that were used up to replace a stopped leader. A vote may be split, so one election can take several terms. */
+  /**
+   * The Raft terms that were used up to replace a stopped leader. A vote may be split, so one election can
+   * take several terms.
+   */
   neededTerms = 0;
   readonly #scene: Scene;
   /** The servers' CPU time in each millisecond of the phase `idle`. */
@@ -71,7 +75,8 @@ export class Phases {
     await waitFor('all agents have joined', () => subscriber.joined.size === count);
     await this.#untilInSync();
     const joinMs = (servers.cpuMs() - beforeMs) / count;
-    // A real agent loads more code for its first request with a body. That must not take the cores from the servers during the burst.
+    // A real agent loads more code for its first request with a body. That must not take the cores from the
+    // servers during the burst.
     for (let number = 0; number < real; number++)
       await agents.change(number, { node: `node-${number}`, check: 'ttl-0', status: 'passing' });
     return { joinMs };
@@ -88,7 +93,10 @@ export class Phases {
     return { idleMicros: (this.#idleShare * 1e6) / count, memoryKiB };
   }
 
-  /** One check fails on every host, and recovers when the webhook was told. The figure is that of the failures. */
+  /**
+   * One check fails on every host, and recovers when the webhook was told. The figure is that of the
+   * failures.
+   */
   async burst(): Promise<Figures> {
     const failedMs = await this.#changeAll('critical');
     const recoveredMs = await this.#changeAll('passing');
@@ -125,7 +133,10 @@ export class Phases {
     return { failoverS: longestMs / 1_000 };
   }
 
-  /** Restarts one server after another while checks change, as an upgrade does, but does not wait until the agents are back. */
+  /**
+   * Restarts one server after another while checks change, as an upgrade does, but does not wait until the
+   * agents are back.
+   */
   async rolling(): Promise<Figures> {
     const { servers } = this.#scene;
     await this.#whileChanging(async () => {
@@ -194,8 +205,8 @@ export class Phases {
   }
 
   /**
-   * Fails the TTL checks in turn while `work` runs, every second time on one of the `promptAgents`. Resolves when the subscriber knows that
-   * all pass again.
+   * Fails the TTL checks in turn while `work` runs, every second time on one of the `promptAgents`. Resolves
+   * when the subscriber knows that all pass again.
    */
   async #whileChanging(work: () => Promise<unknown>): Promise<void> {
     const { count } = this.#scene;

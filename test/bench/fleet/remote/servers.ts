@@ -1,4 +1,7 @@
-/** Three real servers, set up with `rollcall init` and `rollcall enroll`, so with TLS, ACLs and gossip among them. */
+/**
+ * Three real servers, set up with `rollcall init` and `rollcall enroll`, so with TLS, ACLs and gossip among
+ * them.
+ */
 import { rssMiB } from '../../support/figures.ts';
 import { until } from '../../support/program.ts';
 import { Host, type HostOptions } from './host.ts';

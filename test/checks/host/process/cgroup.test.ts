@@ -23,7 +23,9 @@ async function shell(): Promise<ChildProcess> {
   return child;
 }
 
-/** The process id is kept, because a process has no command line for a moment when it starts another program. */
+/**
+ * The process id is kept, because a process has no command line for a moment when it starts another program.
+ */
 async function startSleep(sleepDuration: string): Promise<number> {
   let pid: number | undefined;
   await until(() => {

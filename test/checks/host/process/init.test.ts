@@ -25,8 +25,8 @@ test('init.sh forwards signals and waits for the program', async () => {
 });
 
 /**
- * Starts a process that becomes a child of PID 1, and ends that process. Then waits until the process is a zombie or is gone,
- * and leaves its folder of /proc in `$orphan`.
+ * Starts a process that becomes a child of PID 1, and ends that process. Then waits until the process is a
+ * zombie or is gone, and leaves its folder of /proc in `$orphan`.
  */
 const endOrphan = `pid=$(sleep 300 >/dev/null & echo $!); kill -KILL $pid; orphan=/proc/$pid
   while grep -qs '^State:.[^Z]' $orphan/status; do sleep 0.01; done`;

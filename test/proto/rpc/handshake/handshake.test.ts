@@ -47,7 +47,10 @@ async function updateGossip(
   return { caller: await both[0], listener: await both[1] };
 }
 
-/** Sends these bytes to a listener. Returns the result of the handshake and the bytes that the listener answered. */
+/**
+ * Sends these bytes to a listener. Returns the result of the handshake and the bytes that the listener
+ * answered.
+ */
 async function receiveBytes(bytes: Uint8Array, options: Partial<HostOptions> = {}) {
   const [near, far] = memoryPair();
   let answered = Buffer.alloc(0);

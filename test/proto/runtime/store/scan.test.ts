@@ -16,7 +16,10 @@ const marker = {
   head: Buffer.from('head'),
 };
 
-/** A segment that starts at position 11 with groups of these sizes; each was written after the previous ones were durable. */
+/**
+ * A segment that starts at position 11 with groups of these sizes; each was written after the previous ones
+ * were durable.
+ */
 function segment(groups: readonly number[]): { bytes: Buffer; ends: number[]; checksum: number } {
   const bytes = Buffer.alloc(4096);
   const body = encodeMarker(marker);

@@ -14,7 +14,10 @@ import { listServices } from '../../../../server/api/lists/service-list.ts';
 import { checkOf, FsmHarness, identityOf, membershipOf, put, serviceOf } from '../../fsm-harness.ts';
 import { listQuery } from './queries.ts';
 
-/** The nodes `web-0` to `web-9` in the racks `r0` and `r1`, each with `shop`, its check `http`, and the check `disk`. */
+/**
+ * The nodes `web-0` to `web-9` in the racks `r0` and `r1`, each with `shop`, its check `http`, and the check
+ * `disk`.
+ */
 function cluster() {
   const harness = new FsmHarness();
   const register = (n: number, ...checks: OwnCheck[]) => {

@@ -7,7 +7,10 @@ import { type AgentCall, agentAnswers } from '../../../../proto/schema/rpc/agent
 import { withValidAnswers } from '../../../../server/api/rpc/agent-connection.ts';
 import { connected } from '../../../proto/rpc/connected.ts';
 
-/** Calls an agent that responds with these frames. Returns the answer or the error that the caller has at its timeout. */
+/**
+ * Calls an agent that responds with these frames. Returns the answer or the error that the caller has at its
+ * timeout.
+ */
 async function outcomeOf(method: AgentCall, ...frames: Array<[FrameKind, Uint8Array?]>) {
   const { far, clock, streams } = await connected({}, { calls: { [method]: () => new Promise(() => {}) } });
   let outcome: unknown = 'still waiting';

@@ -1,4 +1,7 @@
-/** Who may speak for a node: whole agents in virtual time, and a stolen host that states the node id of another one. */
+/**
+ * Who may speak for a node: whole agents in virtual time, and a stolen host that states the node id of
+ * another one.
+ */
 import { expect, test } from 'vitest';
 import { connectRpc, makeRpcHost } from '../../../../proto/rpc/client.ts';
 import { WholeSystem } from '../../../sim/system/cluster.ts';
@@ -15,7 +18,9 @@ function setToken(host: SystemHost, agent: string): void {
   host.configure = (config) => ({ ...config, acl, aclTokens: { ...config.aclTokens, agent } });
 }
 
-/** Three servers and the agent a1. The secret of a node's token is its name; `shared` may write every node. */
+/**
+ * Three servers and the agent a1. The secret of a node's token is its name; `shared` may write every node.
+ */
 async function start(token = 'a1') {
   const system = await WholeSystem.create({ seed: 'callers', servers: 3, agents: 1 });
   const settle = (ms: number) => system.clock.settleFor(ms);

@@ -255,7 +255,10 @@ async function start(defaultPolicy: 'allow' | 'deny' = 'deny', members = [node])
 
 const shared = await start();
 
-/** A message has no answer, so this looks whether its handler asks for the state of Raft or passes it something. */
+/**
+ * A message has no answer, so this looks whether its handler asks for the state of Raft or passes it
+ * something.
+ */
 function isHandled({ consensus }: TestServer, send: () => void): boolean {
   const spies = [vi.spyOn(consensus.raftNode, 'receive'), vi.spyOn(consensus.raftNode, 'softState', 'get')];
   send();
@@ -309,7 +312,9 @@ test('no method writes a Raft entry for a caller without a token', async () => {
   expect(writers).toEqual([]);
 });
 
-/** Returns a function that sends a list over a real connection, and tells whether the server has decoded it. */
+/**
+ * Returns a function that sends a list over a real connection, and tells whether the server has decoded it.
+ */
 async function connectAgent({ cluster, leader } = shared) {
   const decoded = () => {
     throw new ExpectedError('NOT_FOUND');
@@ -457,8 +462,8 @@ test('the list of problems names no node or service that the token may not read'
 });
 
 /**
- * Starts a cluster in which web-1 is a remote host, and db-1 has the failing service `ledger`. The default policy is `allow`, so
- * that only the rules for remote hosts can hide anything.
+ * Starts a cluster in which web-1 is a remote host, and db-1 has the failing service `ledger`. The default
+ * policy is `allow`, so that only the rules for remote hosts can hide anything.
  */
 async function startWithRemoteHost() {
   const started = await start('allow', []);

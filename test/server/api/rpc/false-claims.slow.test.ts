@@ -1,4 +1,7 @@
-/** A host with a valid token for its own node sends false requests and answers to whole servers, in virtual time. */
+/**
+ * A host with a valid token for its own node sends false requests and answers to whole servers, in virtual
+ * time.
+ */
 import { expect, test } from 'vitest';
 import { followEvents } from '../../../../agent/link/servers/event-feed.ts';
 import { withToken } from '../../../../agent/link/servers/with-token.ts';
@@ -22,7 +25,10 @@ const subscriber: PolicyRule[] = [
   { resource: 'cursor', name: 'pager', isPrefix: false, access: 'write' },
 ];
 
-/** Three servers, the honest agent a1, and the agent a2, whose token is stolen. The secret of a node's token is its name. */
+/**
+ * Three servers, the honest agent a1, and the agent a2, whose token is stolen. The secret of a node's token
+ * is its name.
+ */
 async function start() {
   const system = await WholeSystem.create({ seed: 'false claims', servers: 3, agents: 2 });
   const settle = (ms: number) => system.clock.settleFor(ms);

@@ -1,4 +1,7 @@
-/** Definitions of `rollcall apply` with a key that a later release has added. Here, `udp` and others pose as such keys. */
+/**
+ * Definitions of `rollcall apply` with a key that a later release has added. Here, `udp` and others pose as
+ * such keys.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { admit } from '../../../../agent/local/fleet/admit.ts';
 import {

@@ -113,7 +113,8 @@ test('a power cut of all servers just after a return is not taken for a step of 
 });
 
 test('a downtime is logged although a new leader has moved the cluster time forward during a later absence', () => {
-  // The first leader has not counted the 20 s without a leader, in which the node was gone. The second leader counts them.
+  // The first leader has not counted the 20 s without a leader, in which the node was gone. The second leader
+  // counts them.
   harness.wallMs += 20_000;
   electAfter(20_000);
   pass(10_000);

@@ -1,4 +1,7 @@
-/** Remote hosts with the leader's real verdicts, state machine and notifications, in virtual time. Only the servers' contacts are fake. */
+/**
+ * Remote hosts with the leader's real verdicts, state machine and notifications, in virtual time. Only the
+ * servers' contacts are fake.
+ */
 
 import { onTestFinished } from 'vitest';
 import type { JournalRecord } from '../../../../proto/schema/journal.ts';

@@ -1,4 +1,7 @@
-/** The rules for sites and for the link of the servers. `test/sim/remote/sites.slow.test.ts` has the same stories with real agents. */
+/**
+ * The rules for sites and for the link of the servers. `test/sim/remote/sites.slow.test.ts` has the same
+ * stories with real agents.
+ */
 import { expect, test, vi } from 'vitest';
 import { encode } from '../../../../proto/encoding/codec.ts';
 import { recordsIn } from '../../../../server/state/fsm/restore-snapshot.ts';

@@ -15,7 +15,10 @@ import { type FsmHarness, membershipOf } from '../../fsm-harness.ts';
 import { contextOf } from './fixtures.ts';
 import { addRemote, harnessAtLevel2, remoteIdentityOf } from './remote-fixtures.ts';
 
-/** A server's memory. An agent is heard until the time in `heardUntilMs`, which is Infinity while the agent is connected. */
+/**
+ * A server's memory. An agent is heard until the time in `heardUntilMs`, which is Infinity while the agent is
+ * connected.
+ */
 interface FakeServer {
   startedMs: number;
   delayMs: number | null;

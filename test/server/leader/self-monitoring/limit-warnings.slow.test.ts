@@ -44,7 +44,10 @@ const token = (n: number, fields: object) =>
   }) as never;
 const putIn = (table: Map<string, unknown>, n: number, row: unknown) => void table.set(`job-${n}`, row);
 
-/** Adds one row, with only the fields that are measured, and names the largest user. The other limits have their own tests. */
+/**
+ * Adds one row, with only the fields that are measured, and names the largest user. The other limits have
+ * their own tests.
+ */
 const tables: Record<
   Exclude<StateLimitName, 'store' | 'fleet_checks' | 'targets' | 'cron_jobs' | 'definitions'>,
   [add: (state: State, n: number) => void, user: string]

@@ -8,7 +8,10 @@ async function start(servers: number) {
   const started = await startSystem(servers);
   const { system, received } = started;
   const { rpc } = system.clients[0]!.api!;
-  /** Follows the changes of checks as an HTTP client does that acknowledges only events. Returns a function that disconnects. */
+  /**
+   * Follows the changes of checks as an HTTP client does that acknowledges only events. Returns a function
+   * that disconnects.
+   */
   const follow = (cursor: string, isWorking: boolean) => {
     const stop = new AbortController();
     onTestFinished(() => stop.abort());

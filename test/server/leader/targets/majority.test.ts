@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest';
 import { type AgentResult, majorityOf } from '../../../../server/leader/targets/majority.ts';
 
-/** A capital letter is a confirmed result, a small one a first result. `.` runs without a result, `?` has not reported, `x` refuses. */
+/**
+ * A capital letter is a confirmed result, a small one a first result. `.` runs without a result, `?` has not
+ * reported, `x` refuses.
+ */
 const reported: Readonly<Record<string, AgentResult>> = {
   P: { status: 'passing', isConfirmed: true },
   W: { status: 'warning', isConfirmed: true },

@@ -1,4 +1,6 @@
-/** The leader's monitor and the real state machine in virtual time, with agents whose reports the test writes. */
+/**
+ * The leader's monitor and the real state machine in virtual time, with agents whose reports the test writes.
+ */
 import { expect, onTestFinished, test } from 'vitest';
 import type { TargetResult } from '../../../../proto/schema/rpc/fleet.ts';
 import type { GossipView } from '../../../../server/gossip-view.ts';
@@ -6,7 +8,9 @@ import { TargetMonitor } from '../../../../server/leader/targets/monitor.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
 
-/** What an agent does in a second: it reports a status or no row at all, only asks for its work, or is away. */
+/**
+ * What an agent does in a second: it reports a status or no row at all, only asks for its work, or is away.
+ */
 type Act = TargetResult['status'] | 'unconfirmed' | 'no row' | 'asks for work' | 'away';
 type Behavior = Act | ((second: number) => Act);
 
@@ -33,7 +37,10 @@ async function started(agents: number, check: object = { interval: '1s' }, ...ot
   );
   let runs = 0;
   const reason = { text: (_second: number) => '' };
-  /** Each report comes from a restarted agent. Returns the status of the check, and whether the target has a warning. */
+  /**
+   * Each report comes from a restarted agent. Returns the status of the check, and whether the target has a
+   * warning.
+   */
   async function run(seconds: number, ...behaviors: Behavior[]): Promise<string> {
     for (let second = 0; second < seconds; second++) {
       for (const [at, behavior] of behaviors.entries()) {

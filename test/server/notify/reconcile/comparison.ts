@@ -1,6 +1,7 @@
 /**
- * Runs a random history, and compares each pass of one long-lived `Reconciler` with the first pass of a new one, which
- * looks at everything in one step. The long-lived one takes steps of a few keys. The histories of `test/sim/histories` get 14 more nodes for dependencies, bursts and outages.
+ * Runs a random history, and compares each pass of one long-lived `Reconciler` with the first pass of a new
+ * one, which looks at everything in one step. The long-lived one takes steps of a few keys. The histories of
+ * `test/sim/histories` get 14 more nodes for dependencies, bursts and outages.
  */
 import assert from 'node:assert/strict';
 import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
@@ -96,7 +97,8 @@ export function compareOnHistory(seed: number): Set<string> {
       actual = step.value;
       if (actual === null) changeState(0.05);
     }
-    // If the state has changed between two steps, `expected` is out of date. The next pass shows whether a change was missed.
+    // If the state has changed between two steps, `expected` is out of date. The next pass shows whether a
+    // change was missed.
     if (state.index === index) {
       const where = `seed ${seed} at ${now.clusterMs} ms`;
       assert.deepEqual(
@@ -177,7 +179,9 @@ function randomCommands(random: SeededRandom, incidents: readonly string[]): Com
 /** These nodes can also run an instance of the services `db` and `shop`. */
 const instanceNodes = nodes.slice(0, 4);
 
-/** Registers an instance with the check `ready`, whose `depends_on` changes from one registration to the next. */
+/**
+ * Registers an instance with the check `ready`, whose `depends_on` changes from one registration to the next.
+ */
 function setInstance(random: SeededRandom, status: string): CommandBody {
   const node = random.pick(instanceNodes);
   const name = random.pick(['db', 'shop']);

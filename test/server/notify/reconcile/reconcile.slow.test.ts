@@ -69,7 +69,10 @@ test('a pass in several steps ends although changes keep coming', () => {
   expect(core.offset).toBeGreaterThan(offset);
 });
 
-/** Lets checks fail that each get their own notification. Calls `onStep` with the number of nodes that a step has read. */
+/**
+ * Lets checks fail that each get their own notification. Calls `onStep` with the number of nodes that a step
+ * has read.
+ */
 function failSeparately(count: number, onStep: (harness: CoreHarness, nodes: number) => void): CoreHarness {
   const harness = new CoreHarness({
     receivers: [{ name: 'ops', type: 'webhook', url: 'http://ops.test/' }],

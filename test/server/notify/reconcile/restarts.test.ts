@@ -1,4 +1,7 @@
-/** From the records of agents to the messages: what keeps restarting is notified, and what starts in time is not. */
+/**
+ * From the records of agents to the messages: what keeps restarting is notified, and what starts in time is
+ * not.
+ */
 import { expect, test } from 'vitest';
 import { serviceOf } from '../../fsm-harness.ts';
 import { Scenario } from '../scenario.ts';
@@ -43,7 +46,8 @@ test.each([false, true])('short runs with growing pauses are notified (on other 
     run.record({ kind: 'service.remove', service: `task-${pause}` }, node);
     run.seconds(pause);
   }
-  // The service stays down after its last run. On one node, the check is notified first, and later reported as removed.
+  // The service stays down after its last run. On one node, the check is notified first, and later reported
+  // as removed.
   expect(run.sent.map(({ kind }) => kind).slice(0, -1)).toEqual(moves ? [] : ['firing', 'resolved']);
   expect(run.titles().at(-1)).toBe('ops shop: service is critical');
 });

@@ -1,4 +1,7 @@
-/** A cluster without receivers. A new leader judges the problems after every command and every second, from what is saved in Raft. */
+/**
+ * A cluster without receivers. A new leader judges the problems after every command and every second, from
+ * what is saved in Raft.
+ */
 import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
 import { warningAnnouncements } from '../../../../server/leader/self-monitoring/warning-events.ts';
 import { NotifyCore } from '../../../../server/notify/core.ts';

@@ -10,8 +10,9 @@ import { Scenario } from '../scenario.ts';
 const gap = { From: 1, To: 1_000_000, Reason: 'restored' };
 
 /**
- * `still`, `again` and `ended` fail in the backup, and `again` is acknowledged. Then `again` and `ended` recover, `later` fails, and the
- * servers return to the backup. `again` has failed once more by then, so its agent has no difference to report.
+ * `still`, `again` and `ended` fail in the backup, and `again` is acknowledged. Then `again` and `ended`
+ * recover, `later` fails, and the servers return to the backup. `again` has failed once more by then, so its
+ * agent has no difference to report.
  */
 function restoredCluster() {
   const scenario = new Scenario();

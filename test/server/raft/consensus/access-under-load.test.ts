@@ -5,7 +5,8 @@ test('under steady load, a follower without readers learns of a deleted token be
   const { cluster, leader, createToken } = await startAclCluster();
   const { raftNode, fsm } = leader.consensus;
   const before = new Set(fsm.state.acl.tokens.keys());
-  // Two tokens are deleted at different times between two heartbeats, so that heartbeats cannot announce both in time.
+  // Two tokens are deleted at different times between two heartbeats, so that heartbeats cannot announce both
+  // in time.
   for (const secret of ['first', 'second']) await createToken(secret, readAll);
   const created = [...fsm.state.acl.tokens.keys()].filter((id) => !before.has(id));
   expect(created).toHaveLength(2);

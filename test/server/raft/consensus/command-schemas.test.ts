@@ -12,7 +12,10 @@ import { captureState, encodeState, StateBuilder } from '../../../../server/stat
 import { tables } from '../../../../server/state/fsm/state.ts';
 import { TestCluster, until } from '../../cluster.ts';
 
-/** The paths in a schema that accept unknown keys, or a value of any size. A kind of schema that is not listed counts as open. */
+/**
+ * The paths in a schema that accept unknown keys, or a value of any size. A kind of schema that is not listed
+ * counts as open.
+ */
 function openParts(schema: z.core.$ZodType, path: string): string[] {
   const { def } = (schema as z.core.$ZodTypes)._zod;
   const hasLimit =

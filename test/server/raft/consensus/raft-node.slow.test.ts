@@ -169,7 +169,8 @@ test('the servers of a large cluster wait longer for each other, but still repla
     ]);
   await cluster.settle(1_800);
   const next = followers.find((server) => server.consensus.raftNode.isLeader)!;
-  // Followers whose connections have closed elect another leader at once, so the leader must not wait longer for them.
+  // Followers whose connections have closed elect another leader at once, so the leader must not wait longer
+  // for them.
   await cluster.settle(1_000);
   followers.find((server) => server !== next)!.process.pause();
   next.isConnected = false;

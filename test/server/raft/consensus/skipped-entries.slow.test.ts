@@ -1,4 +1,7 @@
-/** Whole servers in virtual time, whose state machine has a bug: it throws in the middle of a command that names the node `poison`. */
+/**
+ * Whole servers in virtual time, whose state machine has a bug: it throws in the middle of a command that
+ * names the node `poison`.
+ */
 import { afterEach, expect, test, vi } from 'vitest';
 import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
 import type { Notification } from '../../../../server/notify/notification.ts';

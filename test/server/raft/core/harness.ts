@@ -1,6 +1,6 @@
 /**
- * Runs the Raft core in tests: a log in memory that has only what was stored, a server with one core, and a network that the
- * test controls.
+ * Runs the Raft core in tests: a log in memory that has only what was stored, a server with one core, and a
+ * network that the test controls.
  */
 import { assert } from '../../../../proto/assert.ts';
 import type {
@@ -365,7 +365,9 @@ export function follower(start: SingleStart = {}): TestServer {
   return server;
 }
 
-/** Ticks until the server starts an election, which all voters grant. Returns the messages it sends as leader. */
+/**
+ * Ticks until the server starts an election, which all voters grant. Returns the messages it sends as leader.
+ */
 export function elect(server: TestServer): RaftMessage[] {
   server.tick(server.status.role === 'follower' ? 20 : 0);
   let out: RaftMessage[] = [];

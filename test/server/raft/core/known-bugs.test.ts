@@ -1,4 +1,7 @@
-/** Bugs that other Raft implementations had and that need several servers to show. Further ones are tested beside their subject. */
+/**
+ * Bugs that other Raft implementations had and that need several servers to show. Further ones are tested
+ * beside their subject.
+ */
 import { describe, expect, test } from 'vitest';
 import type { RaftMessage, ServerId } from '../../../../proto/raft/raft.ts';
 import { Cluster, follower, leader, message, noJitter, ofType, type TestServer } from './harness.ts';
@@ -96,7 +99,8 @@ describe('a follower that has just answered its leader', () => {
     cluster.passes = ({ from, to }) => from === 'b' || to === 'b';
     cluster.run(9);
     expect(b.status).toMatchObject({ role: 'follower', leader: 'a', term });
-    // The disk of c completes its write: its vote requests and its rejection reach b, and its election timeout ends.
+    // The disk of c completes its write: its vote requests and its rejection reach b, and its election
+    // timeout ends.
     c.promptDisk = true;
     cluster.inFlight.push(...c.flush(Number.POSITIVE_INFINITY), ...c.drain());
     cluster.settle();

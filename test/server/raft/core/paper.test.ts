@@ -1,4 +1,7 @@
-/** Follows the Raft paper; titles name its sections. The last groups test the cases of docs/internals/raft.md, Splits and crashes. */
+/**
+ * Follows the Raft paper; titles name its sections. The last groups test the cases of docs/internals/raft.md,
+ * Splits and crashes.
+ */
 import { describe, expect, test } from 'vitest';
 import type { RaftMessage, ServerId } from '../../../../proto/raft/raft.ts';
 import { Cluster, follower, leader, message, ofType, type TestServer } from './harness.ts';
@@ -230,7 +233,8 @@ describe('a former leader returns', () => {
   });
 
   test('it does not truncate its log when it steps down, because an entry may be committed without its knowledge', () => {
-    // A commits X with B and crashes. B becomes leader, does not yet know that X is committed, and sees a higher term.
+    // A commits X with B and crashes. B becomes leader, does not yet know that X is committed, and sees a
+    // higher term.
     const cluster = new Cluster(['a', 'b', 'c']);
     cluster.electById('a');
     cluster.isolate('c');

@@ -1,4 +1,7 @@
-/** A few hundred short random schedules of the core. The simulator in `test/sim` runs longer ones of whole servers. */
+/**
+ * A few hundred short random schedules of the core. The simulator in `test/sim` runs longer ones of whole
+ * servers.
+ */
 import { expect, test } from 'vitest';
 import { Schedule } from './schedule.ts';
 

@@ -1,7 +1,7 @@
 /**
- * A random schedule from a seed: lost, repeated and reordered messages, slow disks, crashes, partitions, leadership transfers,
- * snapshots and membership changes. During the faults no guarantee may be broken. After them the servers must agree within a
- * limited time.
+ * A random schedule from a seed: lost, repeated and reordered messages, slow disks, crashes, partitions,
+ * leadership transfers, snapshots and membership changes. During the faults no guarantee may be broken. After
+ * them the servers must agree within a limited time.
  */
 import { assert } from '../../../../proto/assert.ts';
 import type { RaftMessage, ServerId } from '../../../../proto/raft/raft.ts';

@@ -94,7 +94,8 @@ test('a server with a blocked disk starts no election', () => {
   server.tick(30);
   expect(server.status).toMatchObject({ role: 'follower', leader: null });
   server.flush(9);
-  // The write took 30 ticks, which adds 60 to the timeout of 10 to 19 ticks. A server with a faster disk should win.
+  // The write took 30 ticks, which adds 60 to the timeout of 10 to 19 ticks. A server with a faster disk
+  // should win.
   server.tick(39);
   expect(server.status.role).toBe('follower');
   server.tick(10);

@@ -1,4 +1,7 @@
-/** Prints a run of the Raft core line by line. To rewrite the file after a change: `npx vitest run -u test/server/raft/core/transcript` */
+/**
+ * Prints a run of the Raft core line by line. To rewrite the file after a change:
+ * `npx vitest run -u test/server/raft/core/transcript`
+ */
 import { expect, test } from 'vitest';
 import type { Entry, RaftMessage, ServerId } from '../../../../proto/raft/raft.ts';
 import type { Ready, Write } from '../../../../server/raft/core/ready.ts';

@@ -143,7 +143,8 @@ test('a passing check changes its node for the tables only if it counts for anot
   expect(put({ serviceId: '', serviceName: '' })).toEqual([['web-1'], 'unknown']);
 });
 
-// Servers would otherwise disagree about the size limit, because a server that loads a snapshot measures all rows anew.
+// Servers would otherwise disagree about the size limit, because a server that loads a snapshot measures all
+// rows anew.
 test('the size of a node is that of its rows, also after a replaced row has lost a key', () => {
   const catalog = shopCatalog();
   catalog.putService({ ...instance('web-1', 'a', 'shop', 3), minPassing: 2 });

@@ -12,7 +12,10 @@ export const readServices = 'service_prefix "" { policy = "read" }\n';
 export const readAll = readNodes + readServices;
 export const allButPayroll = `${readAll}service "payroll" { policy = "deny" }`;
 
-/** The node `db-1` has the services `shop` and `payroll`, with the ids `instance-4` and `instance-7` and a check each. */
+/**
+ * The node `db-1` has the services `shop` and `payroll`, with the ids `instance-4` and `instance-7` and a
+ * check each.
+ */
 export async function startAclCluster() {
   const cluster = new TestCluster('reads');
   const leader = await cluster.grow(3, { acl: { defaultPolicy: 'deny', initialManagement: '' } });

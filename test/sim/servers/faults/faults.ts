@@ -1,5 +1,6 @@
 /**
- * Injects random faults into a cluster. Most of them end after some time; `heal` ends all of them before the liveness phase.
+ * Injects random faults into a cluster. Most of them end after some time; `heal` ends all of them before the
+ * liveness phase.
  */
 
 import type { CrashKind } from '../../machine/disk.ts';
@@ -184,7 +185,8 @@ export class Faults {
         const name = this.#random.pick(['write', 'sync', 'syncFolder', 'rename', 'open']);
         const code = this.#random.pick(['EIO', 'ENOSPC']);
         victim.host.failNextDiskOperation(name, code);
-        // After a failed sync, the restarted server may read data that is not durable. A power loss then removes it.
+        // After a failed sync, the restarted server may read data that is not durable. A power loss then
+        // removes it.
         if (this.#random.chance(0.5))
           this.#tools.later(1_000, 6_000, () => victim.host.up && this.#end(victim, 'all'));
         return `${victim.name}'s next ${name} fails with ${code}`;

@@ -1,7 +1,7 @@
 /**
- * The end of the liveness phase: two more faults, while no client writes. Under load, a new write often hides an error: it makes the
- * leader commit older entries or notice a lost follower. After each fault the cluster must converge within a bounded time, and
- * every server must answer reads.
+ * The end of the liveness phase: two more faults, while no client writes. Under load, a new write often hides
+ * an error: it makes the leader commit older entries or notice a lost follower. After each fault the cluster
+ * must converge within a bounded time, and every server must answer reads.
  */
 import { isExpected } from '../../../../proto/errors.ts';
 import type { Rpc } from '../../../../proto/rpc/rpc.ts';
@@ -58,7 +58,8 @@ class IdleDisturbances {
       await this.#converge();
       await this.#readEverywhere();
     }
-    // The catalog may have changed since, when a restarted host joined. All subscribers must receive those events as well.
+    // The catalog may have changed since, when a restarted host joined. All subscribers must receive those
+    // events as well.
     await this.#converge();
   }
 
@@ -74,7 +75,10 @@ class IdleDisturbances {
     await this.#cluster.clock.settleFor(faultMs);
   }
 
-  /** The leader replicates an entry and loses power before it receives the acknowledgements. The next leader must commit it. */
+  /**
+   * The leader replicates an entry and loses power before it receives the acknowledgements. The next leader
+   * must commit it.
+   */
   async #commitEntryOfLostLeader(): Promise<void> {
     const leader = this.#leader;
     this.#cluster.note(`${leader.name} receives no messages, appends a write, and loses power`);
@@ -94,7 +98,10 @@ class IdleDisturbances {
     await this.#cluster.clock.settleFor(faultMs);
   }
 
-  /** The leader still sends heartbeats but receives nothing. It must step down, so that another server can lead. */
+  /**
+   * The leader still sends heartbeats but receives nothing. It must step down, so that another server can
+   * lead.
+   */
   async #leaderReceivesNothing(): Promise<void> {
     const leader = this.#leader;
     if (!this.#haveMajority(leader)) return this.#transferLeadership();
@@ -106,7 +113,9 @@ class IdleDisturbances {
     });
   }
 
-  /** One follower loses contact with the leader and asks for votes. The other servers must keep the leader. */
+  /**
+   * One follower loses contact with the leader and asks for votes. The other servers must keep the leader.
+   */
   async #followerMissesLeader(): Promise<void> {
     const { violations } = this.#cluster;
     const leader = this.#leader;
@@ -116,7 +125,8 @@ class IdleDisturbances {
     const { term } = leader.consensus!.raftNode.softState;
     this.#blockMessagesTo(isolated, [leader]);
     await this.#cluster.clock.settleFor(faultMs);
-    // Autopilot may have made it the second voter meanwhile. Then the leader has no majority and must step down.
+    // Autopilot may have made it the second voter meanwhile. Then the leader has no majority and must step
+    // down.
     if (leader.consensus !== null && !this.#haveMajority(isolated, leader)) return;
     const now = leader.consensus?.raftNode.softState;
     violations.check(
@@ -126,7 +136,10 @@ class IdleDisturbances {
     );
   }
 
-  /** An isolated follower misses entries. When the leader is gone, it must not prevent the election of another server. */
+  /**
+   * An isolated follower misses entries. When the leader is gone, it must not prevent the election of another
+   * server.
+   */
   async #laggingFollower(): Promise<void> {
     const { clock, network } = this.#cluster;
     const leader = this.#leader;
@@ -146,7 +159,10 @@ class IdleDisturbances {
     leader.start();
   }
 
-  /** An isolated leader believes that less time has passed. It must not answer reads with values that the next leader has replaced. */
+  /**
+   * An isolated leader believes that less time has passed. It must not answer reads with values that the next
+   * leader has replaced.
+   */
   async #isolateLeader(how: 'pause' | 'slowClock'): Promise<void> {
     const { clock, configuration, network } = this.#cluster;
     const leader = this.#leader;

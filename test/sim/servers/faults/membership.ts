@@ -1,4 +1,7 @@
-/** Membership changes, as operators make them: leadership transfers, servers that join, leave or are replaced, other voters. */
+/**
+ * Membership changes, as operators make them: leadership transfers, servers that join, leave or are replaced,
+ * other voters.
+ */
 
 import type { SimServer } from '../server.ts';
 import type { FaultTools } from './faults.ts';
@@ -80,7 +83,10 @@ function changeVoters({ cluster, random }: FaultTools): string | null {
   return `change of the voters to ${named}: ${'refused' in result ? result.refused : `entry ${result.index}`}`;
 }
 
-/** Reduces the voters to the leader and at most one other, and cuts them off from the other servers at the same time. */
+/**
+ * Reduces the voters to the leader and at most one other, and cuts them off from the other servers at the
+ * same time.
+ */
 function isolateNewVoters({ cluster, random, later }: FaultTools): string | null {
   const { leader, network, servers } = cluster;
   if (leader === undefined) return null;

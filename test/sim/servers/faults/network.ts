@@ -1,4 +1,6 @@
-/** Faults of the network: packet loss and delay, partitions, and a leader that is paused during a partition. */
+/**
+ * Faults of the network: packet loss and delay, partitions, and a leader that is paused during a partition.
+ */
 import { randomLinkQuality } from '../configuration.ts';
 import type { SimServer } from '../server.ts';
 import type { FaultTools } from './faults.ts';
@@ -48,8 +50,9 @@ function isolate(tools: FaultTools): string {
 }
 
 /**
- * Cuts the leader off from the other servers and makes it believe that less time has passed: it is paused until shortly before the
- * partition ends, or its clock is slow. Clients still reach it and send many requests: it must not answer reads with old values.
+ * Cuts the leader off from the other servers and makes it believe that less time has passed: it is paused
+ * until shortly before the partition ends, or its clock is slow. Clients still reach it and send many
+ * requests: it must not answer reads with old values.
  */
 export function isolatePausedLeader(tools: FaultTools): string | null {
   const { cluster, random, later } = tools;

@@ -1,6 +1,7 @@
 /**
- * A simple replacement for gossip in the simulation of the servers. Each process regularly checks which members it can reach, directly
- * or through one other host. A member that it cannot reach for some time has failed. `test/sim/gossip` simulates the real gossip.
+ * A simple replacement for gossip in the simulation of the servers. Each process regularly checks which
+ * members it can reach, directly or through one other host. A member that it cannot reach for some time has
+ * failed. `test/sim/gossip` simulates the real gossip.
  */
 import type { Clock } from '../../../../proto/runtime/host.ts';
 import type { GossipChange, GossipMember, GossipView, ServerTags } from '../../../../server/gossip-view.ts';

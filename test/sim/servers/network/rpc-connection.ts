@@ -1,9 +1,9 @@
 /**
- * A simulated RPC connection between a client and a server process. Parameters and results are passed as objects, without
- * encoding, so no side may modify them.
+ * A simulated RPC connection between a client and a server process. Parameters and results are passed as
+ * objects, without encoding, so no side may modify them.
  *
- * As with real sockets, each side detects a lost connection itself: soon when the other process has ended, and after a timeout when
- * the host or the network has failed.
+ * As with real sockets, each side detects a lost connection itself: soon when the other process has ended,
+ * and after a timeout when the host or the network has failed.
  */
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { PendingCalls } from '../../../../proto/rpc/pending-calls.ts';

@@ -1,6 +1,6 @@
 /**
- * Simulated RPC. Raft messages are sent as datagrams, which the network may lose, duplicate and reorder, although real ones use TCP:
- * Raft must tolerate it.
+ * Simulated RPC. Raft messages are sent as datagrams, which the network may lose, duplicate and reorder,
+ * although real ones use TCP: Raft must tolerate it.
  */
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { RaftMessage, ServerId } from '../../../../proto/raft/raft.ts';

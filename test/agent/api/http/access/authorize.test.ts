@@ -31,7 +31,10 @@ beforeAll(async () => {
   });
 });
 
-/** Requests that would change something. Without these, the handler would reject the request before it checks the rights. */
+/**
+ * Requests that would change something. Without these, the handler would reject the request before it checks
+ * the rights.
+ */
 const changes: Readonly<Record<string, { path?: string; body?: unknown }>> = {
   'PUT /v1/agent/check/register': { body: { Name: 'new', TTL: '1m' } },
   'PUT /v1/agent/check/update/{check_id}': {

@@ -1,4 +1,7 @@
-/** Keys, sessions and transactions over HTTP, on a real agent with default deny. Texts and statuses are those of Consul 1.8.7. */
+/**
+ * Keys, sessions and transactions over HTTP, on a real agent with default deny. Texts and statuses are those
+ * of Consul 1.8.7.
+ */
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';

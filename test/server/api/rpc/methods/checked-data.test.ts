@@ -1,4 +1,7 @@
-/** What a permitted caller sends must not make the state machine throw: the entry would end every server, again at each start. */
+/**
+ * What a permitted caller sends must not make the state machine throw: the entry would end every server,
+ * again at each start.
+ */
 import { expect, test } from 'vitest';
 import { localRpc } from '../../../../../server/api/rpc/in-process.ts';
 import { TestCluster, until } from '../../../cluster.ts';

@@ -8,7 +8,10 @@ import { VirtualClock } from '../../../../sim/machine/clock.ts';
 const leader: RpcPeer = { kind: 'server', node: 's1', nodeId: 'id-s1', clusterId: '' };
 const nextTurn = () => new Promise(setImmediate);
 
-/** A server whose remote agents never answer, and were last heard 30 s ago. Only `punctual` was heard 10 s ago. */
+/**
+ * A server whose remote agents never answer, and were last heard 30 s ago. Only `punctual` was heard 10 s
+ * ago.
+ */
 function serverWith(nodes: readonly string[], msPerPing: number) {
   const clock = new VirtualClock();
   const pinged: string[] = [];

@@ -2,7 +2,10 @@ import { expect, test } from 'vitest';
 import { causeOf } from '../../../../../server/state/fsm/problems/dependencies.ts';
 import { AvailabilityHarness } from './harness.ts';
 
-/** The target `blog` and its parent. `internet` notices a failure within 20 s, and `blog` a recovery within 40 s. */
+/**
+ * The target `blog` and its parent. `internet` notices a failure within 20 s, and `blog` a recovery within
+ * 40 s.
+ */
 function started(parent: object = { node: 'internet' }) {
   const harness = new AvailabilityHarness();
   const check = { id: 'port', tcp: 'example.com:443', timeout: '5s' };
@@ -18,7 +21,10 @@ function started(parent: object = { node: 'internet' }) {
       { name: 'blog', checks },
     ],
   });
-  /** Plays steps such as `blog critical, 30`, in which a number is a time in seconds. Returns the history of `blog`. */
+  /**
+   * Plays steps such as `blog critical, 30`, in which a number is a time in seconds. Returns the history of
+   * `blog`.
+   */
   const play = (steps: string) => {
     for (const step of steps.split(', ')) {
       const [target = '', status, check = 'port'] = step.split(' ');

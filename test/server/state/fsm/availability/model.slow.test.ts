@@ -1,6 +1,6 @@
 /**
- * Random histories of a service, compared with a model that shares no code with the product: it notes the status of every quarter of
- * an hour, and counts.
+ * Random histories of a service, compared with a model that shares no code with the product: it notes the
+ * status of every quarter of an hour, and counts.
  */
 import { expect, test } from 'vitest';
 import { encode } from '../../../../../proto/encoding/codec.ts';
@@ -74,7 +74,8 @@ function run(random: SeededRandom, days: number, rate: number) {
   const slots: string[] = [];
   const gaps: Array<[number, number]> = [];
   let lostSlot: number | null = null;
-  // A critical instance was removed while no instance was up, and since then none was up and nobody has retired it.
+  // A critical instance was removed while no instance was up, and since then none was up and nobody has
+  // retired it.
   let isExpectedBack = false;
   for (let slot = 0; slot < days * slotsPerDay || lostSlot !== null; slot++) {
     if (lostSlot !== null && random.unit() < 0.15) {
@@ -109,11 +110,13 @@ function run(random: SeededRandom, days: number, rate: number) {
       cluster.apply({ kind: 'service.retire', v: 1, name: 'shop' });
       isExpectedBack = false;
     }
-    // After a time without a leader, the order of the hosts' reports would decide the down time of a removed service (see the limits in docs/reference/uptime.md).
+    // After a time without a leader, the order of the hosts' reports would decide the down time of a removed
+    // service (see the limits in docs/reference/uptime.md).
     const mayLoseLeader = lostSlot === null && gaps.at(-1)?.[1] !== slot && !isExpectedBack;
     if (mayLoseLeader && random.unit() < rate / 20) lostSlot = slot;
     if (random.unit() < 0.002) cluster.loadOwnSnapshot();
-    // The model does not follow problems, so it asks how many instances are expected. removed-instances.test.ts tests that number.
+    // The model does not follow problems, so it asks how many instances are expected.
+    // removed-instances.test.ts tests that number.
     const expectedCount = cluster.fsm.state.removedInstances.get('shop')?.expected ?? 1;
     const inMaintenance = hosts.filter(({ check, isInMaintenance }) => check !== null && isInMaintenance);
     slots.push(isExpectedBack && inMaintenance.length < expectedCount ? 'down' : statusOf(hosts));

@@ -49,7 +49,10 @@ const complete = {
   limit: { rowsMax: 10, bytesMax: 1_000, servicesMax: 5 },
 } satisfies CommandBody;
 
-/** Lists the keys of a schema that `value` lacks. A check's definition is stored with its keys, so it may lack some. */
+/**
+ * Lists the keys of a schema that `value` lacks. A check's definition is stored with its keys, so it may lack
+ * some.
+ */
 function missingKeys(schema: z.ZodType, value: unknown): string[] {
   const { shape, innerType, element } = schema.def as {
     shape?: Record<string, z.ZodType>;

@@ -1,4 +1,7 @@
-/** The state machine with the agent `db-1`, its check `disk`, and helpers for keys and sessions. Each command takes a second. */
+/**
+ * The state machine with the agent `db-1`, its check `disk`, and helpers for keys and sessions. Each command
+ * takes a second.
+ */
 import type { KeyOperation, SessionDraft } from '../../../../../proto/rpc/rpc.ts';
 import { isRestored } from '../../../../../server/state/fsm/restore-snapshot.ts';
 import { encodeState, viewState } from '../../../../../server/state/fsm/snapshot.ts';

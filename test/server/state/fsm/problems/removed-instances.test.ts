@@ -6,7 +6,9 @@ import { checkOf, serviceOf } from '../../../fsm-harness.ts';
 import { Scenario } from '../../../notify/scenario.ts';
 import { AvailabilityHarness } from '../availability/harness.ts';
 
-/** The only instance of `shop` passes for a minute, fails for a minute, and has been removed for 15 minutes. */
+/**
+ * The only instance of `shop` passes for a minute, fails for a minute, and has been removed for 15 minutes.
+ */
 function removed(): AvailabilityHarness {
   const cluster = new AvailabilityHarness();
   cluster.register('web-1', 'a', 'passing');
