@@ -414,8 +414,7 @@ function jsonOf<Body>({ status, body }: HttpResponse): Body {
 function parse<Body>(text: string): Body {
   const value = tryParseJson(text);
   if (typeof value === 'object' && value !== null) return value as Body;
-  // Do not pass on the error of JSON.parse. It quotes the response, which may come from any program behind
-  // the socket and must not appear in the check's output.
+  // The error must not quote the response, which may come from any program behind the socket.
   throw notTheApi();
 }
 

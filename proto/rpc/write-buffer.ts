@@ -63,7 +63,7 @@ export class WriteBuffer {
     }
     // Wake the waiting senders here, because there is no drain event if the kernel accepts everything at
     // once.
-    if (this.waitingBytes <= highWaterMark) this.onDrain();
+    if (this.waitingBytes <= highWaterMark) this.#wakeAll();
   }
 
   /** Resolves when the buffer has room again or the connection is closed. */
@@ -75,16 +75,19 @@ export class WriteBuffer {
     }
   }
 
+  onDrain(): void {
+    this.#wakeAll();
+  }
+
   /** Discards the buffered frames. Nothing is sent after this call. */
   close(): void {
     this.#closed = true;
     this.#parts.length = 0;
     this.#bytes = 0;
-    this.onDrain();
+    this.#wakeAll();
   }
 
-  /** Lets the waiting senders check again whether the buffer has room. */
-  onDrain(): void {
+  #wakeAll(): void {
     for (const wake of this.#waiters.splice(0)) wake();
   }
 }

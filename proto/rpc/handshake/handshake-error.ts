@@ -1,7 +1,6 @@
 /**
- * The errors with which an RPC connection is rejected or closed. Each has a short reason, by which such
- * errors are counted, and a message for the log. The reasons tell apart, for example, port scans, agents of
- * another cluster and wrong gossip keys.
+ * The errors with which an RPC connection is rejected or closed. Each has a short reason and a message for
+ * the log. The reasons tell apart, for example, port scans, agents of another cluster and wrong gossip keys.
  */
 
 import { decodeUntrusted, encode } from '../../encoding/codec.ts';

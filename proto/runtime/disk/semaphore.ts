@@ -8,7 +8,7 @@ export class Semaphore {
   }
 
   /**
-   * Runs `operation` as soon as a slot is free. The queue needs no size limit, because each writer has only
+   * Runs `operation` as soon as a slot is free. The queue needs no size limit, because each caller has only
    * one operation at a time and limits what it buffers meanwhile.
    */
   async run<Result>(operation: () => Promise<Result>): Promise<Result> {

@@ -72,7 +72,7 @@ test('two sides with certificates of one CA connect', async () => {
   await connection.close();
 });
 
-test('a foreign certificate, no certificate and plain RPC are rejected and counted', async () => {
+test('a foreign certificate, no certificate and plain RPC are rejected and reported', async () => {
   const { countRefused, address, refused, dial } = await listening(() => material('server'));
   await expect(dial(material('foreign'))).rejects.toMatchObject({ code: 'CONNECTION_LOST' });
   await expect(dial(material('member', { cert: '', key: '' }))).rejects.toMatchObject({

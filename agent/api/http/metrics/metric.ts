@@ -13,12 +13,20 @@ export interface MetricValue {
 }
 
 export function gauge(name: string, help: string, values: number | readonly MetricValue[]): Metric {
-  const series = typeof values === 'number' ? [{ labels: {}, value: values }] : values;
-  return { type: 'gauge', name, help, values: series };
+  return metric('gauge', name, help, values);
 }
 
 export function counter(name: string, help: string, values: number | readonly MetricValue[]): Metric {
-  return { ...gauge(name, help, values), type: 'counter' };
+  return metric('counter', name, help, values);
+}
+
+function metric(
+  type: Metric['type'],
+  name: string,
+  help: string,
+  values: number | readonly MetricValue[],
+): Metric {
+  return { type, name, help, values: typeof values === 'number' ? [{ labels: {}, value: values }] : values };
 }
 
 /**

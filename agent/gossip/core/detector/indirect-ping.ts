@@ -40,21 +40,21 @@ export class IndirectPings {
     const { ackHandlers, config, localNode, peers, sender, streamRequests, timers } = this.#options;
     const pending: Timer[] = [];
     const tcpPing = new TcpPing(streamRequests, () => peers.sendPortClosed(requester, seqNo));
-    const finish = (isAnswered: boolean): void => {
+    const finish = (outcome: 'ack' | 'timeout'): void => {
       ackHandlers.remove(ownSeqNo);
       tcpPing.stop();
       for (const timer of pending) timer.cancel();
-      if (isAnswered) sender.send(requester, { type: 'ackResp', seqNo, payload: null });
+      if (outcome === 'ack') sender.send(requester, { type: 'ackResp', seqNo, payload: null });
       else if (nack) sender.send(requester, { type: 'nackResp', seqNo });
     };
-    const ownSeqNo = ackHandlers.register({ onAck: () => finish(true) });
+    const ownSeqNo = ackHandlers.register({ onAck: () => finish('ack') });
     const ping = localNode.ping(ownSeqNo, node);
     sender.send(target, ping);
     if (config.tcpPingDelayMs > 0 && peers.isRollcallAgent(sourceNode)) {
       const pingOverTcp = () => tcpPing.send(target, ping, config.probeTimeoutMs);
       pending.push(timers.after(config.tcpPingDelayMs, pingOverTcp));
     }
-    pending.push(timers.after(config.probeTimeoutMs, () => finish(false)));
+    pending.push(timers.after(config.probeTimeoutMs, () => finish('timeout')));
   }
 }
 

@@ -79,9 +79,9 @@ export function judge(view: LinkView, overdue: readonly RemoteRow[]): Verdict[] 
   const groups = () => once('groups', () => countGroups(view));
   const verdicts: Verdict[] = [];
   for (const row of [...overdue, ...notReturned(view)]) {
-    // A link has not caused the loss of contact with an alive host if another host has used that link in the
-    // second half of the time without contact. That half is long enough for the other hosts to replace
-    // connections that a NAT has forgotten.
+    // The link of an alive host has not failed if another host has used that link within the last half of
+    // `remote.failed_after`. That half is long enough for the other hosts to replace connections that a NAT
+    // has forgotten.
     const windowMs = row.state === 'alive' ? row.remote.failedAfterMs / 2 : null;
     const answers = (host: AliveHost) => host.heardAgoMs < (windowMs ?? doubtAfterMs(host.row));
     const mayAnswer = (host: AliveHost) => windowMs === null && host.silentMs < lostMs(host.row);

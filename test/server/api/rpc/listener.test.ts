@@ -35,7 +35,7 @@ async function sendBytes(network: MemoryNetwork, bytes: Uint8Array | string): Pr
   return stream;
 }
 
-test('agents connect and are counted', async () => {
+test('agents connect and are listed', async () => {
   const { listener, caller } = await serving();
   const one = await connectRpc(at, caller('a1'));
   const two = await connectRpc(at, caller('a2'));
