@@ -44,7 +44,7 @@ on_oldest_node() {
 
 # in_idle_time COMMAND…: runs the command with a low priority. That suits tests in virtual time, which a busy machine cannot disturb.
 in_idle_time() {
-  nice -n 10 "$@"
+  nice -n 15 "$@"
 }
 
 # vitest_in_idle_time OPTION…: a test with a low priority can wait long for the CPU, so it gets half an hour.

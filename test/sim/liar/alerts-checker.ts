@@ -142,8 +142,11 @@ export class AlertsChecker {
    */
   #hasOnlyUncheckedInstances({ checks }: Subject): boolean {
     const isUnchecked = (key: string) => {
-      const { state, sinceMs } = this.#tracked.get(key)!;
-      return state !== 'healthy' || this.#system.clock.nowMs() <= sinceMs + intervalMs;
+      const { state, sinceMs, wasTold } = this.#tracked.get(key)!;
+      const nowMs = this.#system.clock.nowMs();
+      // After the failure of a server, the result may wait until the agent has found another server.
+      const isDelayed = !wasTold && nowMs <= this.#serverFailedMs + programMs;
+      return state !== 'healthy' || nowMs <= sinceMs + intervalMs || isDelayed;
     };
     return checks?.every(isUnchecked) ?? false;
   }

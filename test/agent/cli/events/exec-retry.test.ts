@@ -46,7 +46,7 @@ test('an event is skipped after the maximum number of attempts', async () => {
   const { terminal, runs, each } = commandOf({ command: 'kill -TERM 0', attempts: 2 });
   expect([await each.run(event), runs(), each.skipped]).toEqual([true, 2, 1]);
   expect(terminal.error).toMatch(
-    /rollcall: error: skipped event 7: the command was killed by SIGTERM, 2 times in a row\n$/,
+    /rollcall: error: skipped event 7: the command exited with code 143, 2 times in a row\n$/,
   );
 });
 
