@@ -5,7 +5,7 @@ import { RealDisk } from '../../proto/runtime/disk/disk.ts';
 import { hostClock } from '../../proto/runtime/host-clock.ts';
 import { hostRandom } from '../../proto/runtime/host-random.ts';
 import { DataFolder } from '../../proto/runtime/store/data-dir.ts';
-import { folderLock } from '../run/daemon/folder-lock.ts';
+import { folderLock } from '../run/host/folder-lock.ts';
 import { Exit, exitFailed, exitUsage } from './terminal.ts';
 
 /**

@@ -13,8 +13,8 @@ import { type ProfileChange, planEnrollment } from '../../config/enrollment-file
 import { loadConfig } from '../../config/load.ts';
 import { askToRejoin } from '../../link/enrollment/ask-to-rejoin.ts';
 import { formatServerList } from '../../link/enrollment/server-list.ts';
-import { lockOwner } from '../../run/daemon/folder-lock.ts';
 import { examineReachability } from '../../run/doctor/reachability.ts';
+import { lockOwner } from '../../run/host/folder-lock.ts';
 import { durationMs } from '../common-options.ts';
 import { findCluster } from '../enrollment/ask-servers.ts';
 import {

@@ -16,8 +16,8 @@ import {
   initialServerUses,
   loadAuthority,
 } from '../../run/daemon/authority.ts';
-import { lockOwner } from '../../run/daemon/folder-lock.ts';
 import { publicKeyOf } from '../../run/daemon/own-certificate.ts';
+import { lockOwner } from '../../run/host/folder-lock.ts';
 import { printJson, type SharedOptions, withFormat } from '../common-options.ts';
 import { HostFiles } from '../enrollment/host-files.ts';
 import {

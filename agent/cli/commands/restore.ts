@@ -9,7 +9,7 @@ import { Command } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
 import { unpackBackup } from '../../../proto/runtime/store/backup-file.ts';
 import { defaultDataDir } from '../../config/enrollment-file.ts';
-import { lockOwner } from '../../run/daemon/folder-lock.ts';
+import { lockOwner } from '../../run/host/folder-lock.ts';
 import { decrypt, isEncrypted } from '../backup/encryption.ts';
 import { restoreOnNewHost } from '../backup/new-host.ts';
 import { remainingSteps } from '../backup/remaining-steps.ts';

@@ -8,8 +8,8 @@ import type { EnrollmentPlan, PlanRequest, ProfileChange } from '../../config/en
 import { enrollCopy, moveToNewCluster, otherNameAdvice } from '../../link/enrollment/advice.ts';
 import { isDue, validityOf } from '../../link/enrollment/renewal.ts';
 import { selfSign } from '../../link/enrollment/x509.ts';
-import { lockOwner } from '../../run/daemon/folder-lock.ts';
 import { isCertificateFor } from '../../run/daemon/own-certificate.ts';
+import { lockOwner } from '../../run/host/folder-lock.ts';
 import { Exit, exitFailed, stripControlChars } from '../terminal.ts';
 import { type Cluster, requestEnrollment } from './ask-servers.ts';
 import type { HostFiles } from './host-files.ts';

@@ -24,9 +24,9 @@ import {
   enrollmentFiles,
   recoveryTokenName,
 } from '../../config/enrollment-paths.ts';
-import { folderLock } from '../../run/daemon/folder-lock.ts';
-import { makeDataDirPrivate } from '../../run/daemon/private-data-dir.ts';
 import { existingFolder } from '../../run/doctor/rights.ts';
+import { folderLock } from '../../run/host/folder-lock.ts';
+import { makeDataDirPrivate } from '../../run/host/private-data-dir.ts';
 
 export interface HostSecrets {
   /** The private key, as PEM. */

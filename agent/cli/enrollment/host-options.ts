@@ -8,7 +8,7 @@ import { describeChoice } from '../../config/address/choose-address.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { AgentFlags } from '../../config/sources/flags.ts';
 import { quoted } from '../../link/enrollment/advice.ts';
-import { lockOwner } from '../../run/daemon/folder-lock.ts';
+import { lockOwner } from '../../run/host/folder-lock.ts';
 import { withAgentFlags } from '../commands/agent.ts';
 import { defaultHttpAddress } from '../http-api.ts';
 import type { Io } from '../terminal.ts';

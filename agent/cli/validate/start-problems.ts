@@ -13,13 +13,13 @@ import type { AgentConfig } from '../../config/agent-config.ts';
 import { type Problem, Problems } from '../../config/problems.ts';
 import { type ReadText, readText } from '../../config/sources/files.ts';
 import { loadAuthority } from '../../run/daemon/authority.ts';
-import { lockOwner } from '../../run/daemon/folder-lock.ts';
 import { openOwnCertificate } from '../../run/daemon/own-certificate.ts';
-import { testWithPortLock } from '../../run/daemon/port-lock.ts';
 import { TlsReloader } from '../../run/daemon/tls-reloader.ts';
 import { savedKeys } from '../../run/doctor/diagnose.ts';
 import { listenProblems } from '../../run/doctor/ports.ts';
 import { existingFolder } from '../../run/doctor/rights.ts';
+import { lockOwner } from '../../run/host/folder-lock.ts';
+import { testWithPortLock } from '../../run/host/port-lock.ts';
 import { hostOfService } from './as-service.ts';
 import type { ServiceUnit } from './service-unit.ts';
 

@@ -24,13 +24,13 @@ import { startDns } from '../../api/dns/server.ts';
 import { startHttp } from '../../api/http/server.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import { startGossip } from '../../gossip/runtime/gossip-client.ts';
+import { folderLock } from '../host/folder-lock.ts';
+import { makeDataDirPrivate } from '../host/private-data-dir.ts';
+import { measureSuspends } from '../host/suspended-time.ts';
 import type { AgentHost } from '../start/context.ts';
 import { findHostLimits } from './find-limits.ts';
-import { folderLock } from './folder-lock.ts';
 import { countSurvivedKills, runtimeFolder, takePreviousKill } from './previous-kill.ts';
-import { makeDataDirPrivate } from './private-data-dir.ts';
 import { realRemoteNetwork } from './remote-network.ts';
-import { measureSuspends } from './suspended-time.ts';
 import type { TlsReloader } from './tls-reloader.ts';
 
 /** Data directory in the memory disk of `--dev`. */

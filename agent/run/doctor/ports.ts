@@ -7,8 +7,8 @@ import { codeOf, critical, orPassing, type Result, skipped } from '../../../prot
 import { formatAddress } from '../../../proto/text/address.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import { listenAdvice } from '../../startup-errors.ts';
-import { lockOwner } from '../daemon/folder-lock.ts';
-import { testWithPortLock } from '../daemon/port-lock.ts';
+import { lockOwner } from '../host/folder-lock.ts';
+import { testWithPortLock } from '../host/port-lock.ts';
 
 export async function examinePorts(config: AgentConfig, mayUseLowPorts = false): Promise<readonly Result[]> {
   const results = await testWithPortLock(config, () => examineLockedPorts(config, mayUseLowPorts));

@@ -19,7 +19,7 @@ import { readTlsMaterial } from '../../config/sources/certificate-files.ts';
 import type { ReadText } from '../../config/sources/files.ts';
 import { thisHost } from '../../config/sources/host-addresses.ts';
 import { readGreeting } from '../../link/enrollment/connect.ts';
-import { testWithPortLock } from '../daemon/port-lock.ts';
+import { testWithPortLock } from '../host/port-lock.ts';
 import { whileAnsweringPings } from './ping-responder.ts';
 
 export interface ReachabilityTest {

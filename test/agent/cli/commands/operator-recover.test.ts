@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { folderLock } from '../../../../agent/run/daemon/folder-lock.ts';
+import { folderLock } from '../../../../agent/run/host/folder-lock.ts';
 import { RealDisk } from '../../../../proto/runtime/disk/disk.ts';
 import { hostClock } from '../../../../proto/runtime/host-clock.ts';
 import { DataFolder } from '../../../../proto/runtime/store/data-dir.ts';

@@ -4,7 +4,7 @@ import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { folderLock, socketPath } from '../../../../agent/run/daemon/folder-lock.ts';
+import { folderLock, socketPath } from '../../../../agent/run/host/folder-lock.ts';
 
 let folder: string;
 beforeEach(async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { measureSuspends } from '../../../../agent/run/daemon/suspended-time.ts';
+import { measureSuspends } from '../../../../agent/run/host/suspended-time.ts';
 
 test('a suspend counts, but a clock that is set and the rounding of the uptime do not', () => {
   const time = { nowMs: 5_000, wallMs: 1e12, uptimeMs: 70_000 };

@@ -2,7 +2,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync, write
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { makeDataDirPrivate } from '../../../../agent/run/daemon/private-data-dir.ts';
+import { makeDataDirPrivate } from '../../../../agent/run/host/private-data-dir.ts';
 
 /**
  * A folder with these files, in which everything has mode 0777. Returns it, and a function that reads modes
