@@ -54,7 +54,7 @@ const callers: readonly Mutant[] = [
   {
     name: 'node-id-not-checked',
     bug: 'a token for one node is enough for the node id of another',
-    test: 'test/server/api/rpc/dispatch.test.ts',
+    test: 'test/server/api/rpc/dispatch.slow.test.ts',
     file: 'server/api/rpc/caller.ts',
     from: "  if (owner !== undefined) access.require('node:write', owner.name);\n",
     to: '',
@@ -62,7 +62,7 @@ const callers: readonly Mutant[] = [
   {
     name: 'forward-without-token',
     bug: 'the leader runs a forwarded call with the rights of a server',
-    test: 'test/server/api/rpc/dispatch.test.ts',
+    test: 'test/server/api/rpc/dispatch.slow.test.ts',
     file: 'server/api/rpc/dispatch.ts',
     from: 'relay,\n          ...caller.credentials,',
     to: 'relay,',
@@ -70,7 +70,7 @@ const callers: readonly Mutant[] = [
   {
     name: 'stream-keeps-deleted-token',
     bug: 'a stream continues after its token was deleted',
-    test: 'test/server/api/rpc/dispatch.test.ts',
+    test: 'test/server/api/rpc/dispatch.slow.test.ts',
     file: 'server/api/rpc/dispatch.ts',
     from: '    if (caller.credentials.token !== undefined) authorize(method, params, request);\n',
     to: '',
