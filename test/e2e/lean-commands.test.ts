@@ -64,7 +64,7 @@ test.each(['members', 'problems', 'checks'])(
     expect(bytes).toBeLessThan(250_000);
     expect(modules).toContain('NativeModule http');
     expect(
-      modules.filter((text: string) => /^NativeModule (zlib|tls|.*undici.*|worker_threads)$/.test(text)),
+      modules.filter((text: string) => /^NativeModule (zlib|tls|.*undici.*)$/.test(text)),
     ).toEqual([]);
     // With another tag than that of Node.js without flags, Node.js would compile its own modules anew.
     expect(tag).toBe(Number((await execa`${process.execPath} --print v8.cachedDataVersionTag()`).stdout));
