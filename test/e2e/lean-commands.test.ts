@@ -63,9 +63,7 @@ test.each(['members', 'problems', 'checks'])(
     const bytes = files.reduce((sum: number, file: string) => sum + readFileSync(join(root, file)).length, 0);
     expect(bytes).toBeLessThan(250_000);
     expect(modules).toContain('NativeModule http');
-    expect(
-      modules.filter((text: string) => /^NativeModule (zlib|tls|.*undici.*)$/.test(text)),
-    ).toEqual([]);
+    expect(modules.filter((text: string) => /^NativeModule (zlib|tls|.*undici.*)$/.test(text))).toEqual([]);
     // With another tag than that of Node.js without flags, Node.js would compile its own modules anew.
     expect(tag).toBe(Number((await execa`${process.execPath} --print v8.cachedDataVersionTag()`).stdout));
   },

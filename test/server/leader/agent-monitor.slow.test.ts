@@ -1,6 +1,6 @@
 /**
  * Gossip events about stalls, in the simulation of the whole system. For `_agent_sync` see
- * test/sim/system/blocked-port.slow.test.ts.
+ * test/sim/system/blocked-port.release.test.ts.
  */
 import { expect, test } from 'vitest';
 import { stalledEvent } from '../../../agent/gossip/runtime/main-thread-watchdog.ts';
