@@ -37,6 +37,13 @@ export class Observer {
     return this.checks.find(({ Node, CheckID }) => Node === host && CheckID === check)?.Status;
   }
 
+  async #requireAbsence(host: string): Promise<void> {
+    // An agent announces a fatal error before it exits, so the catalog can know that before the test does.
+    await pause(2_000);
+    if (!this.#truth.wasEverAbsent(host))
+      this.#report.problem(`the catalog has the healthy host ${host} as failed`);
+  }
+
   async #readCatalog(server: string): Promise<void> {
     const response = await this.#cluster.request(server, '/v1/health/state/any?stale');
     const rows = (await response.json()) as HealthCheck[];
@@ -46,9 +53,7 @@ export class Observer {
     for (const { Node, CheckID, Status, Output } of checks) {
       if (Status === (this.status(Node, CheckID) ?? 'passing')) continue;
       this.#report.log(`catalog: ${Node} ${CheckID} is ${Status}: ${Output.slice(0, 400)}`);
-      if (CheckID === 'serfHealth' && Status === 'critical' && !this.#truth.wasEverAbsent(Node)) {
-        this.#report.problem(`the catalog has the healthy host ${Node} as failed`);
-      }
+      if (CheckID === 'serfHealth' && Status === 'critical') void this.#requireAbsence(Node);
     }
     this.#index = index;
     this.checks = checks;
