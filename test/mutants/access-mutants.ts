@@ -82,7 +82,7 @@ const reads: readonly Mutant[] = [
   {
     name: 'unfiltered-read',
     bug: 'a server sends all rows to every token',
-    test: 'test/server/state/reads/access.test.ts',
+    test: 'test/server/state/reads/access.slow.test.ts',
     file: 'server/state/reads/read.ts',
     from: 'if (rights === allRows)',
     to: 'if (true)',
@@ -114,7 +114,7 @@ const reads: readonly Mutant[] = [
   {
     name: 'cursor-without-right',
     bug: 'reading events creates a cursor without the right to it',
-    test: 'test/server/state/reads/access.test.ts',
+    test: 'test/server/state/reads/access.slow.test.ts',
     file: 'server/api/rpc/methods/events.ts',
     from: "if (cursor !== undefined) caller.access().require('cursor:write', cursor);",
     to: '',
@@ -122,7 +122,7 @@ const reads: readonly Mutant[] = [
   {
     name: 'event-by-service-id',
     bug: 'rules are compared with the id of the service of an event',
-    test: 'test/server/state/reads/access.test.ts',
+    test: 'test/server/state/reads/access.slow.test.ts',
     file: 'proto/acl/event-access.ts',
     from: '(access, Service, ServiceName)',
     to: '(access, Service, Service)',
@@ -130,7 +130,7 @@ const reads: readonly Mutant[] = [
   {
     name: 'history-of-former-service',
     bug: 'the history shows the outputs of a former check with the same id',
-    test: 'test/server/state/reads/access.test.ts',
+    test: 'test/server/state/reads/access.slow.test.ts',
     file: 'server/events/history.ts',
     from: ' && canReadEvent(access, event)',
     to: '',
