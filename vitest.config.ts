@@ -7,7 +7,8 @@ import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { workersMax } from './test/ports.ts';
 
-const slow = 'test/**/*.slow.test.ts';
+/** Most tests of the API and of the commands start an agent, so together they take too long for `npm test`. */
+const slow = ['test/**/*.slow.test.ts', 'test/agent/{api,cli}/**/*.test.ts'];
 const simulations = 'test/sim/**/*.slow.test.ts';
 const realProcesses = 'test/{e2e,interop,torture}/**/*.test.ts';
 const release = 'test/**/*.release.test.ts';
@@ -54,13 +55,18 @@ export default defineConfig({
         test: {
           name: 'quick',
           include: ['test/**/*.test.ts'],
-          exclude: [slow, realProcesses, release],
+          exclude: [...slow, realProcesses, release],
           ...inSharedWorkers,
         },
       },
       {
         extends: true,
-        test: { name: 'slow', include: [slow], exclude: [realProcesses, simulations], ...inSharedWorkers },
+        test: {
+          name: 'slow',
+          include: slow,
+          exclude: [realProcesses, simulations, release],
+          ...inSharedWorkers,
+        },
       },
       { extends: true, test: { name: 'simulations', include: [simulations], ...inSharedWorkers } },
       {
