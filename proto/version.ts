@@ -19,7 +19,7 @@ export const consulRevision = `rollcall-${programVersion}`;
  * everything above it. The cluster's level rises when an upgrade is finalized, so until then servers can go
  * back to the previous release. See docs/internals/formats.md.
  */
-export const commandLevels: { readonly supported: number } = { supported: 2 };
+export const commandLevels: { readonly supported: number } = { supported: 3 };
 
 /**
  * Compares two versions for sorting, oldest first. A prerelease such as `1.0.0-rc.2` is older than `1.0.0`.
