@@ -1,5 +1,8 @@
 /** RPC methods that a server calls on this agent, over the connection that the agent opened. */
 
+import type { CheckView } from '../../checks/reports.ts';
+import type { NewestResult } from '../../proto/schema/rpc/agents.ts';
+import { figuresOf } from '../local/result-figures.ts';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import { keyToBase64 } from '../../proto/gossip/encryption.ts';
 import type { Handlers } from '../../proto/rpc/client.ts';
@@ -19,6 +22,8 @@ const outputBytesMax = 1_048_576;
 
 interface CallbackPorts {
   token(): string | undefined;
+  /** Returns the state of a check that this agent runs for a target. */
+  targetCheck(id: string): CheckView | undefined;
   /** Null until gossip has started. */
   runHistory(): Pick<RunHistory, 'report'> | null;
   /** Returns the gossip membership, or null until gossip has started, and always on a remote agent. */
@@ -29,9 +34,9 @@ interface CallbackPorts {
 
 export function makeAgentRpcHandlers(
   node: string,
-  local: Pick<LocalServices, 'checks' | 'values' | 'runCheck' | 'setMaintenance' | 'services' | 'saved'>,
+  local: Pick<LocalServices, 'checks' | 'runner' | 'values' | 'runCheck' | 'setMaintenance' | 'services' | 'saved'>,
   nodeId: Pick<NodeIdCheck, 'answer'>,
-  { token, runHistory, gossip, notePauses }: CallbackPorts,
+  { token, targetCheck, runHistory, gossip, notePauses }: CallbackPorts,
 ): Handlers {
   return {
     calls: {
@@ -42,6 +47,10 @@ export function makeAgentRpcHandlers(
       'agent.output': async (params, peer) => {
         checkRequest(node, params.node, peer);
         return checkOutputs(local, params.checks);
+      },
+      'agent.results': async (params, peer) => {
+        checkRequest(node, params.node, peer);
+        return { results: newestResults(local, targetCheck, params) };
       },
       'agent.values': async (params, peer) => {
         checkRequest(node, params.node, peer);
@@ -109,4 +118,25 @@ function checkOutputs(
     outputs[id] = { output, atWallMs: resultAtWallMs };
   }
   return { outputs };
+}
+
+function newestResults(
+  local: Pick<LocalServices, 'checks' | 'runner'>,
+  targetCheck: CallbackPorts['targetCheck'],
+  { checks, outputMax }: RpcCalls['agent.results']['params'],
+): NewestResult[] {
+  const own = new Map(local.checks().map((check) => [check.id, check]));
+  const results: NewestResult[] = [];
+  let bytes = 0;
+  for (const id of checks) {
+    const view = own.has(id) ? local.runner.view(id) : targetCheck(id);
+    const check = own.get(id) ?? view;
+    const atWallMs = own.get(id)?.resultAtWallMs ?? view?.resultWallMs;
+    if (check === undefined || !atWallMs) continue;
+    const output = check.output.slice(0, outputMax);
+    bytes += Buffer.byteLength(id) + Buffer.byteLength(output);
+    if (bytes > outputBytesMax) break;
+    results.push({ id, status: check.status, output, atWallMs, ...figuresOf(view) });
+  }
+  return results;
 }

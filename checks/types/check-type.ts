@@ -36,6 +36,8 @@ export interface CheckResult {
    */
   readonly mayBeTargetFault?: boolean;
   readonly metrics?: readonly Metric[];
+  /** When the certificate of an https server expires, in Unix milliseconds. */
+  readonly certificateEndWallMs?: number | undefined;
   /** More facts about the run, such as exit code, signal and times. */
   readonly details?: Readonly<Record<string, string | number | boolean | null>>;
   /**

@@ -54,7 +54,7 @@ export const listRoutes = {
     summary:
       'Returns one page of the list of checks, with the worst status first. The checks of a failed node have the status `failed`.',
     access: catalog,
-    query: 'listQuery',
+    query: 'checkQuery',
     answer: 'checkPage',
   },
   'GET /v1/lists/instances': {

@@ -69,8 +69,8 @@ export interface HttpRequest {
   /** TLS settings for https URLs. By default the certificate must be valid for the host of the URL. */
   readonly tls?: TlsSettings;
   /**
-   * Whether to fill in `certificate` in the response, which is expensive. This does not affect the
-   * verification of the certificate. Default: false.
+   * Whether `certificate` in the response covers the whole chain, which is expensive, and not only the
+   * server's own certificate. This does not affect the verification. Default: false.
    */
   readonly needsCertificate?: boolean;
   /**
@@ -108,7 +108,7 @@ export interface HttpResponse {
   readonly bodyError?: NetworkError | null;
   /**
    * The certificate that expires first, among the chains of all servers that the request and its redirects
-   * reached. Null unless one of these connections used TLS and the request set `needsCertificate`.
+   * reached. Null unless one of these connections used TLS.
    */
   readonly certificate: CertificateFacts | null;
 }

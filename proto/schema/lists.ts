@@ -3,6 +3,7 @@
  * them.
  */
 import { z } from 'zod';
+import { job } from './api/fleet.ts';
 import { nodeKinds } from './node-kind.ts';
 
 const text = z.string();
@@ -20,6 +21,39 @@ export const nodeKind = z
   .describe(
     'A `target` is checked by agents from outside, a `job` is a cron job, and a `site` is a group of remote hosts.',
   );
+
+const recentHistory = z.object({
+  From: text.describe('When the first part begins.'),
+  PartSeconds: count,
+  Parts: names.describe("The worst status in each of 40 equal periods, oldest first; '' if it is unknown."),
+  Uptime: z.number().nullable().describe('Of the last 30 days, from 0 to 1; null if it is unknown.'),
+});
+export type RecentHistory = Readonly<z.infer<typeof recentHistory>>;
+
+const networkFigures = {
+  ResponseMs: z.number().nullable().describe('Null if the newest run got no response.'),
+  CertificateEnd: text.describe("When the TLS certificate expires; '' if that is unknown."),
+};
+
+const checkFigures = z.object({
+  Time: text.describe('Of the newest result.'),
+  Output: text,
+  IntervalSeconds: z.number().nullable(),
+  ...networkFigures,
+});
+export type CheckFigures = Readonly<z.infer<typeof checkFigures>>;
+
+const usage = z.object({ Percent: z.number(), Status: text }).nullable();
+const nodeFigures = z.object({
+  ...networkFigures,
+  Disk: usage.describe('The fullest file system; null if none is checked.'),
+  Memory: usage,
+  CheckCount: count,
+  Failing: z.object({ Name: text, Output: text }).nullable().describe('The worst failing check.'),
+  History: recentHistory.nullable().describe('Of a target or site.'),
+  Job: job.nullable(),
+});
+export type NodeFigures = Readonly<z.infer<typeof nodeFigures>>;
 
 export const listedCheck = z
   .object({
@@ -39,6 +73,8 @@ export const listedCheck = z
     Since: text,
     Output: text.describe('Of the last change of status.'),
     ...maintenance,
+    Figures: checkFigures.optional().describe('With `figures`, if an agent has answered in time.'),
+    History: recentHistory.optional().describe('With `history`.'),
   })
   .meta({ id: 'ListedCheck' });
 export type ListedCheck = Readonly<z.infer<typeof listedCheck>>;
@@ -78,6 +114,7 @@ export const listedNode = z.object({
   Services: names.describe('The first 100 names. Of a host that is away: those that it had.'),
   ServiceCount: count,
   Remote: remoteHost.optional().describe('Only a host that runs a remote agent has this key.'),
+  Figures: nodeFigures.optional().describe('With `figures`.'),
 });
 export type ListedNode = Readonly<z.infer<typeof listedNode>>;
 

@@ -5,7 +5,7 @@
  * from the leader. They are saved on disk, so that they keep running without servers and after a restart.
  */
 
-import type { RunReport } from '../../../checks/reports.ts';
+import type { CheckView, RunReport } from '../../../checks/reports.ts';
 import type { OutputLimits } from '../../../checks/scheduled-check.ts';
 import type { CheckTypes } from '../../../checks/types/check-type.ts';
 import { isExpected } from '../../../proto/errors.ts';
@@ -104,6 +104,11 @@ export class FleetWork {
    */
   get fleetChecks(): readonly CheckDefinition[] {
     return this.#admitted.checks;
+  }
+
+  /** Returns the state of a check that this agent runs for a target. `id` comes from `targetCheckId`. */
+  targetCheck(id: string): CheckView | undefined {
+    return this.#targets.runner.view(id);
   }
 
   start(slowLink?: SlowLink): void {

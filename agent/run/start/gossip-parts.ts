@@ -56,7 +56,7 @@ const askingServersMax = 8;
  */
 export async function startGossipParts(
   context: AgentContext,
-  { local, agentTokens, apiPorts }: LocalParts,
+  { local, fleet, agentTokens, apiPorts }: LocalParts,
 ): Promise<GossipParts> {
   const { config, current, host, folder, identity, logger, running, onBug, onEnd } = context;
   const { nodeName, datacenter } = config;
@@ -106,6 +106,7 @@ export async function startGossipParts(
   let runHistory: RunHistory | null = null;
   const handlers = makeAgentRpcHandlers(nodeName, local.services, nodeId.check, {
     token,
+    targetCheck: (id) => fleet.targetCheck(id),
     runHistory: () => runHistory,
     gossip: () => runningGossip,
     // The gossip thread answers this call after its earlier messages, which include its pauses.

@@ -52,7 +52,7 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
       node,
       local.services,
       { answer: (claim, isVerified) => idCheck.answer(claim, isVerified) },
-      { token, runHistory: () => runHistory, gossip: () => null, notePauses: async () => lookForPause() },
+      { token, targetCheck: (id) => parts.fleet.targetCheck(id), runHistory: () => runHistory, gossip: () => null, notePauses: async () => lookForPause() },
     ),
     defer: process.nextTick,
     onBug,

@@ -51,6 +51,20 @@ export async function certificateOf(
   return factsOf(first, first !== own);
 }
 
+/**
+ * Returns the server's own certificate, or null if it presented none. Unlike `certificateOf`, this does not
+ * load the trusted authorities, so it is cheap enough for every request.
+ */
+export function ownCertificateOf(socket: TLSSocket): CertificateFacts | null {
+  const own = socket.getPeerCertificate();
+  if (own?.valid_to === undefined) return null;
+  return {
+    subject: String(own.subject?.CN ?? ''),
+    validFromWallMs: Date.parse(own.valid_from),
+    validToWallMs: Date.parse(own.valid_to),
+  };
+}
+
 /** Returns the certificate that expires first. Null stands for a connection without a certificate. */
 export function earlierOf(
   one: CertificateFacts | null,

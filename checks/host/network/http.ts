@@ -18,7 +18,7 @@ import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.
 import { afterPoll } from '../after-poll.ts';
 import type { Lookup } from '../dns/lookup.ts';
 import { lookupAt } from '../dns/lookup-at.ts';
-import { certificateOf, earlierOf } from './certificates.ts';
+import { certificateOf, earlierOf, ownCertificateOf } from './certificates.ts';
 import { connectUnix } from './connect.ts';
 import { unlessAborted, withinDeadline } from './deadline.ts';
 import { readBody } from './http-body.ts';
@@ -117,10 +117,12 @@ async function send(request: HttpRequest, context: Context): Promise<HttpRespons
   try {
     socket = await connect(request, url, proxy, context);
     const isTls = socket instanceof TLSSocket && url.protocol === 'https:';
-    const certificate =
-      isTls && request.needsCertificate
+    let certificate: CertificateFacts | null = null;
+    if (isTls) {
+      certificate = request.needsCertificate
         ? await certificateOf(socket as TLSSocket, request.tls ?? defaultTls, context.signal)
-        : null;
+        : ownCertificateOf(socket as TLSSocket);
+    }
     const exchange = isTls && (socket as TLSSocket).alpnProtocol === 'h2' ? exchangeHttp2 : exchangeHttp1;
     const { status, statusText, headers, body, bodyError } = await exchange(
       socket,

@@ -81,8 +81,22 @@ export const listQuery = {
 };
 export type ListQuery = ValuesOf<typeof listQuery>;
 
+const withFigures = flagParameter(
+  'figures',
+  'Add current figures, such as response times, to the first 100 rows. The servers ask the agents for them.',
+);
+
+export const checkQuery = {
+  ...listQuery,
+  ids: validated(z.array(queryText).max(100))('id', 'Only the checks with these ids; repeatable.'),
+  withoutService: flagParameter('no-service', 'Only the checks that belong to no service.'),
+  withFigures,
+  withHistory: flagParameter('history', 'Add the recent history and the uptime to the first 20 rows.'),
+};
+
 export const nodeQuery = {
   ...listQuery,
+  withFigures,
   names: validated(z.array(queryText).max(listedNamesMax))(
     'name',
     `Only the nodes with these names; repeatable, up to ${listedNamesMax} times.`,

@@ -48,6 +48,18 @@ const outputs = z
   )
   .pipe(z.record(boundedCheckId, z.object({ output: z.string(), atWallMs: unixMs })));
 
+const figure = z.number().nonnegative().nullable();
+const result = z.object({
+  id: z.string(),
+  status: boundedName,
+  output: z.string(),
+  atWallMs: unixMs,
+  intervalMs: figure,
+  responseMs: figure,
+  certificateEndWallMs: unixMs.nullable(),
+  usedPercent: z.number().nullable(),
+});
+
 const run = z.object({
   from: checkStatus,
   to: checkStatus,
@@ -63,6 +75,7 @@ export const agentAnswers: {
   'agent.maintenance': { schema: z.object({}), bytesMax: kib },
   'agent.output': { schema: z.object({ outputs }), bytesMax: 2 * mib },
   'agent.ping': { schema: z.object({}), bytesMax: kib },
+  'agent.results': { schema: z.object({ results: listOf(result, outputChecksMax) }), bytesMax: 2 * mib },
   'agent.run': { schema: run, bytesMax: 4 * mib },
   'agent.runHistory': { schema: runReport, bytesMax: 16 * kib },
   'agent.token': { schema: z.object({ secret: z.string().max(1_024) }), bytesMax: 4 * kib },

@@ -28,7 +28,22 @@ export interface ValueSeries {
   }>;
 }
 
-/** Maximum number of checks in one call of `agent.output`. */
+/** The newest result of a check, with the figures that the web page shows. Null means "not measured". */
+export interface NewestResult {
+  readonly id: string;
+  /** The status of the check on this agent. For a target, the majority of the agents may differ. */
+  readonly status: string;
+  readonly output: string;
+  readonly atWallMs: number;
+  /** Null if the check does not run at a fixed interval now. */
+  readonly intervalMs: number | null;
+  readonly responseMs: number | null;
+  readonly certificateEndWallMs: number | null;
+  /** How full the memory or the fullest file system is. */
+  readonly usedPercent: number | null;
+}
+
+/** Maximum number of checks in one call of `agent.output` or `agent.results`. */
 export const outputChecksMax = 10_000;
 
 /** The time in milliseconds after which maintenance ends by itself. */
@@ -55,6 +70,14 @@ export const agentRpc = {
   'agent.output': call(z.object({ node, checks: z.array(id).max(outputChecksMax) })).returns<{
     outputs: Readonly<Record<string, { readonly output: string; readonly atWallMs: number }>>;
   }>(),
+  /**
+   * Returns the newest results of the agent's own checks, and of its checks of targets, whose ids come from
+   * `targetCheckId`. Outputs are cut after `outputMax` characters. Only for servers; otherwise as
+   * `agent.output`. Added in 1.2.
+   */
+  'agent.results': call(
+    z.object({ node, checks: z.array(id).max(outputChecksMax), outputMax: z.int().nonnegative() }),
+  ).returns<{ results: readonly NewestResult[] }>(),
   /**
    * Returns the values that a check has measured within the last day. The call is forwarded to the check's
    * agent, like `agent.output`.

@@ -28,12 +28,14 @@ const instanceChecksMax = 20;
 const namesMax = 10_000;
 const namesPerStep = 256;
 
-export function listChecks(hosts: Iterable<Host>, query: ListQuery): Work<ListPage<ListedCheck>> {
-  const { service, check: id, named, types, recorded } = query;
+export function listChecks(hosts: Iterable<Host>, query: ListQuery & { readonly ids?: readonly string[]; readonly withoutService?: boolean }): Work<ListPage<ListedCheck>> {
+  const { service, check: id, named, types, recorded, ids = [], withoutService = false } = query;
   const isListed = (check: CheckRow) =>
     (recorded || isOrdinary(check)) &&
     (service === '' || check.serviceName === service) &&
     (id === '' || check.id === id) &&
+    (ids.length === 0 || ids.includes(check.id)) &&
+    (!withoutService || check.serviceId === '') &&
     (types.length === 0 || types.includes(check.type)) &&
     (named === '' ||
       [check.id, check.serviceId, check.serviceName].includes(named) ||

@@ -18,6 +18,7 @@ import { consensusOf, type MethodContext } from './context.ts';
 
 type AgentMethod =
   | 'agent.output'
+  | 'agent.results'
   | 'agent.values'
   | 'agent.runHistory'
   | 'agent.run'
@@ -66,6 +67,11 @@ export const agentMethods = defineMethods(agentRpc, {
     access: ({ node, checks }, request) => requireChecksRead(node, checks, request),
     ...localRead,
     handle: (params, request) => passOn('agent.output', params, request),
+  },
+  'agent.results': {
+    access: 'servers',
+    ...localRead,
+    handle: (params, request) => passOn('agent.results', params, request),
   },
   'agent.values': {
     access: ({ node, check }, request) => requireChecksRead(node, [check], request),

@@ -11,6 +11,8 @@ import { problemJson } from '../../../../proto/schema/problem-json.ts';
 import { listRpc } from '../../../../proto/schema/rpc/lists.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { listChecks, listInstances, listNames, listNodes } from '../../lists/catalog-lists.ts';
+import { type FigurePorts, withCheckFigures, withCheckHistories, withNodeFigures } from '../../lists/figures.ts';
+import { askAgent } from './agents.ts';
 import { fleetMap } from '../../lists/fleet-map.ts';
 import { type Host, hostsOf } from '../../lists/hosts.ts';
 import { listLocks } from '../../lists/lock-list.ts';
@@ -25,16 +27,26 @@ const allHosts = { node: '', service: '', kind: '' } as const;
 const contactsTimeoutMs = 500;
 
 export const listMethods = defineMethods(listRpc, {
-  'GET /v1/lists/checks': catalogList(listChecks),
+  'GET /v1/lists/checks': {
+    ...localRead,
+    handle: async (query, request) => {
+      const page = await catalogList(listChecks).handle(query, request);
+      let { Rows } = page;
+      if (query.withFigures) Rows = await withCheckFigures(Rows, query.outputMax, figurePorts(request));
+      if (query.withHistory) Rows = await withCheckHistories(Rows, figurePorts(request));
+      return { ...page, Rows };
+    },
+  },
   'GET /v1/lists/instances': catalogList(listInstances),
   'GET /v1/lists/nodes': {
     ...localRead,
     handle: async (query, request) => {
       const page = await catalogList(listNodes).handle(query, request);
-      if (!query.withContacts) return page;
+      const Rows = query.withFigures ? await withNodeFigures(page.Rows, figurePorts(request)) : page.Rows;
+      if (!query.withContacts) return { ...page, Rows };
       const { context } = request;
       const ask: AskServers = (hosts) => askForContacts(context, hosts);
-      return { ...page, Rows: await withContacts(page.Rows, ask, context.clock.wallMs()) };
+      return { ...page, Rows: await withContacts(Rows, ask, context.clock.wallMs()) };
     },
   },
   'GET /v1/lists/names': catalogList(listNames),
@@ -110,6 +122,17 @@ function catalogList<Query extends object, Answer>(
       const hosts = hostsOf(consensus.fsm.state, { ...allHosts, ...query }, caller.access());
       return runSliced(context.clock, list(hosts, query), 'reads');
     },
+  };
+}
+
+function figurePorts({ consensus, caller, context }: MethodRequest): FigurePorts {
+  return {
+    state: consensus.fsm.state,
+    access: caller.access(),
+    clock: context.clock,
+    history: consensus.history,
+    now: () => consensus.now(),
+    ask: (params) => askAgent('agent.results', params, context),
   };
 }
 

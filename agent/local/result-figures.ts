@@ -1,0 +1,46 @@
+/** Takes the figures that the web page shows from the newest run of a check. */
+import type { CheckView } from '../../checks/reports.ts';
+import { dayMs } from '../../checks/types/certificate-expiry.ts';
+import { unixMsMax } from '../../proto/schema/limits.ts';
+import { requestTypes } from '../../proto/schema/network-checks.ts';
+import type { NewestResult } from '../../proto/schema/rpc/agents.ts';
+
+type Figures = Omit<NewestResult, 'id' | 'status' | 'output' | 'atWallMs'>;
+
+/** `view` is undefined for a check without runs of its own, such as one failing file system of a pattern. */
+export function figuresOf(view: CheckView | undefined): Figures {
+  // The last run of a stale check can be hours old.
+  const isCurrent = view !== undefined && view.status !== 'stale';
+  return {
+    intervalMs: view === undefined ? null : intervalOf(view),
+    responseMs: isCurrent ? responseOf(view) : null,
+    certificateEndWallMs: isCurrent ? certificateEndOf(view) : null,
+    usedPercent: isCurrent ? usageOf(view) : null,
+  };
+}
+
+function intervalOf({ definition, failures }: CheckView): number | null {
+  const hasOtherInterval = failures > 0 && (definition.retryIntervalMs ?? definition.recoveryIntervalMs) !== null;
+  return hasOtherInterval ? null : definition.intervalMs || null;
+}
+
+function responseOf({ definition: { spec }, lastResult, durationMs }: CheckView): number | null {
+  if (spec.type === 'icmp') return lastResult?.metrics?.[0]?.value ?? null;
+  const latencyMs = lastResult?.details?.latencyMs;
+  if (typeof latencyMs === 'number') return latencyMs;
+  // The time until a refused connection or a timeout is no response time.
+  return requestTypes.includes(spec.type) && lastResult?.status !== 'critical' ? durationMs : null;
+}
+
+function certificateEndOf({ definition: { spec }, lastResult, resultWallMs }: CheckView): number | null {
+  const days = spec.type === 'tls' ? lastResult?.metrics?.[0]?.value : undefined;
+  const endWallMs = days === undefined ? lastResult?.certificateEndWallMs : (resultWallMs ?? 0) + days * dayMs;
+  // A device can present any date, and one invalid time would make the server refuse all results.
+  return endWallMs !== undefined && endWallMs > 0 ? Math.min(unixMsMax, Math.round(endWallMs)) : null;
+}
+
+function usageOf({ definition: { spec }, lastResult }: CheckView): number | null {
+  if (spec.type !== 'disk' && spec.type !== 'memory') return null;
+  const shares = lastResult?.metrics?.filter(({ unit, value }) => unit === '%' && Number.isFinite(value)) ?? [];
+  return shares.length === 0 ? null : Math.max(...shares.map(({ value }) => value));
+}
