@@ -43,6 +43,11 @@ export function beginningOf(text: string, lengthMax: number): string {
   return head.slice(0, lengthMax - Number(isInsidePair(head, lengthMax)));
 }
 
+/** Returns a text of at most `lengthMax` code units, which ends with ` …` if something was left out. */
+export function withoutEnd(text: string, lengthMax: number): string {
+  return beginningOf(text, lengthMax) === text ? text : `${beginningOf(text, lengthMax - 2).trimEnd()} …`;
+}
+
 /** Like `beginningOf`, for the end of a text. */
 export function endOf(text: string, lengthMax: number): string {
   const tail = text.split(cutMark).at(-1)!;

@@ -1,0 +1,51 @@
+/** Turns the body of an HTTP response into one short line without HTML. */
+import { beginningOf, withoutEnd } from './shorten.ts';
+
+const excerptLengthMax = 200;
+const readLengthMax = 16_384;
+
+// A stored body is usually cut, so each of these may end with the text.
+const invisible = /<!--.*?(?:-->|$)|<(script|style|svg)\b.*?(?:<\/\1\s*>|$)/gis;
+const tag = /<[a-z!?/](?:="[^"<]*"|[^>])*(?:>|$)|<$/gi;
+
+/** The entities that error pages commonly have. Others stay as they are. */
+const entities = new Map(
+  Object.entries({
+    amp: '&',
+    lt: '<',
+    gt: '>',
+    quot: '"',
+    apos: "'",
+    rsquo: '’',
+    nbsp: ' ',
+    ndash: '–',
+    mdash: '—',
+    hellip: '…',
+    copy: '©',
+  }),
+);
+
+/**
+ * Returns up to 200 characters of the text that a browser would show, or '' for binary data. Elements that
+ * repeat an earlier one or a text in `known` are left out, as the heading `502 Bad Gateway` of an error page.
+ * The result is plain text, which still has to be escaped for HTML.
+ */
+export function bodyExcerpt(body: string, known: readonly string[] = []): string {
+  if (body.includes('\0')) return '';
+  const parts = beginningOf(body, readLengthMax)
+    .replace(invisible, ' ')
+    .split(tag)
+    .map((part) =>
+      part
+        .replace(/&(#?\w{1,8});/g, decodeEntity)
+        .replace(/\s+/g, ' ')
+        .trim(),
+    )
+    .filter((part) => part !== '' && !known.includes(part));
+  return withoutEnd([...new Set(parts)].join(' '), excerptLengthMax);
+}
+
+function decodeEntity(entity: string, name: string): string {
+  const code = name.startsWith('#') ? Number(`0${name.slice(1)}`) : 0;
+  return code >= 32 && code < 0xd800 ? String.fromCharCode(code) : (entities.get(name) ?? entity);
+}

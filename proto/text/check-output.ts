@@ -1,0 +1,145 @@
+/**
+ * Rewords the output of a check for people, with the cause first. The stored output keeps Consul's form,
+ * because programs read it. Only wording depends on this file, and an output of unknown form stays as it is.
+ */
+import { bodyExcerpt } from './body-excerpt.ts';
+
+export interface ReadableOutput {
+  /** One line, such as `502 Bad Gateway` or `connection refused`. */
+  readonly cause: string;
+  /** The further lines, such as the URL, or the rest of a script's output. */
+  readonly details: readonly string[];
+  /** Up to 200 characters of a response, without HTML tags, if they may explain a failure. */
+  readonly body?: string;
+  /**
+   * Whether a failure with this output means that the answer is missing or wrong. That is not so for a slow
+   * answer, a certificate that expires soon, or a measured value.
+   */
+  readonly meansDown?: boolean;
+}
+
+const statusLine = /HTTP ([A-Z]+ \S{1,2048}): (\d{3}) (.{0,100}?) ?Output: ?/;
+/** Go's form of a request without a response: `Get "https://shop/": reason`. */
+const requestError = /^([A-Z][a-z]+) "(https?:[^"]+)": (.+)/;
+const networkResult =
+  /^((?:ICMP|TLS|SNMP|DNS [A-Z]+|(?:TCP|UDP) connect|gRPC check|(?:dial|read|write) (?:tcp|udp|unix)) \S+|dial (?:tcp|udp)): (.+)/;
+/** The line that the servers add to the output of a target. */
+const agentsLine = /\n(\d+ of \d+ agents?: .*)$/;
+/** Sentences of rollcall after which the output of a check follows. */
+const introduction = /^(?:Before: |Aliased check ".*?" failing: |The agents disagree .*\n)/;
+/** The failed assertions and the results that say that the answer itself was right. */
+const rightAnswer = /^(?:the response took |response after |the certificate .*is valid for )/;
+
+/**
+ * Returns the short cause, such as `502 Bad Gateway`. The output has no response time, so pass `responseMs`
+ * to get `200 OK in 54 ms`.
+ */
+export function causeOf(output: string, responseMs?: number | null): string {
+  const { cause } = readOutput(output);
+  const isStatus = /^\d{3}[^,]*$/.test(cause) && statusLine.test(output);
+  return isStatus && responseMs != null ? `${cause} in ${Math.round(responseMs)} ms` : cause;
+}
+
+/** Returns the cause and the further lines. Only a failure shows a part of the body of a response. */
+export function outputText(output: string, isFailure = true): string {
+  const { cause, details, body } = readOutput(output);
+  return [cause, ...(isFailure && body ? [`Response: ${body}`] : []), ...details].join('\n');
+}
+
+/** Returns how many characters at the start of a network check's output hold its cause; otherwise 0. */
+export function causeLength(output: string): number {
+  const found = statusLine.exec(output) ?? requestError.exec(output) ?? networkResult.exec(output);
+  return found === null ? 0 : found.index + found[0].length;
+}
+
+export function readOutput(output: string): ReadableOutput {
+  const text = output.trim();
+  const intro = introduction.exec(text)?.[0] ?? '';
+  const agents = agentsLine.exec(text);
+  const own = text.slice(intro.length, agents?.index);
+  const read = readResponse(own) ?? readNetworkResult(own) ?? readOther(own);
+  const [cause = '', ...more] = `${intro}${read.cause}`.split('\n');
+  return { ...read, cause, details: [...more, ...read.details, ...(agents?.slice(1) ?? [])] };
+}
+
+/** Reads the output of an HTTP check: a line for each failed assertion, the status, and the body. */
+function readResponse(text: string): ReadableOutput | null {
+  const found = statusLine.exec(text);
+  if (found === null) return null;
+  const [line, request = '', code = '', reason = ''] = found;
+  const status = `${code} ${reason}`.trim();
+  const failures = text.slice(0, found.index).split('\n');
+  // In an event about a problem, a sentence stands before the status.
+  const start = `${failures.pop()}${status}`;
+  const body = bodyExcerpt(text.slice(found.index + line.length), [status, reason]);
+  const expected = /^status is \d+(, expected .*)/.exec(failures[0] ?? '')?.[1];
+  // An error page fails the other assertions too, which tells nothing new.
+  if (failures.length === 0 || expected !== undefined || Number(code) >= 500) {
+    const cause = Number(code) < 400 ? `${start}${expected ?? ''}` : start;
+    return { cause, details: [request], body, meansDown: true };
+  }
+  const [first, ...others] = failures.map(withoutQuotedHtml);
+  const meansDown = !failures.every((failure) => rightAnswer.test(failure));
+  const isQuoted = failures.some((failure) => failure.includes(', expected '));
+  const isSuccess = code.startsWith('2');
+  return {
+    cause: isSuccess && !meansDown ? first! : `${start}, ${isSuccess ? 'but' : 'and'} ${first}`,
+    details: [...others, request],
+    body: meansDown && !isQuoted ? body : '',
+    meansDown,
+  };
+}
+
+/** An assertion on the whole body quotes that body as a JSON string. */
+function withoutQuotedHtml(failure: string): string {
+  return failure.replace(
+    /\bbody is "(.{0,200})["…], expected /,
+    (_, body: string) => `body is "${bodyExcerpt(body.replace(/\\[nrt]/g, ' '))}", expected `,
+  );
+}
+
+/** Puts the result before the address, and replaces Go's wording of network errors. */
+function readNetworkResult(text: string): ReadableOutput | null {
+  const request = requestError.exec(text);
+  const [address, result] = request
+    ? [`${request[1]!.toUpperCase()} ${request[2]}`, request[3]]
+    : (networkResult.exec(text)?.slice(1) ?? []);
+  if (address === undefined || result === undefined) return null;
+  const cause = result
+    .replace(/^(?:(?:dial|read|write) (?:tcp|udp|unix)(?: \S+)?: )?(?:connect: )?/, '')
+    .replace(/^lookup (\S+?)(?: on \S+)?: no such host/, 'the name $1 was not found')
+    .replace(/^(?:i\/o timeout|context deadline exceeded \(.*headers\))/, 'no response before the timeout')
+    .replace(/^tls: failed to verify certificate: /, '')
+    .replace(/^EOF \((.*)\)$/, '$1')
+    .replace(/^Success$/, 'connected');
+  const isValue = /^SNMP/.test(address) ? !cause.startsWith('no response') : /^DNS.*; missing: /.test(text);
+  const isCertificate = address.startsWith('TLS') && /certificate/.test(result);
+  const place = address.replace(/^(?:dial|read|write) (\w+)/, (_, network: string) => network.toUpperCase());
+  return {
+    cause,
+    details: [...(place.includes(' ') ? [place] : []), ...text.split('\n').slice(1)],
+    meansDown: !isValue && !isCertificate && !rightAnswer.test(cause),
+  };
+}
+
+function readOther(output: string): ReadableOutput {
+  const text = withoutQuotedHtml(output);
+  // A script or a cron job that calls curl may print a whole page.
+  const page = /<!doctype html|<html[\s>]/i.exec(text);
+  const [first = '', ...details] = text
+    .slice(0, page?.index)
+    .replace(/^TTL expired \(last output before timeout follows\): /, 'TTL expired\nLast report: ')
+    .trim()
+    .split(/\r?\n/);
+  const cause = first
+    .replace(/^TTL expired$/, 'No report arrived in time (TTL expired)')
+    .replace(/Instances of \S+ in service discovery: (\d+) of (\d+)/, 'Healthy instances: $1 of $2')
+    // The performance data of a Nagios plugin.
+    .replace(/(?<=\S) ?\| ?(?:'[^'|]+'|[^\s=|]+)=-?[\d.].*/, '');
+  if (page === null) return { cause, details };
+  return {
+    cause: cause || 'The check printed a web page',
+    details,
+    body: bodyExcerpt(text.slice(page.index)),
+  };
+}
