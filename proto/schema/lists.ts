@@ -128,6 +128,7 @@ export type ListPage<Row> = Readonly<z.infer<typeof listSummary>> & { readonly R
 export const problemCounts = z.object({
   Open: count.describe('Problems that are not expected. A service and its causes count as one.'),
   Expected: count.describe('As `Open`, of the expected problems.'),
+  ExpectedReasons: z.record(text, count).optional().describe('`Expected`, counted by `Withheld.Reason`.'),
   Severity: text.describe("The worst of the open problems; '' without any."),
   UnhealthyInstances: count,
   Nodes: z.object({ Alive: count, Expected: count }),

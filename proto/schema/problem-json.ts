@@ -20,6 +20,7 @@ export function problemJson(problem: ListedProblem, causes: readonly string[]): 
     Labels: problem.labels,
     Since: isoTime(problem.sinceWallMs),
     ...(problem.healthyMs ? { HealthySeconds: Math.round(problem.healthyMs / 1_000) } : {}),
+    ...(problem.title !== undefined && { Title: problem.title }),
     Output: problem.output,
     Causes: causes,
     Paused: problem.paused,

@@ -52,6 +52,14 @@ export function causeLength(output: string): number {
   return found === null ? 0 : found.index + found[0].length;
 }
 
+/** Returns the first line of an output as it is, or the line with the status if a response is an error. */
+export function causeLine(output: string): string {
+  const lines = output.trim().split('\n');
+  const response = readResponse(output);
+  const isError = response?.meansDown && /^[45]/.test(response.cause) && !output.startsWith('status is ');
+  return (isError && lines.find((line) => statusLine.test(line))) || lines[0]!;
+}
+
 export function readOutput(output: string): ReadableOutput {
   const text = output.trim();
   const intro = introduction.exec(text)?.[0] ?? '';
@@ -69,7 +77,7 @@ function readResponse(text: string): ReadableOutput | null {
   const [line, request = '', code = '', reason = ''] = found;
   const status = `${code} ${reason}`.trim();
   const failures = text.slice(0, found.index).split('\n');
-  // In an event about a problem, a sentence stands before the status.
+  // The line may begin with other text, such as `Last output: `.
   const start = `${failures.pop()}${status}`;
   const body = bodyExcerpt(text.slice(found.index + line.length), [status, reason]);
   const expected = /^status is \d+(, expected .*)/.exec(failures[0] ?? '')?.[1];

@@ -1,7 +1,7 @@
 /**
  * Says in one sentence what has failed and how, such as `blog: home is critical`. The sentence begins with
- * the host, target, cron job or service, because a reader looks for that name first. Notifications use the
- * sentence as their title.
+ * the host, target, cron job or service, because a reader looks for that name first. The sentence begins
+ * the `Output` of events about problems.
  */
 import type { ProblemSubject } from '../schema/rpc/problems.ts';
 

@@ -9,6 +9,7 @@ export interface CountedProblem {
   readonly ServiceName: string;
   readonly Causes: readonly string[];
   readonly Expected: boolean;
+  readonly Withheld?: { readonly Reason: string } | null;
 }
 
 export interface CountedList {
@@ -20,9 +21,16 @@ export interface CountedList {
 
 export function countProblems({ Problems, Nodes, Services }: CountedList): ProblemCounts {
   const open = Problems.filter(({ Expected }) => !Expected);
+  const expected = combineProblems(Problems.filter(({ Expected }) => Expected));
+  const ExpectedReasons: Record<string, number> = {};
+  for (const { problem } of expected) {
+    const reason = problem.Withheld?.Reason ?? '';
+    ExpectedReasons[reason] = (ExpectedReasons[reason] ?? 0) + 1;
+  }
   return {
     Open: combineProblems(open).length,
-    Expected: combineProblems(Problems.filter(({ Expected }) => Expected)).length,
+    Expected: expected.length,
+    ...(expected.length > 0 && { ExpectedReasons }),
     Severity: open[0]?.Severity ?? '',
     UnhealthyInstances: Services.reduce((sum, { Healthy, Expected }) => sum + Expected - Healthy, 0),
     Nodes,

@@ -38,6 +38,7 @@ import { eventLogReceiver } from './subscribers/alert-events.ts';
 import { counts } from './subscribers/problem-events.ts';
 import { outageDefaults } from './suppression/outage-guard.ts';
 import { suppressedBy } from './suppression/suppression.ts';
+import { listedTitle } from './text/node-facts.ts';
 
 /**
  * Returns a function that tells, for any of the open `problems`, which receivers were notified, or why the
@@ -95,6 +96,7 @@ export function* notificationsOf(
       if (!config?.receivers.some((each) => each.name === name)) waiting.delete(name);
     const withheld = withheldOf(pass, problem, notified, waiting, namesParents);
     return {
+      ...listedTitle(state.catalog, problem),
       notified: [...notified].sort(),
       withheld,
       acknowledgedBy: pass.acknowledgedBy(problem) ?? '',

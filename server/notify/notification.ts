@@ -3,6 +3,7 @@
  * folder decides what to send, and the files in `receivers/` send it.
  */
 import type { DeliveryResult } from '../../proto/schema/rpc/notify.ts';
+import type { NodeFacts } from '../../proto/text/problem-title.ts';
 
 /** The state of one node, service or check in a notification. */
 export interface Alert {
@@ -46,6 +47,9 @@ export interface Alert {
   /** Offset of the event that this alert is based on, in the event log. */
   readonly offset: number;
 }
+
+/** An alert with the facts that are looked up when its notification is sent. They are not stored. */
+export type ShownAlert = Alert & NodeFacts;
 
 export const notificationKinds = [
   'firing',
@@ -94,12 +98,12 @@ export interface Notification {
   readonly severity: 'critical' | 'warning' | 'info';
   /** One line that says what happened and where. */
   readonly title: string;
-  /** Body of the message: what failed, where and since when, with the check output and the cause. */
+  /** Body of the message: the cause, then the time, and then further details. */
   readonly text: string;
   /**
    * The nodes, services and checks that this notification is about. Only the first `alertsMax` are listed.
    */
-  readonly alerts: readonly Alert[];
+  readonly alerts: readonly ShownAlert[];
   /** Total number of alerts that this notification covers, including those that `alerts` leaves out. */
   readonly total: number;
   /**
@@ -121,6 +125,8 @@ export interface Notification {
    * acknowledge.
    */
   readonly ackUrl: string;
+  /** `notify.timezone`, for the templates that a receiver fills in itself. Default: UTC. */
+  readonly timezone?: string | undefined;
   /** Mail addresses for which the mail server already accepted this notification in an earlier attempt. */
   readonly accepted?: readonly string[];
 }

@@ -257,6 +257,7 @@ export class NotifyRun {
     const notification = notificationOf(attempt.notice, this.#config, {
       logId: this.#ports.events.logId,
       linkKey: this.#ports.state().linkKey,
+      catalog: this.#ports.state().catalog,
     });
     const result = await this.#receivers.get(attempt.notice.receiver)!.send(notification, signal);
     // If this `NotifyRun` was stopped during the request, the result cannot be saved. The next leader sends

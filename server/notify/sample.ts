@@ -16,6 +16,7 @@ interface Sample {
   readonly resolve: boolean;
   readonly templates: Templates;
   readonly pageUrl: string;
+  readonly timezone?: string | undefined;
 }
 
 /** Makes one attempt for each message of the sample, and returns the answers. */
@@ -47,7 +48,7 @@ export function receiverHint(name: string, receivers: readonly ReceiverConfig[])
 
 function firingSample(
   receiver: string,
-  { id, node, by, severity, templates, pageUrl }: Sample,
+  { id, node, by, severity, templates, pageUrl, timezone }: Sample,
   nowWallMs: number,
 ): Notification {
   const content = {
@@ -71,6 +72,7 @@ function firingSample(
       },
     ],
     total: 1,
+    timezone,
     url: pageUrl,
     ackUrl: '',
   } as const;

@@ -2,6 +2,7 @@
 
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import type { ListedNode, ProblemCounts } from '../../../proto/schema/lists.ts';
+import { outputText } from '../../../proto/text/check-output.ts';
 
 /**
  * Formats a whole number such as `5,000`. The first call of `toLocaleString` would take a tenth of a
@@ -20,8 +21,15 @@ export function countText(count: number, noun: string): string {
  * Returns the one-line summary of the cluster's problems. It says "Everything is passing" only if there are
  * no problems and also no absent nodes or unhealthy instances.
  */
-export function headlineOf({ Open, Expected, UnhealthyInstances, Nodes }: ProblemCounts): string {
+export function headlineOf({
+  Open,
+  Expected,
+  ExpectedReasons,
+  UnhealthyInstances,
+  Nodes,
+}: ProblemCounts): string {
   if (Open > 0) return countText(Open, 'problem');
+  if (ExpectedReasons?.start_period) return 'No open problems yet';
   if (Nodes.Expected === 0) return 'No nodes are visible';
   const isComplete = Nodes.Alive === Nodes.Expected && UnhealthyInstances === 0;
   return Expected === 0 && isComplete ? 'Everything is passing' : 'No open problems';
@@ -31,12 +39,24 @@ export function nodesText({ Nodes }: ProblemCounts): string {
   return `${withCommas(Nodes.Alive)} of ${countText(Nodes.Expected, 'host')} alive`;
 }
 
-/**
- * Returns the text that counts the problems that need no action, such as silenced ones or those in
- * maintenance. Returns '' if there are none.
- */
-export function expectedText({ Expected }: ProblemCounts): string {
-  return Expected === 0 ? '' : `${Expected} silenced, in maintenance, starting or stopping`;
+const expectedTexts = new Map([
+  ['silence', 'silenced'],
+  ['maintenance', 'in maintenance'],
+  ['start_period', 'failing during the start period'],
+  ['parent', 'held back by a dependency'],
+]);
+
+/** Counts the problems that need no action: `1 silenced, 2 in maintenance`. Returns '' if there are none. */
+export function expectedText({ Expected, ExpectedReasons = {} }: ProblemCounts): string {
+  const parts: string[] = [];
+  let others = Expected;
+  for (const [reason, text] of expectedTexts) {
+    const count = ExpectedReasons[reason] ?? 0;
+    if (count > 0) parts.push(`${withCommas(count)} ${text}`);
+    others -= count;
+  }
+  if (others > 0) parts.push(`${withCommas(others)} not counted yet`);
+  return parts.join(', ');
 }
 
 const pauseTexts = {
@@ -48,9 +68,16 @@ const pauseTexts = {
 /** Returns the output to show for a problem. If the check has no current result, the text says why. */
 export function outputOf({ Kind, Paused, Output }: ApiProblem): string {
   if (Kind === 'service' && Paused === 'deregistered') return 'No instance is registered now.';
+  const text = outputText(Output);
   return Paused === '' || Kind !== 'check'
-    ? Output
-    : `${pauseTexts[Paused]}.${Output && ` Last output: ${Output}`}`;
+    ? text
+    : `${pauseTexts[Paused]}.${text && ` Last output: ${text}`}`;
+}
+
+/** Like `outputOf`, without the cause if the title of the problem already has it. */
+export function outputBelowTitle(problem: ApiProblem): string {
+  const lines = outputOf(problem).split('\n');
+  return lines.slice(problem.Title?.endsWith(`: ${lines[0]}`) ? 1 : 0).join('\n');
 }
 
 /** Says why a remote agent knows no leader. `Error` is why no server responds, or ''. */

@@ -2,6 +2,7 @@
 
 import { Command, Option } from 'commander';
 import { serfHealth } from '../../../proto/schema/constants.ts';
+import { causeOf } from '../../../proto/text/check-output.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { shownCheckId, storedCheckId } from '../../../proto/text/plain-words.ts';
@@ -11,7 +12,7 @@ import { type Api, HttpError } from '../http-api.ts';
 import { awaySentences, isOutdated, kindColumn, readAwayHosts, readFailedNodes } from '../listed-nodes.ts';
 import { anyEquals, requireNode, similarNames, unknownName, warnIfHidden } from '../names.ts';
 import { shortDuration, timeOrAge } from '../output/age.ts';
-import { firstLine, printTable } from '../output/table.ts';
+import { printTable } from '../output/table.ts';
 import { wrap } from '../output/width.ts';
 import {
   isSelected,
@@ -102,7 +103,7 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
     check.ServiceID,
     shownCheckId(check.CheckID),
     timeOrAge(check.LastChange, io.display),
-    outputAgeOf(check) + firstLine(textOf(check)),
+    outputAgeOf(check) + causeOf(textOf(check)),
   ]);
   await printTable(io, ['Status', 'Node', ...kind.header, 'Service', 'Check', 'Since', 'Output'], rows, {
     optional: ['Service'],

@@ -33,6 +33,7 @@ interface NotifySettings {
   readonly receivers?: readonly ReceiverConfig[];
   readonly templates?: Templates;
   readonly page_url?: string;
+  readonly timezone?: string;
 }
 
 /**
@@ -104,7 +105,7 @@ async function sendFromFiles(
 ): Promise<SampleResult[]> {
   const { receiver: config, settings, secrets } = await findReceiver(name, paths, io);
   const host = realReceiverHost(() => secrets);
-  const { templates = {}, page_url: pageUrl = '' } = settings;
+  const { templates = {}, page_url: pageUrl = '', timezone } = settings;
   const sample = {
     id: randomUUID(),
     node: hostname(),
@@ -113,6 +114,7 @@ async function sendFromFiles(
     resolve,
     templates,
     pageUrl,
+    timezone,
   };
   return io.progress(`Sending to ${name}`, () =>
     sendSample(makeReceiver(config, host), config.type, sample, host.clock, new AbortController().signal),

@@ -11,7 +11,7 @@ import {
   expectedText,
   headlineOf,
   nodesText,
-  outputOf,
+  outputBelowTitle,
   remoteViewNote,
 } from '../../api/text/problems.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
@@ -133,9 +133,9 @@ export function formatEntries(
     const isSummed = behindLink.length > 1;
     const parts = others
       .filter(({ Kind }) => !isSummed || Kind === 'service')
-      .map((each) => formatProblem(each, label, display, kinds?.get(each.Node)));
+      .map((each) => formatProblem(each, label, display));
     if (isSummed) parts.unshift(formatBlock(label, behindLinkLines(behindLink, kinds), display));
-    return [formatProblem(problem, problem.Status, display, kinds?.get(problem.Node)), ...parts].join('\n');
+    return [formatProblem(problem, problem.Status, display), ...parts].join('\n');
   });
 }
 
@@ -155,11 +155,11 @@ function behindLinkLines(problems: readonly ApiProblem[], kinds?: ReadonlyMap<st
  * Formats one problem as an indented block. A table of 80 columns would have no room for both the check's
  * output and the reason why nobody was notified.
  */
-function formatProblem(problem: ApiProblem, label: string, display: Display, kind?: NodeKind): string {
+function formatProblem(problem: ApiProblem, label: string, display: Display): string {
   const again = problem.HealthySeconds === undefined ? '' : ', has since recovered and failed again';
   const lines = [
-    `${kind === undefined ? '' : `${nodeKindNames[kind]} `}${subjectOf(problem)}, began ${timeOrAge(problem.Since, display)}${again}`,
-    ...outputOf(problem)
+    `${subjectOf(problem)}, began ${timeOrAge(problem.Since, display)}${again}`,
+    ...outputBelowTitle(problem)
       .trim()
       .split(/\r?\n/, outputLinesMax)
       .map((line) => cutEnd(line, 500)),
@@ -180,8 +180,9 @@ function formatBlock(label: string, lines: readonly string[], display: Display):
  * Returns the name of the failing node, check or service, including the name that `rollcall ack` accepts for
  * it.
  */
-function subjectOf({ ID, Kind, Node, ServiceName, CheckID, CheckName }: ApiProblem): string {
-  if (Kind === 'service') return `service ${ServiceName} (${ID})`;
+function subjectOf({ ID, Kind, Node, ServiceName, CheckID, CheckName, Title }: ApiProblem): string {
+  if (Kind === 'service') return `${Title ?? `service ${ServiceName}`} (${ID})`;
+  if (Title !== undefined) return CheckID === '' ? Title : `${Title} (${Node}/${CheckID})`;
   const names = [
     [CheckID, ServiceName].includes(CheckName) ? '' : CheckName,
     ServiceName && `service ${ServiceName}`,

@@ -4,6 +4,7 @@
  */
 import { Command } from 'commander';
 import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
+import { causeOf } from '../../../proto/text/check-output.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { HttpError, parseJson, pathSegment } from '../http-api.ts';
 import { notOfKind } from '../listed-nodes.ts';
@@ -48,7 +49,7 @@ async function show(name: string, options: SharedOptions, io: Io): Promise<void>
   if (options.format === 'json') return printJson(io, target);
   const rows = target.Checks.flatMap(({ CheckID, Status, Agents }) => [
     [CheckID, '(majority)', Status, Agents.length === 0 ? 'No agent checks it.' : ''],
-    ...Agents.map((agent) => [CheckID, agent.Node, agent.Status, agent.Output.split('\n')[0]!]),
+    ...Agents.map((agent) => [CheckID, agent.Node, agent.Status, causeOf(agent.Output)]),
   ]);
   await printTable(io, ['Check', 'Agent', 'Status', 'Output'], rows);
 }

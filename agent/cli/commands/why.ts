@@ -7,6 +7,7 @@ import { Command } from 'commander';
 import { builtInChecks, isLivenessCheckId } from '../../../proto/schema/built-in-checks.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
+import { outputText } from '../../../proto/text/check-output.ts';
 import { isFailureEvidence } from '../../../proto/text/failure-sentence.ts';
 import type { ApiCheck } from '../../api/http/consul/row-schemas.ts';
 import { quoted } from '../../link/enrollment/advice.ts';
@@ -80,7 +81,7 @@ async function printFailedCheck(api: Api, node: string, options: SharedOptions, 
   if (options.format === 'json') return printJson(io, [failed, ...since]);
   const check = stripControlChars(`${node}/${failed.Check}`);
   await io.print(`${check} became ${failed.To} at ${whenOf(failed, io)} (event ${failed.Offset}).\n`);
-  for (const line of agentLines(failed.Evidence) ?? failed.Output.split('\n'))
+  for (const line of agentLines(failed.Evidence) ?? outputText(failed.Output).split('\n'))
     await io.print(`  ${stripControlChars(line)}\n`);
   await printSince(since, io);
 }

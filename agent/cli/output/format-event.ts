@@ -4,6 +4,7 @@ import { eventKinds, isAboutProblem } from '../../../proto/schema/constants.ts';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 import type { LocalEvent, LocalRecord } from '../../../proto/schema/local-event.ts';
 import { isRewind } from '../../../proto/schema/stream-position.ts';
+import { eventOutputText } from '../../../proto/text/problem-title.ts';
 import { type Display, isTerminal, plainDisplay, stripControlChars } from '../terminal.ts';
 import { clockTime, timeOrAge } from './age.ts';
 import { paintStatus } from './colors.ts';
@@ -83,8 +84,8 @@ function formatEvent(event: HealthEvent | LocalEvent, { display, isLive }: Event
 }
 
 /** The event `journal.lost` has no output, and its number is in the evidence. */
-function outputOf({ Kind, Cause, Output, Evidence }: HealthEvent | LocalEvent): string {
-  if (Kind !== 'journal.lost' || Evidence === null) return Output;
+function outputOf({ Kind, To, Cause, Output, Evidence }: HealthEvent | LocalEvent): string {
+  if (Kind !== 'journal.lost' || Evidence === null) return eventOutputText({ Kind, To, Output });
   const { Count, Since } = Evidence as { Count: number; Since: string };
   if (Cause === 'limit') return `Services and checks that were left out: ${Count}`;
   return `${Count === 1 ? '1 change was' : `${Count} changes were`} lost since ${Since}.`;

@@ -2,6 +2,7 @@
 
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import type { FailedProbe, FailureEvidence, GossipDetails } from '../../../proto/schema/failure.ts';
+import { causeOf } from '../../../proto/text/check-output.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { failureSentence, isFailureEvidence } from '../../../proto/text/failure-sentence.ts';
 import { plainDisplay, stripControlChars } from '../terminal.ts';
@@ -25,7 +26,7 @@ export function formatEvidence(evidence: unknown, { columns } = plainDisplay): s
 export function agentLines(evidence: unknown): string[] | null {
   const agents = isRecord(evidence) && Array.isArray(evidence.Agents) ? evidence.Agents.filter(isRecord) : [];
   const lines = agents.map(
-    ({ Node, Status, Output }) => `${Node}: ${Status}${Output ? `: ${String(Output).split('\n')[0]}` : ''}`,
+    ({ Node, Status, Output }) => `${Node}: ${Status}${Output ? `: ${causeOf(String(Output))}` : ''}`,
   );
   return lines.length === 0 ? null : lines;
 }

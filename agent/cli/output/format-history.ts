@@ -1,11 +1,12 @@
 /** Prints the history of a node, service or check: a summary, a timeline and a table of status changes. */
 
+import { causeOf } from '../../../proto/text/check-output.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import type { ApiHistory } from '../../api/http/events/history-schemas.ts';
 import { formatUptime } from '../../api/text/report.ts';
 import { type Display, isTerminal, plainDisplay, stripControlChars } from '../terminal.ts';
 import { timeOrAge } from './age.ts';
-import { firstLine, formatTable } from './table.ts';
+import { formatTable } from './table.ts';
 import { wrap } from './width.ts';
 
 const lineWidth = 60;
@@ -46,7 +47,7 @@ export function formatHistory(history: ShownHistory, spansShown: number, display
     statusText(span.Status),
     formatDuration(span.Seconds < 10 ? Math.round(span.Seconds * 1_000) : Math.round(span.Seconds) * 1_000),
     span.Offset === 0 ? '' : String(span.Offset),
-    firstLine(span.Output),
+    causeOf(span.Output),
   ]);
   return `${lines.join('\n')}${formatTable(['From', 'Status', 'For', 'Event', 'Output'], rows, { display, optional: ['Event'] })}`;
 }

@@ -1,7 +1,9 @@
 /** The lists of `rollcall top`. */
 
+import { causeOf } from '../../../proto/text/check-output.ts';
 import { shownCheckId } from '../../../proto/text/plain-words.ts';
 import { notifiedText } from '../../../proto/text/problem-summary.ts';
+import { eventOutputText } from '../../../proto/text/problem-title.ts';
 import { outputOf } from '../../api/text/problems.ts';
 import { isOutdated } from '../listed-nodes.ts';
 import { addressOf, remoteCells, remoteHeader, stateOf, typeOf } from '../member-list.ts';
@@ -65,7 +67,7 @@ export const tabs: readonly Tab[] = [
             ServiceName,
             shownCheckId(ID),
             ago(Since, nowWallMs),
-            firstLine(text),
+            causeOf(text),
           ],
           details: () => text,
         };
@@ -104,7 +106,15 @@ export const tabs: readonly Tab[] = [
     rows: ({ events }, nowWallMs) =>
       (events.value ?? []).map(({ Offset, Time, Kind, Node, Service, Check, To, Output, Evidence }) => ({
         key: String(Offset),
-        cells: [ago(Time, nowWallMs), Kind, Node, Service, Check, To, firstLine(Output)],
+        cells: [
+          ago(Time, nowWallMs),
+          Kind,
+          Node,
+          Service,
+          Check,
+          To,
+          firstLine(eventOutputText({ Kind, To, Output })),
+        ],
         details: () => {
           // Show the output instead of the evidence if the event has no evidence, or if it reports the return
           // of a node. In the second case, the output already says in words what the evidence contains.

@@ -7,6 +7,7 @@ import { useState } from 'preact/hooks';
 import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { isFailureEvidence } from '../../../proto/text/failure-sentence.ts';
+import { eventOutputText } from '../../../proto/text/problem-title.ts';
 import { Output } from '../parts/output.tsx';
 import { When } from '../parts/since.tsx';
 import { Status, toneOf } from '../parts/status.tsx';
@@ -42,7 +43,7 @@ export function EventList({ events, linesMax }: { events: readonly FoundEvent[];
 function Line({ line }: { line: EventLine }) {
   const [isOpen, setOpen] = useState(false);
   const { main, events } = line;
-  const { Kind, To, Output: output } = main.Event;
+  const { Kind, To } = main.Event;
   const isSingle = events.length === 1;
   const isFailure = ['bad', 'warn'].includes(toneOf(To));
   const hasQuote = Kind === 'server.warning' || (isFailure && /^(check|service|problem)\./.test(Kind));
@@ -58,7 +59,7 @@ function Line({ line }: { line: EventLine }) {
         )}
       </span>
       <When ms={timeOf(main)} />
-      {isSingle && hasQuote && <Output text={output} lines={3} />}
+      {isSingle && hasQuote && <Output text={eventOutputText(main.Event)} lines={3} />}
       {isOpen && (
         <ol class="changes events">
           {events.map((each) => (

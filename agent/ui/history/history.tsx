@@ -4,6 +4,7 @@
  */
 import { useState } from 'preact/hooks';
 import type { Availability } from '../../../proto/schema/status-page.ts';
+import { outputText } from '../../../proto/text/check-output.ts';
 import { Calendar, localTimezone } from '../../../proto/text/period.ts';
 import type { ApiHistory, ApiSpan } from '../../api/http/events/history-schemas.ts';
 import { withParams } from '../data/api.ts';
@@ -119,7 +120,7 @@ function Changes({ history }: { history: ApiHistory }) {
                   {span.To === '' ? 'until now' : `for ${formatAge(toWallMs - fromWallMs)}`}
                 </span>
               </span>
-              {toneOf(span.Status) !== 'good' && <Output text={span.Output} lines={3} />}
+              {toneOf(span.Status) !== 'good' && <Output text={outputText(span.Output)} lines={3} />}
             </li>
           );
         })}

@@ -2,6 +2,7 @@
 
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { causeOf } from '../../../proto/text/check-output.ts';
 import type { AddedSilence } from '../../api/http/notify/silences-schemas.ts';
 import type { NodeCheckRun } from '../../api/http/ui/node-actions-schemas.ts';
 import { request } from '../data/api.ts';
@@ -47,7 +48,7 @@ export function Actions({ canRun = false, isMaintained, serviceId = '', ...targe
     attempt('Running …', async () => {
       const path = `/v1/health/run/${encodeURIComponent(node)}?${new URLSearchParams({ check })}`;
       const answer = await request<NodeCheckRun>(path, { method: 'PUT', timeoutMs: 70_000 });
-      return `${answer.RollcallStatus} after ${answer.DurationMs} ms: ${answer.Output.trim().slice(0, 500)}`;
+      return `${answer.RollcallStatus} after ${answer.DurationMs} ms: ${causeOf(answer.Output).slice(0, 500)}`;
     });
   const setMaintenance = (enable: boolean, reason: string, length = '') =>
     attempt('One moment …', async () => {

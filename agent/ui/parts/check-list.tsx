@@ -1,5 +1,6 @@
 /** Lists checks of one node, each with its newest output and a status bar of its last 24 hours. */
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
+import { outputText } from '../../../proto/text/check-output.ts';
 import type { ApiCheck } from '../../api/http/consul/row-schemas.ts';
 import { usePolled } from '../data/polled.ts';
 import { agentNowWallMs } from '../data/status.ts';
@@ -56,7 +57,7 @@ export function useNewestResults(checks: readonly ListedCheck[]) {
  */
 function Value({ check, newest }: { check: ListedCheck; newest: ApiCheck | undefined }) {
   const isGood = toneOf(check.Status) === 'good';
-  const output = (newest?.Output ?? check.Output).trim();
+  const output = outputText(newest?.Output ?? check.Output);
   const ageMs = agentNowWallMs.value - Date.parse(newest?.OutputTime ?? check.Since);
   return (
     <div class={isGood ? 'value one-line' : 'value'}>

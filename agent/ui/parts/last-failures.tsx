@@ -2,6 +2,8 @@
  * Shows the last recorded failures while the list of problems is unavailable. That list needs a leader,
  * whereas any server can return its catalog.
  */
+
+import { outputText } from '../../../proto/text/check-output.ts';
 import { useList } from '../data/lists.ts';
 import { checkHref, nodeHref } from '../route.ts';
 import { Output } from './output.tsx';
@@ -32,7 +34,7 @@ export function LastFailures() {
           status: check.Status,
           name: `${check.Node}: ${check.Name}`,
           link: checkHref(check.Node, check.ID),
-          output: check.Output,
+          output: outputText(check.Output),
         }))}
       />
       {checkPager.buttons(checks?.Matching)}

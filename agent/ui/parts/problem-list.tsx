@@ -5,7 +5,7 @@ import type { ApiProblemPage } from '../../../proto/schema/api/lists.ts';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import { nodeKindNames } from '../../../proto/schema/node-kind.ts';
 import { ownerOf, partOf } from '../../../proto/text/problem-sentence.ts';
-import { countText, outputOf } from '../../api/text/problems.ts';
+import { countText, outputBelowTitle, outputOf } from '../../api/text/problems.ts';
 import type { Params } from '../data/api.ts';
 import { useProblems } from '../data/lists.ts';
 import { checkHref, href, nodeHref, serviceHref } from '../route.ts';
@@ -131,6 +131,13 @@ function Title({ row: { Problem: problem, NodeKind, Group: group } }: { row: Row
       </>
     );
   }
+  if (problem.Title !== undefined) {
+    return (
+      <a class="name" href={hrefOf(problem)}>
+        {problem.Title}
+      </a>
+    );
+  }
   const hasCheck = Kind === 'check' || Kind === 'server';
   // The only check of a cron job is named "Cron job", so the kind would repeat its name.
   const showsKind = !hasCheck || NodeKind === 'target';
@@ -151,7 +158,7 @@ function Title({ row: { Problem: problem, NodeKind, Group: group } }: { row: Row
  */
 function cardOutput({ Problem: problem, Related, Group: group }: Row): string {
   if (problem.Kind !== 'service') {
-    const output = outputOf(problem);
+    const output = group === null ? outputBelowTitle(problem) : outputOf(problem);
     return group === null || output === '' ? output : `${problem.Node}: ${output}`;
   }
   const [summary, ...causes] = outputOf(problem).split('\n');

@@ -4,6 +4,7 @@
  * here.
  */
 import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
+import { causeOf } from '../../../proto/text/check-output.ts';
 import { usePolled } from '../data/polled.ts';
 import { nodeHref } from '../route.ts';
 import { Status } from './status.tsx';
@@ -35,7 +36,7 @@ export function TargetAgents({ target, check }: { target: string; check?: string
             Status: (row) => <Status status={row.Status} />,
             Agent: ({ Node }) => <a href={nodeHref(Node)}>{Node}</a>,
             Check: ({ CheckID }) => CheckID,
-            Output: ({ Output }) => Output.split('\n')[0]!.slice(0, 200),
+            Output: ({ Output }) => causeOf(Output).slice(0, 200),
           }}
         />
       )}

@@ -16,6 +16,7 @@ export const problem = z.object({
   Labels: texts,
   Since: text,
   HealthySeconds: count.optional().describe('If it has recovered and failed again: the time in between.'),
+  Title: text.optional().describe('Of a target, cron job, site or service: what has happened, for people.'),
   Output: text.describe('Of the last change of status.'),
   Causes: z
     .array(text)

@@ -13,7 +13,9 @@ import { isRecord } from '../../encoding/type-guards.ts';
  *     'check.dns_type=HTTPS': 2       a new value of a key
  *     'targets.from.zone': 2          a new key inside another one
  */
-export const keyLevels: Record<string, number> = {};
+export const keyLevels: Record<string, number> = {
+  'notify.timezone': 3,
+};
 
 /** Returns the level that a decoded check, target, cron job or `notify` block needs for its own keys. */
 export function levelOfKeys(subject: 'check' | 'targets' | 'cron_jobs' | 'notify', decoded: unknown): number {

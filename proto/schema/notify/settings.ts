@@ -69,6 +69,8 @@ export interface NotifyConfig {
    */
   readonly routes: readonly RouteConfig[];
   readonly templates: { readonly title?: string; readonly text?: string };
+  /** Time zone of the times in titles and texts. Absent for the default, UTC. */
+  readonly timezone?: string;
   readonly outage: OutageConfig;
   readonly heartbeat: { readonly url: string; readonly intervalMs: number } | null;
   /** Receivers that the servers notify directly when they have lost their quorum. */
@@ -100,6 +102,7 @@ const texts = z.union(
   'must be a text or a list of texts',
 );
 const httpUrl = z.url({ protocol: /^https?$/, error: 'must be a URL such as https://rollcall.example.com' });
+const timezone = z.string().refine(isTimezone, 'must be a time zone such as Europe/Berlin');
 const severity = z.enum(['critical', 'warning']);
 const kind = z.enum(['check', 'node', 'service']);
 
@@ -146,9 +149,7 @@ const route = z.strictObject({
   weekdays: textsFor(parseWeekdays, 'must be days such as mon-fri or [sat, sun]')
     .optional()
     .describe('Days on which this route applies, such as mon-fri. Default: every day.'),
-  timezone: z
-    .string()
-    .refine(isTimezone, 'must be a time zone such as Europe/Berlin')
+  timezone: timezone
     .optional()
     .describe('Time zone in which `hours` and `weekdays` are interpreted. Default: UTC.'),
   match: match
@@ -216,6 +217,9 @@ export const notifySchema = z
       .describe(
         'The rules that say which receivers are notified of which problems. If several matching routes name the same receiver, the first of them applies. Without routes, every receiver is notified of all critical problems, and of warnings of the built-in checks `_agent_sync`, `_agent_name_conflict`, `_agent_disagreement` and `_agent_service_refused`.',
       ),
+    timezone: timezone.describe(
+      'Time zone of the times in titles and texts. It does not apply to the `hours` of routes. Default: UTC.',
+    ),
     templates: z
       .strictObject({
         title: template.describe('First line of a notification.'),
@@ -270,6 +274,7 @@ export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
     receivers,
     routes: settings.routes?.map(routeOf) ?? [...defaultRoutesTo(all), claimedNamesRouteTo(all)],
     templates: definedOnly(settings.templates ?? {}),
+    ...(settings.timezone !== undefined && { timezone: settings.timezone }),
     outage: {
       share: Number.parseInt(outage.share ?? '30%', 10) / 100,
       min: outage.min ?? 5,

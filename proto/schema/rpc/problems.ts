@@ -122,6 +122,8 @@ export interface Problem extends ProblemSubject {
 
 /** Who was notified of a problem, or why nobody was. */
 export interface ProblemNotifications {
+  /** The title of its notification. Set for a target, cron job, site or service, since release 1.2. */
+  readonly title?: string;
   /** Names of the receivers that were notified. */
   readonly notified: readonly string[];
   /** Why a notification is not sent, or not yet; null if none is held back. */

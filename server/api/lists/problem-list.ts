@@ -67,6 +67,7 @@ export function* problemPage(list: ProblemList, nodeOf: NodeLookup, query: Probl
     Causes: causesOf(problem),
     listed: problem,
     Expected: problem.isExpected,
+    Withheld: problem.withheld && { Reason: problem.withheld.reason },
   }));
   const counts = countProblems({
     Problems: counted,

@@ -2,6 +2,7 @@
 
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import type { Alert, Notification } from '../notification.ts';
+import { outputLines } from '../text/alert-output.ts';
 import { phaseOf } from './common/phase.ts';
 
 /**
@@ -47,7 +48,7 @@ export function alertsOf(
   more: Labels,
   nowWallMs: number,
 ): readonly PostableAlert[] {
-  const { alerts, total, incident, text, kind, severity } = notification;
+  const { alerts, total, incident, text, kind, severity, timezone } = notification;
   const isQuorum = kind === 'quorum_lost' || kind === 'quorum_back';
   const listed = isQuorum ? [] : alerts;
   const posted = listed.map((alert) =>
@@ -61,7 +62,7 @@ export function alertsOf(
         severity,
         ...more,
       },
-      description: total === 1 ? text : alert.output,
+      description: total === 1 ? text : outputLines(alert, { atWallMs: nowWallMs, timezone }).join('\n'),
       sinceWallMs: alert.sinceWallMs,
       resolvedWallMs: alert.resolvedWallMs,
     }),

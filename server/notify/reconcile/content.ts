@@ -5,6 +5,7 @@
 
 import { groupBy } from '../../../proto/runtime/group-by.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { causeLength } from '../../../proto/text/check-output.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import type { Incident, Member } from '../../state/fsm/tables/notify.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
@@ -32,9 +33,12 @@ type Content = Pick<Notice, 'kind' | 'severity' | 'alerts' | 'total' | 'note' | 
  * cover many problems, so that they stay small when they are saved in Raft.
  */
 const outputLengthMax = { single: 2_000, group: 200, combined: 200 };
+const causeLengthMax = 400;
 
 export function shortOutput(output: string, kind: Incident['kind']): string {
-  return withoutMiddle(output, outputLengthMax[kind]);
+  // The status of a response follows a URL and failed assertions, and must stay in the first half.
+  const neededLength = 2 * Math.min(causeLength(output), causeLengthMax) + 20;
+  return withoutMiddle(output, Math.max(outputLengthMax[kind], neededLength));
 }
 
 export function alertOf(problem: Problem, kind: Incident['kind']): Alert {

@@ -300,7 +300,10 @@ function resolvePartly(pass: Pass, holder: IndexedIncident): Incident | null {
   return notify(pass, next, {
     ...contentOf('partly_resolved', listed),
     severity: 'info',
-    context: stillFailingText(failing.map(({ alert }) => alert)),
+    context: stillFailingText(
+      pass.input.state.catalog,
+      failing.map(({ alert }) => alert),
+    ),
     open: { severity, alerts, total },
   });
 }

@@ -3,6 +3,7 @@
 import type { Dependency } from '../../../proto/schema/check-labels.ts';
 import type { ProblemEvidence } from '../../../proto/schema/event.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { causeLine } from '../../../proto/text/check-output.ts';
 import { durationText } from '../../../proto/text/duration.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import { problemSentence } from '../../../proto/text/problem-sentence.ts';
@@ -76,7 +77,7 @@ function dependencyText({ node, service, check }: Dependency, ownNode: string): 
 const detailLengthMax = 400;
 
 /**
- * Returns the title of a notification and the first line of the output, such as
+ * Returns a sentence about the problem and one line of the output, such as
  * `blog: home is critical. HTTP 503`.
  */
 function outputOf(
@@ -86,7 +87,7 @@ function outputOf(
 ): string {
   // The other lines are long, and for a whole service they name nodes that the reader may not be allowed to
   // see.
-  const [detail = ''] = output.trim().split('\n', 1);
+  const detail = causeLine(output);
   // Some warnings of the servers are about the whole cluster and have no node.
   const names = problem.kind === 'server' && problem.node === '' ? { ...problem, node: 'servers' } : problem;
   const sentence = problemSentence({ ...names, checkName: problem.checkName || problem.check }, status);

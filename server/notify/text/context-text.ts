@@ -15,6 +15,7 @@ import { lastChangeWallMs } from '../../state/fsm/tables/clock.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import type { Alert } from '../notification.ts';
 import { subjectOf } from './message-text.ts';
+import { nodeFactsOf } from './node-facts.ts';
 
 /** A failure in a notification, and the dependency (from `depends_on`) that may explain it. */
 interface Dependent {
@@ -113,7 +114,7 @@ export function problemLines(state: Readonly<State>, problem: Problem, wallMs: n
     ageMs >= oldOutputMs &&
     mayStateDurations(state, wallMs)
   ) {
-    lines.push(`Output (up to ${durationText(ageMs)} old):`);
+    lines.push(`This result is up to ${durationText(ageMs)} old`);
   }
   return lines;
 }
@@ -138,6 +139,7 @@ export function commonMeta(catalog: Catalog, nodes: ReadonlySet<string>): string
     .map(([pair]) => pair);
 }
 
-export function stillFailingText(alerts: readonly Alert[]): string {
-  return `Still failing: ${joinNames(alerts.map(subjectOf))}`;
+export function stillFailingText(catalog: Catalog, alerts: readonly Alert[]): string {
+  const names = alerts.map((alert) => subjectOf({ ...alert, ...nodeFactsOf(catalog, alert) }));
+  return `Still failing: ${joinNames(names)}`;
 }

@@ -1,17 +1,13 @@
 /** Builds the phrases with which notifications describe their alerts: subject, state and duration. */
 
 import { durationText } from '../../../proto/text/duration.ts';
-import {
-  ownerOf,
-  type ProblemNames,
-  partOf,
-  problemSubject,
-  statusPhrase,
-} from '../../../proto/text/problem-sentence.ts';
-import { beginningOf, endOf } from '../../../proto/text/shorten.ts';
+import { type Title, titleOf, titleText } from '../../../proto/text/problem-title.ts';
+import { beginningOf, endOf, withoutEnd } from '../../../proto/text/shorten.ts';
 import { cronCheckId } from '../../state/fsm/fleet/state.ts';
 import { namedAlertsMax } from '../alert-list.ts';
-import type { Alert, Notification, NotificationKind } from '../notification.ts';
+import type { Alert, Notification, NotificationKind, ShownAlert } from '../notification.ts';
+import { outputLines } from './alert-output.ts';
+import { localTime, type ReaderClock } from './local-time.ts';
 
 /** The fields of a notification from which its title and text are rendered. */
 export type Content = Omit<Notification, 'key' | 'title' | 'text'>;
@@ -61,25 +57,32 @@ function remarkOf({ kind, alerts, note = '' }: Headline): string {
  * `web-3 has failed, and there are 6 more problems`.
  */
 function sentenceOf({ kind, alerts, total, note }: Headline): string {
-  const names = alerts.map(namesOf);
-  const owners = [...new Set(names.map(ownerOf))];
-  const [phrase = '', ...otherPhrases] = new Set(alerts.map((alert) => phraseOf(alert, kind)));
-  const [part = '', ...otherParts] = new Set(names.map(partOf));
+  const titles = alerts.map(alertTitle);
+  const owners = [...new Set(titles.map(({ owner }) => owner))];
+  // The alerts that a large group leaves out have the same status, but may have another cause.
+  const isVague = ({ status, nodeKind, node }: ShownAlert) =>
+    alerts.length < total && status === 'critical' && (nodeKind !== undefined || node === '');
+  const [phrase = '', ...otherPhrases] = new Set(
+    alerts.map((alert) => (isVague(alert) ? 'is failing' : phraseOf(alert, kind))),
+  );
+  const [part = '', ...otherParts] = new Set(titles.map((title) => title.part));
   const after = kind === 'steady' ? '' : afterText(alerts, total);
-  if (names[0] === undefined) return `${total} problems`;
-  if (total === 1) return `${problemSubject(names[0])} ${phrase}${after}`;
+  if (titles[0] === undefined) return `${total} problems`;
+  if (total === 1) return titleText({ ...titles[0], phrase: `${phrase}${after}` });
   if (otherPhrases.length === 0 && otherParts.length === 0 && owners.length === alerts.length) {
     // Only these alerts are known to be one for each host, unlike those of targets, cron jobs or service
     // instances.
     const isOnHosts =
-      kind === 'outage' && note?.startsWith('datacenter ') && alerts.every(({ service }) => service === '');
+      kind === 'outage' &&
+      note?.startsWith('datacenter ') &&
+      alerts.every(({ service, nodeKind }) => service === '' && nodeKind === undefined);
     if (isOnHosts && part !== '') return `${part} ${phrase} on ${total} hosts`;
-    const list = listOf(owners, total);
+    const list = `${alerts.every(({ nodeKind }) => nodeKind === 'site') ? 'Sites ' : ''}${listOf(owners, total)}`;
     return part === '' ? `${list} ${plural(phrase)}${after}` : `${list}: ${part} ${phrase}${after}`;
   }
   // Name failed hosts first, so that a host which has lost power is not overlooked among many failing checks.
   const down = alerts.filter((alert) => isAboutNode(alert) && !hasEnded(alert));
-  const hosts = down.filter(({ status }) => status === down[0]!.status);
+  const hosts = down.filter((alert) => phraseOf(alert, kind) === phraseOf(down[0]!, kind));
   if (hosts.length > 0 && new Set(hosts.map(({ node }) => node)).size === hosts.length) {
     // A large notification includes only some of its alerts, so more hosts may have failed than `hosts`
     // shows. The title then names only the first hosts, because a count such as "and 7 more hosts" could be
@@ -110,8 +113,9 @@ function listOf(names: readonly string[], total: number): string {
   return shown.length === 0 ? `${last}` : `${shown.join(', ')} and ${last}`;
 }
 
-function namesOf({ node, service, serviceName, check, name }: Alert): ProblemNames {
-  return { node, serviceName: serviceName || service, checkName: name || check };
+function alertTitle(alert: ShownAlert): Title {
+  const { service, serviceName, check, name, status, output } = alert;
+  return titleOf({ ...alert, serviceName: serviceName || service, checkName: name || check }, status, output);
 }
 
 /** Whether the alert is about a node itself, and not about a check or a service. */
@@ -128,22 +132,24 @@ function hasEnded({ resolvedWallMs }: Alert): boolean {
   return resolvedWallMs !== null;
 }
 
-/** Names what an alert is about, for use in a list: `web-1`, `web-1 (Disk)` or `shop (service)`. */
-export function subjectOf(alert: Alert): string {
-  const names = namesOf(alert);
-  const part = partOf(names);
-  return `${ownerOf(names)}${part && ` (${part})`}`;
+/** Names what an alert is about, for use in a list: `web-1` or `web-1 (Disk)`. */
+export function subjectOf(alert: ShownAlert): string {
+  const { owner, part } = alertTitle(alert);
+  return `${owner}${part && ` (${part})`}`;
 }
 
 /** Returns the state of an alert as the end of a sentence, such as `is still critical` in a reminder. */
-function phraseOf(alert: Alert, kind: NotificationKind): string {
+function phraseOf(alert: ShownAlert, kind: NotificationKind): string {
   const { status } = alert;
   if (kind === 'steady') return 'is steady again';
-  if (kind === 'repeat') return withAdverb(statusPhrase(status === 'failed' ? 'down' : status), 'still');
+  const { phrase } = alertTitle(alert);
+  if (kind === 'repeat' && phrase === 'has failed')
+    return isAboutNode(alert) ? 'is still down' : 'is still failing';
+  if (kind === 'repeat') return withAdverb(phrase, 'still');
   // A problem also ends for a receiver when its severity changes and the receiver's route does not match the
   // new severity.
   const isStillBad = hasEnded(alert) && ['warning', 'critical', 'stale'].includes(status);
-  return isStillBad ? withAdverb(statusPhrase(status), 'now') : statusPhrase(status);
+  return isStillBad ? withAdverb(phrase, 'now') : phrase;
 }
 
 function withAdverb(phrase: string, adverb: string): string {
@@ -172,10 +178,10 @@ function afterText(alerts: readonly Alert[], total: number): string {
  * the alerts were healthy for a part of that span, the text says so. Returns '' if there are no alerts, or if
  * the clock may be wrong.
  */
-export function timeOf({ alerts, kind }: Content, atWallMs: number): string {
+export function timeOf({ alerts, kind, timezone }: Content, atWallMs: number): string {
   if (alerts.length === 0 || kind === 'quorum_back' || isDurationUncertain(alerts)) return '';
   const { startWallMs, endWallMs } = spanOf(alerts);
-  const start = clockTime(startWallMs, atWallMs);
+  const start = localTime(startWallMs, { atWallMs, timezone });
   const spanMs = Math.max(0, (endWallMs ?? atWallMs) - startWallMs);
   const span = durationText(spanMs);
   const down = durationOf(alerts, atWallMs);
@@ -184,11 +190,14 @@ export function timeOf({ alerts, kind }: Content, atWallMs: number): string {
       ? span
       : `${alerts.length > 1 ? 'each failing for up to' : 'failing for'} ${down} of ${span}`;
   const isShort = spanMs < 60_000 && down === span;
-  if (endWallMs === null) return isShort ? `Since ${start} UTC` : `Since ${start} UTC (${duration})`;
-  if (isLengthUnknown(alerts)) return `Until ${start} UTC; the start is not known`;
-  if (isShort) return `At ${start} UTC for ${duration}`;
-  const end = clockTime(endWallMs, atWallMs);
-  return `${end === start ? `At ${start}` : `From ${start} to ${end}`} UTC (${duration})`;
+  if (endWallMs === null) return isShort ? `Since ${start}` : `Since ${start} (${duration})`;
+  if (isLengthUnknown(alerts)) return `Until ${start}; the start is not known`;
+  const end = localTime(endWallMs, { atWallMs, timezone });
+  if (isShort) return `Began at ${start} and lasted ${duration}`;
+  if (end === start) return `Began at ${start} (${duration})`;
+  // The start needs its own zone only if the clocks were changed in between.
+  const zone = end.slice(end.lastIndexOf(' '));
+  return `From ${start.endsWith(zone) ? start.slice(0, -zone.length) : start} to ${end} (${duration})`;
 }
 
 /**
@@ -231,29 +240,22 @@ function spanOf(alerts: readonly Alert[]): { startWallMs: number; endWallMs: num
   };
 }
 
-/** Formats a time as `03:12` in UTC, preceded by the date if that differs from the date of `atWallMs`. */
-function clockTime(ms: number, atWallMs: number): string {
-  const [date, time = ''] = new Date(ms).toISOString().split('T');
-  const isToday = new Date(atWallMs).toISOString().startsWith(`${date}`);
-  return `${isToday ? '' : `${date} `}${time.slice(0, 5)}`;
-}
-
 /**
- * Returns the first line of the output. For a cron job, that line only says that the job has failed, so the
- * last line of the job's log is added.
+ * Returns the cause. For a cron job, the cause only says that the job has failed, so the last line of the
+ * job's log is added.
  */
-function outputLine({ check, output }: Content['alerts'][number]): string {
-  const [first = '', ...others] = output.trim().split('\n');
-  const last = check === cronCheckId ? others.at(-1)?.trim() : undefined;
-  const start = beginningOf(first, memberOutputCharsMax);
-  if (last !== undefined) return `${start} … ${endOf(last, memberOutputCharsMax)}`;
-  return start === first ? first : `${start.trimEnd()} …`;
+function outputLine(alert: Alert, clock: ReaderClock): string {
+  const [first = '', ...others] = outputLines(alert, clock);
+  const last = alert.check === cronCheckId ? others.at(-1)?.trim() : undefined;
+  if (last === undefined) return withoutEnd(first, memberOutputCharsMax);
+  return `${beginningOf(first, memberOutputCharsMax)} … ${endOf(last, memberOutputCharsMax)}`;
 }
 
 /** Lists the first alerts of a group, one per line, followed by the number of alerts that were left out. */
-export function memberLines({ alerts, total }: Content): string {
+export function memberLines({ alerts, total, timezone }: Content, atWallMs: number): string {
   const lines = alerts.slice(0, namedAlertsMax).map((alert) => {
-    const output = outputLine(alert);
+    const isInTitle = alert.nodeKind === 'target' && alertTitle(alert).cause !== '';
+    const output = isInTitle ? '' : outputLine(alert, { atWallMs, timezone });
     return `- ${sentenceOf({ kind: 'firing', alerts: [alert], total: 1 })}${output && `. ${output}`}`;
   });
   if (total > lines.length) lines.push(`… and ${total - lines.length} more`);

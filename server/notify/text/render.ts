@@ -1,26 +1,40 @@
 /**
  * Builds the notification that is sent to a receiver from its stored form (`Notice`), by applying the
- * templates. Every attempt produces the same notification, even on another leader.
+ * templates. Every attempt produces the same notification, even on another leader, unless the definitions
+ * have changed in between.
  */
 import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
+import type { Catalog } from '../../state/catalog/catalog.ts';
 import { ackUrl } from '../ack-links.ts';
 import { type Alert, alertsMax, type Notification } from '../notification.ts';
 import { phaseOf } from '../receivers/common/phase.ts';
 import type { Notice } from '../records.ts';
+import { nodeFactsOf } from './node-facts.ts';
 import { type Content, renderText, renderTitle } from './templates.ts';
+
+interface Sender {
+  readonly logId: string;
+  readonly linkKey: string;
+  readonly path?: string;
+  /** Without a catalog, every node is worded as a host. */
+  readonly catalog?: Catalog;
+}
 
 export function notificationOf(
   notice: Notice,
   config: NotifyConfig,
-  { logId, linkKey, path }: { readonly logId: string; readonly linkKey: string; readonly path?: string },
+  { logId, linkKey, path, catalog }: Sender,
 ): Notification {
   const { sequence: _, lane: __, createdWallMs, epoch, open, ...said } = notice;
-  const { receiver, incident, number, alerts } = notice;
+  const { receiver, incident, number } = notice;
+  const withFacts = (alert: Alert) => ({ ...alert, ...(catalog && nodeFactsOf(catalog, alert)) });
+  const alerts = notice.alerts.map(withFacts);
   const url = config.pageUrl === '' ? '' : `${config.pageUrl}${path ?? pathOf(alerts)}`;
   const canBeTaken = phaseOf(notice.kind) === 'firing' && notice.kind !== 'summary';
   const content = {
     ...said,
     alerts: alerts.slice(0, alertsMax),
+    ...(config.timezone && { timezone: config.timezone }),
     url,
     ackUrl: canBeTaken ? ackUrl(config.pageUrl, linkKey, incident) : '',
   };
@@ -34,7 +48,12 @@ export function notificationOf(
     // its title must describe all of them.
     ...texts({ ...content, alerts }),
     key: `${logId}/${receiver}/${incident}/${number}${epoch ? `-${epoch}` : ''}`,
-    ...(open && { open: { ...open, ...texts({ ...content, ...open, kind: 'firing', context: '' }) } }),
+    ...(open && {
+      open: {
+        ...open,
+        ...texts({ ...content, ...open, alerts: open.alerts.map(withFacts), kind: 'firing', context: '' }),
+      },
+    }),
   };
 }
 

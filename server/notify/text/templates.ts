@@ -3,6 +3,8 @@
 import { ownValue } from '../../../proto/encoding/type-guards.ts';
 import { labelPrefix, type NotificationPlaceholder } from '../../../proto/schema/notify/placeholders.ts';
 import { fillPlaceholders } from '../../../proto/text/placeholders.ts';
+import { outputLines } from './alert-output.ts';
+import { withLocalTimes } from './local-time.ts';
 import { type Content, durationOf, memberLines, summaryOf, timeOf } from './message-text.ts';
 
 export type { Content } from './message-text.ts';
@@ -13,15 +15,22 @@ export interface Templates {
   readonly text?: string;
 }
 
-const defaults = { title: `\${summary}`, text: `\${time}\n\${context}\n\${output}\n\${members}` };
-
 /** Renders the title as one line. `atWallMs` is the time of the notification, in Unix milliseconds. */
 export function renderTitle(content: Content, templates: Templates, atWallMs: number): string {
-  return render(templates.title ?? defaults.title, content, atWallMs).replace(/\s+/g, ' ');
+  return render(templates.title ?? `\${summary}`, content, atWallMs).replace(/\s+/g, ' ');
 }
 
 export function renderText(content: Content, templates: Templates, atWallMs: number): string {
-  return render(templates.text ?? defaults.text, content, atWallMs);
+  if (templates.text !== undefined) return render(templates.text, content, atWallMs);
+  const value = (name: NotificationPlaceholder) => render(`\${${name}}`, content, atWallMs);
+  // A locked phone shows only the first lines, so the cause comes first.
+  const [cause, ...details] = value('output').split('\n');
+  const [time, context, members] = [value('time'), value('context'), value('members')];
+  const isContextFirst = cause === '' && content.kind !== 'partly_resolved';
+  const parts = isContextFirst
+    ? [context, members, time]
+    : [cause, members, time, context, details.join('\n')];
+  return parts.filter((part) => part !== '').join('\n');
 }
 
 /** Matches terminal color codes, and all control characters except line breaks and tabs. */
@@ -40,10 +49,13 @@ const values: Readonly<Record<NotificationPlaceholder, (content: Content, atWall
   summary: summaryOf,
   time: timeOf,
   duration: ({ alerts }, atWallMs) => durationOf(alerts, atWallMs),
-  context: ({ context = '' }) => context,
-  output: ({ alerts, total, kind }) =>
-    total === 1 && kind !== 'quorum_back' ? (alerts[0]?.output.trim() ?? '') : '',
-  members: (content) => (content.total > 1 && content.kind !== 'quorum_back' ? memberLines(content) : ''),
+  context: ({ context = '', timezone }, atWallMs) => withLocalTimes(context, { atWallMs, timezone }),
+  output: ({ alerts: [alert], total, kind, timezone }, atWallMs) =>
+    alert && total === 1 && kind !== 'quorum_back'
+      ? outputLines(alert, { atWallMs, timezone }).join('\n')
+      : '',
+  members: (content, atWallMs) =>
+    content.total > 1 && content.kind !== 'quorum_back' ? memberLines(content, atWallMs) : '',
   total: ({ total }) => `${total}`,
   kind: ({ kind }) => kind,
   severity: ({ severity }) => severity,

@@ -66,7 +66,11 @@ export class CoreHarness {
 
   /** With title and text. */
   render(notice: Notice): Notification {
-    return notificationOf(notice, notifyConfigOf(this.#settings), { logId: 'log-1234', linkKey: '' });
+    return notificationOf(notice, notifyConfigOf(this.#settings), {
+      logId: 'log-1234',
+      linkKey: '',
+      catalog: this.fsm.fsm.state.catalog,
+    });
   }
 
   /** Unlike `fsm.commit`, it takes no time. */

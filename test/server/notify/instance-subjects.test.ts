@@ -22,7 +22,7 @@ function failBoth(...routes: Route[]): Scenario {
 }
 
 const kind = 'service';
-const down = ['ops shop: service is critical'];
+const down = ['ops shop is down'];
 
 test.each([{ labels: { team: 'shop' } }, { meta: { team: 'shop' } }, { tag: 'shop' }, { tag: '!other' }])(
   'the problem of a service matches the route %j if any instance does',

@@ -37,7 +37,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
       { receiver: name, by, ...options },
       { context: { notify, clock, random, name: node } },
     ) => {
-      const { receivers = [], templates = {}, pageUrl = '' } = notify.config() ?? {};
+      const { receivers = [], templates = {}, pageUrl = '', timezone } = notify.config() ?? {};
       const config = receivers.find((each) => each.name === name);
       if (config === undefined)
         throw new ExpectedError(
@@ -53,6 +53,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
         id: makeUuid(random),
         templates,
         pageUrl,
+        timezone,
       };
       try {
         return {

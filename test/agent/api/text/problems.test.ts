@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { headlineOf, outputOf } from '../../../../agent/api/text/problems.ts';
+import { expectedText, headlineOf, outputOf } from '../../../../agent/api/text/problems.ts';
 import { countProblems } from '../../../../proto/text/problem-summary.ts';
 import { noProblems, problem } from '../../ui/problem.ts';
 
@@ -48,4 +48,13 @@ test('a service without instances does not name a check that is gone', () => {
   expect(outputOf(problem({ Kind: 'service', Paused: 'deregistered', Output: 'http is critical' }))).toBe(
     'No instance is registered now.',
   );
+});
+
+test('expected problems are counted by their reason', () => {
+  const Problems = ['start_period', 'silence', 'silence', 'delay'].map((Reason) =>
+    problem({ Expected: true, Withheld: { Reason, Text: '' } }),
+  );
+  const counts = countProblems({ ...noProblems, Problems });
+  expect(headlineOf(counts)).toBe('No open problems yet');
+  expect(expectedText(counts)).toBe('2 silenced, 1 failing during the start period, 1 not counted yet');
 });

@@ -111,7 +111,7 @@ test('one agent checks a target, which has evidence, measured values and mainten
   );
   await outputOf('targets').toMatch(/^blog +home +critical +web-1$/m);
   expect((await run('why', 'blog')).out).toMatch(
-    /^blog\/home became critical at .*\n {2}web-1: critical: HTTP GET .* 503/,
+    /^blog\/home became critical at .*\n {2}web-1: critical: 503/,
   );
   expect((await run('problems')).out).toContain('1 of 1 host alive');
   const values = await harness.request('GET', '/v1/health/values/blog?check=home', undefined, {

@@ -136,7 +136,7 @@ test('a service without instances in discovery is notified only to receivers tha
   const run = new Scenario({ receiver: 'ops' }, { receiver: 'boss', match: { service: 'shop' } });
   run.instance('a', 'passing');
   run.disk('critical', 10);
-  expect(run.titles()).toEqual([critical, 'boss shop: service is critical']);
+  expect(run.titles()).toEqual([critical, 'boss shop is down']);
   run.disk('passing', 60);
   expect(run.sent.map(({ kind }) => kind)).toEqual(['resolved', 'resolved']);
 });
@@ -148,11 +148,7 @@ test('a route for services gets the service, although another route escalates th
   );
   run.instance('a', 'passing');
   run.disk('critical', 40);
-  expect(run.titles().sort()).toEqual([
-    'boss shop: service is critical',
-    'boss web: disk is critical',
-    critical,
-  ]);
+  expect(run.titles().sort()).toEqual(['boss shop is down', 'boss web: disk is critical', critical]);
 });
 
 function withStoppedParent(parent: object, isInMaintenance: boolean, isUnconfirmed = false): Scenario {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { Scenario } from '../scenario.ts';
 
 const forServices = { receiver: 'ops', match: { kind: 'service' } } as const;
-const serviceDown = ['ops shop: service is critical'];
+const serviceDown = ['ops shop is down'];
 
 test.each([{ service: 'shop' }, forServices.match])(
   'the route %j gets a service whose hosts are missing, until they are retired',

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { serviceOf } from '../../fsm-harness.ts';
 import { Scenario } from '../scenario.ts';
 
-const serviceDown = expect.stringMatching(/^ops shop: service is critical/);
+const serviceDown = expect.stringMatching(/^ops shop is down/);
 
 test.each([2, 40])(
   'a check that never passes is notified although its agent keeps stopping for %i s',
@@ -49,7 +49,7 @@ test.each([false, true])('short runs with growing pauses are notified (on other 
   // The service stays down after its last run. On one node, the check is notified first, and later reported
   // as removed.
   expect(run.sent.map(({ kind }) => kind).slice(0, -1)).toEqual(moves ? [] : ['firing', 'resolved']);
-  expect(run.titles().at(-1)).toBe('ops shop: service is critical');
+  expect(run.titles().at(-1)).toBe('ops shop is down');
 });
 
 /** An instance of `shop` on `web` that never passes, and is removed after `runS`. */

@@ -34,7 +34,7 @@ test('a service is notified when each of its causes ends before the delay', () =
   run.disk('critical', 200);
   run.instance('a', 'critical');
   run.disk('passing', 110);
-  expect(run.titles()).toEqual(['ops shop: service is critical']);
+  expect(run.titles()).toEqual(['ops shop is down']);
 });
 
 test('a receiver that knows one failed instance is told when a failed node takes the last one', () => {
@@ -45,7 +45,7 @@ test('a receiver that knows one failed instance is told when a failed node takes
   expect(run.titles()).toHaveLength(1);
   run.fsm.failed('other');
   run.seconds(5);
-  expect(run.titles()).toEqual(['ops shop: service is critical']);
+  expect(run.titles()).toEqual(['ops shop is down']);
 });
 
 test('rare critical moments of a lasting warning do not add up to the delay', () => {

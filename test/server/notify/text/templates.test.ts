@@ -46,7 +46,7 @@ const over = { resolvedWallMs: startMs + 720_000 };
 test('a notification about one check says what, where, since when, and the output', () => {
   const content = contentOf([alertOn('web-1')]);
   expect(title(content)).toBe('web-1: Disk is critical');
-  expect(text(content)).toBe('Since 03:12 UTC (12 min)\n/var: 97 % used\ninodes: 12 %');
+  expect(text(content)).toBe('/var: 97 % used\nSince 03:12 UTC (12 min)\ninodes: 12 %');
 });
 
 test.each([
@@ -104,7 +104,7 @@ test('a short problem has no needless times', () => {
   const recent = { sinceWallMs: atWallMs - 13_000 };
   expect(text(contentOf([alertOn('web-1', { ...recent, output: '' })]))).toBe('Since 03:23 UTC');
   const ended = alertOn('web-1', { ...recent, resolvedWallMs: atWallMs, output: '' });
-  expect(text(contentOf([ended], { kind: 'resolved' }))).toBe('At 03:23 UTC for 13 s');
+  expect(text(contentOf([ended], { kind: 'resolved' }))).toBe('Began at 03:23 UTC and lasted 13 s');
 });
 
 test('a problem that began on another day has its date', () => {

@@ -108,7 +108,7 @@ test('the command, the metrics and the status page show the same failure', async
   const [, open, expected = 0] = /^(\d) problems?;(?: (\d) silenced)?/.exec(summary!) ?? [];
   expect(Number(open) + Number(expected)).toBe(blocks.length);
   expect(await run('problems')).toMatch(/cause +web-1\/http .*service shop.*\n +refused\n +Notified ops/);
-  expect(await run('problems')).toMatch(/critical +service shop.*\n.*0 of 1.*\n.*on web-1 is critical/);
+  expect(await run('problems')).toMatch(/critical +shop is down.*\n.*0 of 1.*\n.*on web-1 is critical/);
   expect((await request('GET', '/metrics')).text).toContain(
     'rollcall_problem{kind="check",node="web-1",check="http",service="shop",status="critical"} 1\n',
   );

@@ -147,11 +147,11 @@ test('a receiver that is told of the removal of the check is told that the servi
   expect(run.titles()).toEqual([
     expect.stringMatching(/web: .* is critical/),
     expect.stringMatching(/web: .* was removed/),
-    'ops shop: service is critical',
+    'ops shop is down',
   ]);
   run.instance('b', 'passing');
   run.seconds(10);
-  expect(run.titles()).toEqual([expect.stringMatching(/shop: service has recovered/)]);
+  expect(run.titles()).toEqual([expect.stringMatching(/shop has recovered/)]);
 });
 
 /** A service whose instances have passed for a minute. */

@@ -1,0 +1,32 @@
+/** Looks up what the title of a problem needs to know about its node. */
+import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
+import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { type NodeFacts, titleOf, titleText } from '../../../proto/text/problem-title.ts';
+import type { Catalog } from '../../state/catalog/catalog.ts';
+
+/** These checks may measure anything, such as the toner of a printer, so only their name says what fails. */
+const measuringTypes = ['snmp', 'script'];
+
+/** Returns no facts for a host, a removed node, or a built-in check, which all have the title of a host. */
+export function nodeFactsOf(catalog: Catalog, { node, check }: Pick<Problem, 'node' | 'check'>): NodeFacts {
+  const nodeKind = nodeKindOf(catalog.node(node));
+  if (nodeKind === 'host' || isBuiltIn(check)) return {};
+  const own = catalog.check(node, check);
+  if (own === undefined || measuringTypes.includes(own.type)) return { nodeKind };
+  // A website whose only page fails is down, whatever the check of its certificate says.
+  const isMainCheck = catalog
+    .checksOf(node)
+    .every(({ id, type }) => id === check || isBuiltIn(id) || (type === 'tls' && own.type !== 'tls'));
+  return { nodeKind, isMainCheck };
+}
+
+function isBuiltIn(check: string): boolean {
+  return check.startsWith('_');
+}
+
+/** Returns the `title` of a problem in a list, if the problem is about a target, cron job, site or service. */
+export function listedTitle(catalog: Catalog, problem: Problem): { title?: string } {
+  const facts = nodeFactsOf(catalog, problem);
+  if (facts.nodeKind === undefined && problem.kind !== 'service') return {};
+  return { title: titleText(titleOf({ ...problem, ...facts }, problem.status, problem.output)) };
+}

@@ -1,0 +1,117 @@
+import { expect, test } from 'vitest';
+import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import { causeLine, causeOf } from '../../../../proto/text/check-output.ts';
+import type { Alert } from '../../../../server/notify/notification.ts';
+import { shortOutput } from '../../../../server/notify/reconcile/content.ts';
+import type { Notice } from '../../../../server/notify/records.ts';
+import { notificationOf } from '../../../../server/notify/text/render.ts';
+import type { Catalog } from '../../../../server/state/catalog/catalog.ts';
+
+const sinceWallMs = Date.parse('2026-10-25T00:50:00Z');
+const page = `<!DOCTYPE html>\n<html><style>p{}</style><h1>502 Bad Gateway</h1><a title="a>b">Tea &amp; cake</a><script>x(`;
+const response = (status: string, body = page) => `HTTP GET https://shop/: ${status} Output: ${body}`;
+
+interface Setup {
+  appliedAs?: string;
+  /** The types of the node's checks, which are also their ids. The first check has the problem. */
+  types?: string[];
+  kind?: Notice['kind'];
+  timezone?: string;
+}
+
+function message(
+  changes: Partial<Alert>,
+  { appliedAs = 'targets', types = ['http'], kind = 'firing', timezone }: Setup = {},
+) {
+  const rows = types.map((type) => ({ id: type, type }));
+  const catalog = {
+    node: () => ({ appliedAs }),
+    check: () => rows[0],
+    checksOf: () => rows,
+  } as unknown as Catalog;
+  const [check = ''] = types;
+  const names = { node: 'shop', service: '', check, name: check, labels: {}, offset: 1 };
+  const alerts = [
+    { ...names, status: 'critical', output: '', sinceWallMs, resolvedWallMs: null, ...changes },
+  ];
+  const ids = { sequence: 1, receiver: 'ops', incident: 'a', lane: '', number: 1 };
+  const notice: Notice = { ...ids, kind, severity: 'critical', alerts, total: 1, createdWallMs: sinceWallMs };
+  return notificationOf(notice, notifyConfigOf({ timezone }), { logId: '', linkKey: '', catalog });
+}
+
+test.each([
+  ['http', `body lacks "Hi"\n${response('502 Bad Gateway')}`, 'shop is down: 502 Bad Gateway'],
+  ['http tls', response('404 Not Found'), 'shop is down: 404 Not Found'],
+  ['http icmp', response('404 Not Found'), 'shop (http) is down: 404 Not Found'],
+  ['http', `body lacks "Hi"\n${response('200 OK')}`, 'shop is down: 200 OK, but body lacks "Hi"'],
+  [
+    'http',
+    `body is "<b>no</b>", expected "ok"\n${response('200 OK')}`,
+    'shop is down: 200 OK, but body is "no", expected "ok"',
+  ],
+  ['http', `the response took 900 ms\n${response('200 OK')}`, 'shop has a problem: the response took 900 ms'],
+  [
+    'http',
+    'Get "http://a/": dial tcp: lookup a on [::1]:53: no such host',
+    'shop is down: the name a was not found',
+  ],
+  ['tcp', 'dial tcp [::1]:22: connect: connection refused', 'shop is down: connection refused'],
+  ['icmp', 'ICMP a: no response\nPING a', 'shop is down: no response'],
+  ['icmp', 'ICMP a: response after 900 ms', 'shop has a problem: response after 900 ms'],
+  [
+    'tls http',
+    'TLS a:443: the certificate of a is valid for 2 more days',
+    'shop (tls) has a problem: the certificate of a is valid for 2 more days',
+  ],
+  ['snmp', 'SNMP a:161: level is 3', 'shop (snmp) has a problem: level is 3'],
+  ['script', 'QUEUE CRITICAL | mails=900;10;20', 'shop (script) has a problem: QUEUE CRITICAL'],
+])('the title for a target with the checks %s and the output %j', (types, output, title) => {
+  expect(message({ output: `${output}\n1 of 1 agent: a critical` }, { types: types.split(' ') }).title).toBe(
+    title,
+  );
+});
+
+test.each([
+  ['The job was due at …', 'shop has not run', 'shop still has not run'],
+  ['The run 7 started at …', 'shop has not finished', 'shop still has not finished'],
+  ['The job failed with exit code 3.', 'shop has failed: exit code 3', 'shop is still failing: exit code 3'],
+])('the title and the reminder for a cron job with the output %j', (output, title, reminder) => {
+  expect(message({ output }, { appliedAs: 'cron_jobs' }).title).toBe(title);
+  expect(message({ output }, { appliedAs: 'cron_jobs', kind: 'repeat' }).title).toBe(reminder);
+});
+
+test('a site is unreachable', () => {
+  expect(message({ status: 'failed' }, { appliedAs: 'sites', types: [] }).title).toBe(
+    'Site shop is unreachable',
+  );
+});
+
+test('a failure shows the cause, the time, and up to 200 characters of the page', () => {
+  const output = response('502 Bad Gateway');
+  expect(message({ output })).toMatchObject({
+    text: '502 Bad Gateway\nSince 00:50 UTC\nResponse: Tea & cake\nGET https://shop/',
+    alerts: [{ output }],
+  });
+  expect(message({ output: response('500 Oops', 'x'.repeat(900)) }).text).toMatch(/^Response: x{198} …$/m);
+});
+
+test('a recovery shows no body, and both zones if the clocks were changed', () => {
+  const ended = { status: 'passing', output: response('200 OK'), resolvedWallMs: sinceWallMs + 1_200_000 };
+  expect(message(ended, { kind: 'resolved', timezone: 'Europe/Berlin' })).toMatchObject({
+    title: 'shop has recovered after 20 min',
+    text: '200 OK\nFrom 02:50 CEST to 02:10 CET (20 min)',
+  });
+});
+
+test('the time zone applies to the cause of a cron job, and not to its log', () => {
+  const output = 'The job was due at 2026-10-24T03:00:00Z.\nstopped at 2026-10-24T03:00:00Z';
+  expect(message({ output }, { appliedAs: 'cron_jobs', timezone: 'America/New_York' }).text).toBe(
+    'The job was due at 2026-10-23 23:00 EDT.\nSince 20:50 EDT\nstopped at 2026-10-24T03:00:00Z',
+  );
+});
+
+test('the status stays when an output is shortened for a group or an event', () => {
+  const output = `body lacks "${'x'.repeat(150)}"\n${response('502 Bad Gateway', page.repeat(20))}`;
+  expect(causeOf(shortOutput(output, 'group'))).toBe('502 Bad Gateway');
+  expect(causeOf(causeLine(output), 54.2)).toBe('502 Bad Gateway in 54 ms');
+});
