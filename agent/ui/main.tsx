@@ -11,6 +11,7 @@ import { Cluster } from './pages/cluster.tsx';
 import { Events } from './pages/events.tsx';
 import { Checks, Nodes, Services } from './pages/lists.tsx';
 import { Locks } from './pages/locks.tsx';
+import { Login } from './pages/login.tsx';
 import { NoData } from './pages/no-data.tsx';
 import { NodePage } from './pages/node.tsx';
 import { Notifications } from './pages/notifications.tsx';
@@ -19,8 +20,8 @@ import { Report } from './pages/report.tsx';
 import { ServicePage } from './pages/service.tsx';
 import { Freshness, TroubleBanner } from './parts/freshness.tsx';
 import { toneOf } from './parts/status.tsx';
-import { TokenForm } from './parts/token-form.tsx';
-import { href, path, startRouting } from './route.ts';
+import { ReadOnlyNotice, TokenForm } from './parts/token-form.tsx';
+import { href, path, query, startRouting } from './route.ts';
 import { startTitle } from './title.ts';
 
 const menu = {
@@ -111,7 +112,8 @@ function Page() {
       {list !== '' && hasData.value && <ProblemCounter />}
       <TroubleBanner />
       <main id="main" class={isStale.value && list !== 'cluster' ? 'stale' : ''}>
-        <View />
+        <ReadOnlyNotice />
+        {query('login') === '' ? <View /> : <Login />}
       </main>
       <footer>
         <Freshness />

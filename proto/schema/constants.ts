@@ -35,6 +35,7 @@ export const eventKinds = [
   'outage.started',
   'outage.ended',
   'incident.acknowledged',
+  'incident.released',
   'definitions.applied',
   'session.ended',
   'journal.lost',

@@ -197,12 +197,15 @@ describeWithPeers('the web page', ['chromium'], () => {
     expect(errors).toEqual([]);
   });
 
-  test('acknowledges a problem', async () => {
+  test('acknowledges and releases a problem', async () => {
     await open('/ui/nodes/web/checks/shop-http', 'shop answers');
     await page.getByRole('button', { name: 'Acknowledge …' }).press('Enter');
     await page.getByLabel('Your name').fill('Ada');
     await page.keyboard.press('Enter');
-    await page.getByText('acknowledged by Ada').waitFor();
+    await page.locator('.acknowledged').getByText('Acknowledged by Ada').waitFor();
+    await page.getByRole('button', { name: 'Release …' }).press('Enter');
+    await page.getByRole('button', { name: 'Release', exact: true }).press('Enter');
+    await page.getByRole('button', { name: 'Acknowledge …' }).waitFor();
   });
 
   test('does not say that everything is passing when the problems cannot be read', async () => {
@@ -253,11 +256,12 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await page.goto(links.AckURL);
     await page.getByLabel('Your name').fill('Bob');
     await page.getByRole('button').click();
-    await page.getByText('is acknowledged by Bob').waitFor();
-    await page.goto(links.URL);
+    await page.getByText('Acknowledged by Bob').waitFor();
+    await page.getByRole('link', { name: 'Open the problem' }).click();
     await waitForHeading('Disk');
+    expect(page.url()).toBe(links.URL);
     await page.getByRole('link', { name: 'Overview' }).click();
-    await page.getByText(/Notified ops.*acknowledged by Bob/).waitFor();
+    await page.locator('.problems').getByText('Acknowledged by Bob').waitFor();
     expect(page.url()).toBe(`${pageUrl}ui`);
     await page.goto(`${pageUrl}status`);
     await waitForHeading('Example status');
@@ -417,7 +421,7 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     const locked = await fleet.start('locked', ['--dev', '--config', file]);
     await fleet.until('the token works', () => locked.get(`/v1/acl/token/self?token=${secret}`));
     await page.goto(`${locked.url}/ui`);
-    await waitForHeading('An access token is needed');
+    await waitForHeading('Log in');
     await page.getByLabel('Token').fill(secret);
     await page.keyboard.press('Enter');
     await waitForHeading('Everything is passing');
@@ -426,7 +430,7 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await page.goto(`${locked.url}/ui/nodes/locked`);
     await silence.first().waitFor();
     await page.getByRole('button', { name: 'Log out' }).click();
-    await waitForHeading('An access token is needed');
+    await waitForHeading('Log in');
 
     // A token that may only look gets no actions. A second tab needs no login, and its logout applies to both
     // tabs.
@@ -455,7 +459,7 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     const tab = await opened;
     await tab.getByText('Use another token').waitFor({ timeout });
     await tab.getByRole('button', { name: 'Log out' }).click();
-    await waitForHeading('An access token is needed');
+    await waitForHeading('Log in');
     await tab.close();
 
     await acl('delete', '--id', viewer.AccessorID);

@@ -37,7 +37,7 @@ export function addTokenCommands(tokens: Command, io: Io): void {
   const add = (name: string, description: string) => withAgent(tokens.command(name)).description(description);
   const withRights = (command: Command) =>
     command
-      .option('--description <text>', 'description of the token')
+      .option('--description <text>', 'description of the token; for a person, their name')
       .option('--viewer', 'may look at the web page, lists and metrics, but not at keys, and change nothing')
       .option('--on-call', 'like --viewer, and may also acknowledge, silence, and start and end maintenance')
       .option('--subscriber <cursor>', 'may read nodes, services and their events, and move this cursor')

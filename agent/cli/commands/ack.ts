@@ -1,7 +1,8 @@
-/** `rollcall ack INCIDENT|NODE[/CHECK]`: acknowledges a failure, so that it is not notified again. */
+/** `rollcall ack PROBLEM`: acknowledges a problem, which stops its reminders, or releases the problem. */
 
 import { Command } from 'commander';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
+import type { Release } from '../../api/http/notify/acknowledge-schemas.ts';
 import { apiOf, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
 import { type Api, parseJson } from '../http-api.ts';
 import { type CheckNames, findTargets, unlessFailed } from '../names.ts';
@@ -9,6 +10,7 @@ import { type Io, stripControlChars } from '../terminal.ts';
 
 interface Options extends SharedOptions {
   readonly by?: string;
+  readonly release?: boolean;
 }
 
 const pageRows = 1_000;
@@ -20,38 +22,43 @@ const incidentForm = /^[0-9a-f]{8}-\d+(-|$)/;
 
 export function command(io: Io): Command {
   return withAgent(new Command())
-    .argument('<failure>', 'id of an incident or problem, SERVICE, NODE, NODE/CHECK or NODE/SERVICE')
-    .option('--by <name>', 'who takes care of it (default: your user name)')
-    .action(async (failure: string, options: Options) => {
-      const by = options.by ?? userName(io);
-      const api = apiOf(options, io);
-      const answers: unknown[] = [];
-      for (const target of await targetsOf(api, failure)) {
-        answers.push(
-          parseJson(await api.put('/v1/notify/ack', {}, JSON.stringify({ ...target, By: by })), api.base),
-        );
-      }
-      if (options.format === 'json') return printJson(io, answers.length === 1 ? answers[0] : answers);
-      await io.print(`${stripControlChars(`${failure} is taken by ${by}`)}.\n`);
-    });
+    .argument('<problem>', 'SERVICE, NODE, NODE/CHECK, NODE/SERVICE, or the id of a problem')
+    .option('--by <name>', 'your name (default: the description of your token, or your user name)')
+    .option('--release', 'end the acknowledgement, so that the problem is notified again')
+    .action((name: string, options: Options) => acknowledge(name, options, io));
 }
 
-async function targetsOf(api: Api, failure: string): Promise<Array<Record<string, string>>> {
-  if (incidentForm.test(failure)) return [{ Incident: failure }];
+async function acknowledge(name: string, options: Options, io: Io): Promise<void> {
+  const api = apiOf(options, io);
+  const by = options.by || (await unlessFailed(api.json('/v1/status/rights')))?.Name || userName(io);
+  const path = options.release ? '/v1/notify/release' : '/v1/notify/ack';
+  const answers: Partial<Release>[] = [];
+  for (const target of await targetsOf(api, name))
+    answers.push(parseJson(await api.put(path, {}, JSON.stringify({ ...target, By: by })), api.base));
+  if (options.format === 'json') return printJson(io, answers.length === 1 ? answers[0] : answers);
+  const released = answers.some(({ Released }) => Released)
+    ? 'is released. Reminders and escalation resume'
+    : 'was not acknowledged';
+  const outcome = options.release ? released : `is acknowledged by ${by}`;
+  await io.print(`${stripControlChars(`${name} ${outcome}`)}.\n`);
+}
+
+async function targetsOf(api: Api, name: string): Promise<Array<Record<string, string>>> {
+  if (incidentForm.test(name)) return [{ Incident: name }];
   // Look for the name in the servers' list of open problems before the catalog, because a failing node or
   // check may have been removed from the catalog.
-  const problems = await openProblems(api, failure);
+  const problems = await openProblems(api, name);
   const problem = problems.find(
-    ({ ID, Node, CheckID }) => failure === ID || failure === (CheckID === '' ? Node : `${Node}/${CheckID}`),
+    ({ ID, Node, CheckID }) => name === ID || name === (CheckID === '' ? Node : `${Node}/${CheckID}`),
   );
-  if (problem?.ID === failure) return [{ Incident: failure }];
-  const service = problems.find(({ Kind, ServiceName }) => Kind === 'service' && ServiceName === failure);
+  if (problem?.ID === name) return [{ Incident: name }];
+  const service = problems.find(({ Kind, ServiceName }) => Kind === 'service' && ServiceName === name);
   if (problem === undefined && service !== undefined) {
-    // Acknowledge the failures of the service's checks too. Most receivers were notified about the individual
+    // Acknowledge the problems of the service's checks too. Most receivers were notified about the individual
     // checks, and those notifications would keep escalating.
-    return problems.filter(({ ServiceName }) => ServiceName === failure).map(({ ID }) => ({ Incident: ID }));
+    return problems.filter(({ ServiceName }) => ServiceName === name).map(({ ID }) => ({ Incident: ID }));
   }
-  const named: CheckNames[] = problem === undefined ? await findTargets(api, failure) : [problem];
+  const named: CheckNames[] = problem === undefined ? await findTargets(api, name) : [problem];
   const failing = named.filter(({ Status }) => Status !== 'passing');
   return (failing.length > 0 ? failing : named).map(({ Node, CheckID }) => ({
     Node,

@@ -9,6 +9,9 @@ import { root } from './root.ts';
 /** Storage key of the token. It includes the path prefix, because one proxy may serve several clusters. */
 const tokenKey = `rollcall-token${root}`;
 
+/** Storage key of the user's name. The page behind the link in a notification reads it too. */
+export const userKey = 'rollcall-user';
+
 /** The ACL token that the user entered, or '' if there is none. All tabs share it until the user logs out. */
 export const token = localStorage.getItem(tokenKey) ?? '';
 
@@ -17,6 +20,7 @@ export const token = localStorage.getItem(tokenKey) ?? '';
  * token.
  */
 export function setToken(value: string): void {
+  localStorage.removeItem(userKey);
   if (value === '') localStorage.removeItem(tokenKey);
   else localStorage.setItem(tokenKey, value);
   location.reload();

@@ -4,7 +4,7 @@
  */
 import { computed, signal } from '@preact/signals';
 import type { Rights } from '../../api/http/ui/cluster-status-schemas.ts';
-import { ApiError, isReadOnly, isTokenUnknown, request } from './api.ts';
+import { ApiError, isReadOnly, isTokenUnknown, request, userKey } from './api.ts';
 
 /** The rights are read again at this interval, because a token can be changed or deleted, or can expire. */
 const everyMs = 30_000;
@@ -22,11 +22,15 @@ export const maySilence = computed(() => isOnCall.value || mayOperate.value);
 /** Whether the page offers to start and end maintenance. */
 export const mayMaintain = computed(() => isOnCall.value || mayChangeNodes.value);
 
+/** The name of the person who is logged in, or '' if the token is not a personal one. */
+export const userName = computed(() => rights.value?.Name ?? '');
+
 /** Keeps `rights` and `isTokenUnknown` current. While no server responds, they keep their last values. */
 export function startRights(): void {
   request<Rights>('/v1/status/rights').then(
     (answer) => {
       rights.value = answer;
+      if (answer.Name !== '') localStorage.setItem(userKey, answer.Name);
       isTokenUnknown.value = false;
       setTimeout(startRights, everyMs);
     },

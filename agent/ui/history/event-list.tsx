@@ -173,6 +173,9 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
     case 'outage.ended':
       return [`The period of many failures ended in ${output}.`];
     case 'incident.acknowledged':
+    case 'incident.released':
+      // The event about a group of problems has no subject, and names the problems in its output.
+      if (Node === '' && service === '') return [`${output.charAt(0).toUpperCase()}${output.slice(1)}.`];
       return ['The problem of ', subject, ` was ${output}.`];
     case 'definitions.applied':
       return [`${output}.`];

@@ -88,7 +88,11 @@ function Summary({ node }: { node: ListedNode }) {
       {(node.Status === 'shutdown' || node.Status === 'missing') && <Absence node={node} />}
       <MaintenanceBanner of={node} />
       <SilenceNote node={Name} check={undefined} />
-      <Actions node={Name} isMaintained={State === 'alive' ? Maintenance !== null : undefined} />
+      <Actions
+        node={Name}
+        isMaintained={Maintenance !== null}
+        isAgentAway={node.Kind === 'host' && State !== 'alive'}
+      />
     </>
   );
 }

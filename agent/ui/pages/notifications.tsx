@@ -13,7 +13,7 @@ import { EndSilence } from '../parts/silence-note.tsx';
 import { When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { href } from '../route.ts';
-import { notificationLines } from '../text/notification-lines.ts';
+import { notificationLines, statusOf } from '../text/notification-lines.ts';
 
 const everyMs = 5_000;
 const overviewEveryMs = 30_000;
@@ -87,13 +87,10 @@ function Latest({ recent }: { recent: readonly ApiNotification[] }) {
       <ol class="changes events">
         {notificationLines(recent).map(({ first: each, receivers }) => (
           <li key={`${each.Time} ${each.Receiver} ${each.Number} ${each.Title}`}>
-            <Status status={each.Result === 'delivered' ? 'passing' : 'failed'} short />
+            <Status status={statusOf(each)} label={each.Kind} short />
             <span>
-              {each.Title}{' '}
-              <span class="quiet">
-                · to {receivers.toSorted().join(', ')}
-                {each.Result === 'delivered' ? '' : `: ${each.Result}, ${each.Detail}`}
-              </span>
+              {each.Title} <span class="quiet">· to {receivers.toSorted().join(', ')}</span>
+              {each.Result !== 'delivered' && <strong class="bad"> Not delivered: {each.Detail}</strong>}
             </span>
             <When ms={Date.parse(each.Time)} />
           </li>

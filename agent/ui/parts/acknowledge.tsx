@@ -1,4 +1,4 @@
-/** Who was notified of problems, and the button that acknowledges them. */
+/** Who was notified of problems, and the buttons that acknowledge and release them. */
 import { useState } from 'preact/hooks';
 import type { ApiProblemPage } from '../../../proto/schema/api/lists.ts';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
@@ -7,8 +7,9 @@ import { notifiedText } from '../../../proto/text/problem-summary.ts';
 import { type Params, request } from '../data/api.ts';
 import { problemsPath } from '../data/lists.ts';
 import { reload } from '../data/live.ts';
-import { maySilence } from '../data/rights.ts';
+import { maySilence, userName } from '../data/rights.ts';
 import { NameField, rememberName } from './actions.tsx';
+import { LoginToAcknowledge } from './token-form.tsx';
 
 /**
  * Shows who was notified of a problem and of the `related` problems on the same card, with a button that
@@ -28,8 +29,19 @@ export function Acknowledge({
   const described = notified.length > 0 ? notified : causes;
   // Warnings about the servers need no acknowledgement, because they are neither repeated nor escalated.
   const count = problem.Kind !== 'server' && described.some(isUnacknowledged) ? 1 : 0;
-  const texts = [...new Set(described.map(notifiedText))];
-  return <Form texts={texts} count={count} waiting={async () => all.filter(isUnacknowledged)} />;
+  const names = [...new Set(all.map(({ AcknowledgedBy }) => AcknowledgedBy).filter(Boolean))];
+  const badge = count === 0 && names.length > 0 ? `Acknowledged by ${names.join(', ')}` : '';
+  const texts = described.map((each) => notifiedText(badge === '' ? each : { ...each, AcknowledgedBy: '' }));
+  const canRelease = problem.Kind !== 'server' && names.length > 0;
+  return (
+    <Form
+      texts={[...new Set(texts)]}
+      badge={badge}
+      count={count}
+      canRelease={canRelease}
+      load={async () => all}
+    />
+  );
 }
 
 const wasNotified = ({ Notified }: ApiProblem) => Notified.length > 0;
@@ -56,7 +68,7 @@ export function AcknowledgeGroup({
   );
   const notified = services.filter(wasNotified);
   texts.push(...notified.map((service) => `Service ${service.ServiceName}: ${notifiedText(service)}`));
-  const waiting = async () => {
+  const load = async () => {
     const problems: ApiProblem[] = [];
     for (let count = 1; problems.length < count; ) {
       const page = await request<ApiProblemPage>(
@@ -67,51 +79,84 @@ export function AcknowledgeGroup({
     }
     // Acknowledge only the problems that the page has shown. Newer failures must still be notified.
     const shown = problems.filter(({ Since }) => Since >= group.Since && Since <= newest.Since);
-    return [...shown, ...services].filter(isUnacknowledged);
+    return [...shown, ...services];
   };
+  const count = group.Unacknowledged || notified.filter(isUnacknowledged).length;
+  const badge = count === 0 ? 'Acknowledged' : '';
   return (
     <Form
       texts={texts}
-      count={group.Unacknowledged || notified.filter(isUnacknowledged).length}
-      waiting={waiting}
+      badge={badge}
+      count={count}
+      canRelease={group.Unacknowledged < group.Count}
+      load={load}
     />
   );
 }
 
 interface FormProps {
   readonly texts: readonly string[];
-  /** Number of unacknowledged problems. The function `waiting` fetches those problems. */
+  /** The text that marks the card as acknowledged, or ''. */
+  readonly badge: string;
+  /** Number of unacknowledged problems. */
   readonly count: number;
-  waiting(): Promise<readonly ApiProblem[]>;
+  readonly canRelease: boolean;
+  /** Fetches all problems of the card. */
+  load(): Promise<readonly ApiProblem[]>;
 }
 
-function Form({ texts, count, waiting }: FormProps) {
-  const [isOpen, setOpen] = useState(false);
+type Action = 'ack' | 'release';
+
+function Form({ texts, badge, count, canRelease, load }: FormProps) {
+  const [asking, setAsking] = useState<Action | null>(null);
   const [outcome, setOutcome] = useState('');
-  const submit = async (event: SubmitEvent) => {
-    event.preventDefault();
-    const by = rememberName(new FormData(event.currentTarget as HTMLFormElement));
-    setOpen(false);
+  const labels = { ack: count > 1 ? `Acknowledge all ${count}` : 'Acknowledge', release: 'Release' };
+  const run = async (action: Action, by: string) => {
+    setAsking(null);
     setOutcome('One moment …');
-    setOutcome(await waiting().then((problems) => acknowledgeAll(problems, by), failureText));
+    setOutcome(await load().then((problems) => changeAll(action, problems, by), failureText));
     reload();
   };
+  const submit = (event: SubmitEvent) => {
+    event.preventDefault();
+    void run(asking!, rememberName(new FormData(event.currentTarget as HTMLFormElement)));
+  };
+  // A release always asks first, because it pages the others again.
+  const opener = (action: Action, label: string) => (
+    <button
+      type="button"
+      aria-expanded={asking === action}
+      onClick={() => setAsking(asking === action ? null : action)}
+    >
+      {label} …
+    </button>
+  );
   return (
     <div class="actions notified">
+      {badge !== '' && <strong class="acknowledged">{badge}</strong>}
       <div class="where">
         {texts.map((text) => (
           <div key={text}>{text}</div>
         ))}
       </div>
-      {count > 0 && maySilence.value && (
-        <button type="button" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
-          Acknowledge …
-        </button>
-      )}
-      {isOpen && (
+      {count > 0 && <LoginToAcknowledge />}
+      {count > 0 &&
+        maySilence.value &&
+        (userName.value === '' ? (
+          opener('ack', 'Acknowledge')
+        ) : (
+          <button type="button" onClick={() => run('ack', userName.value)}>
+            {labels.ack}
+          </button>
+        ))}
+      {canRelease && maySilence.value && opener('release', 'Release')}
+      {asking !== null && (
         <form onSubmit={submit}>
+          {asking === 'release' && (
+            <span>The problem is notified again, and reminders and escalation resume.</span>
+          )}
           <NameField />
-          <button type="submit">{count > 1 ? `Acknowledge all ${count}` : 'Acknowledge'}</button>
+          <button type="submit">{labels[asking]}</button>
         </form>
       )}
       <output class="outcome">{outcome}</output>
@@ -120,15 +165,19 @@ function Form({ texts, count, waiting }: FormProps) {
 }
 
 /**
- * Acknowledges each problem, and returns the last error message or ''. A request fails if its problem has
- * just ended. The loop continues after such an error, because the remaining problems would otherwise keep
- * escalating.
+ * Acknowledges or releases each problem, and returns the last error message or ''. A request fails if its
+ * problem has just ended. The loop continues after such an error, because the remaining problems would
+ * otherwise stay as they are.
  */
-async function acknowledgeAll(problems: readonly ApiProblem[], By: string): Promise<string> {
+async function changeAll(action: Action, problems: readonly ApiProblem[], By: string): Promise<string> {
+  // Services come last, because the release of a service can also release causes that are on other cards.
+  const changing = problems
+    .filter((each) => isUnacknowledged(each) === (action === 'ack'))
+    .sort((a, b) => Number(a.Kind === 'service') - Number(b.Kind === 'service'));
   let outcome = '';
-  for (const { ID, Kind, Node, CheckID } of problems) {
+  for (const { ID, Kind, Node, CheckID } of changing) {
     const body = Kind === 'service' ? { Incident: ID, By } : { Node, Check: CheckID, By };
-    await request('/v1/notify/ack', { method: 'PUT', body }).catch((error: Error) => {
+    await request(`/v1/notify/${action}`, { method: 'PUT', body }).catch((error: Error) => {
       outcome = failureText(error);
     });
   }

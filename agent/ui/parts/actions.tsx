@@ -4,12 +4,11 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { AddedSilence } from '../../api/http/notify/silences-schemas.ts';
 import type { NodeCheckRun } from '../../api/http/ui/node-actions-schemas.ts';
-import { request } from '../data/api.ts';
-import { mayChangeNodes, mayMaintain, maySilence } from '../data/rights.ts';
+import { request, userKey } from '../data/api.ts';
+import { mayChangeNodes, mayMaintain, maySilence, userName } from '../data/rights.ts';
 import { reloadSilences } from '../data/silences.ts';
 import { formatTime } from '../text/time.ts';
 
-const userKey = 'rollcall-user';
 const lengths = {
   '30m': '30 minutes',
   '1h': '1 hour',
@@ -30,11 +29,19 @@ interface ActionsProps extends Target {
   readonly canRun?: boolean;
   /** Whether the node or service instance is in maintenance. If undefined, no maintenance button is shown. */
   readonly isMaintained?: boolean;
+  /** Whether the host's agent, which keeps the maintenance mode, is away. A silence is offered instead. */
+  readonly isAgentAway?: boolean;
   /** Service id, for the maintenance of one instance. */
   readonly serviceId?: string;
 }
 
-export function Actions({ canRun = false, isMaintained, serviceId = '', ...target }: ActionsProps) {
+export function Actions({
+  canRun = false,
+  isMaintained,
+  isAgentAway = false,
+  serviceId = '',
+  ...target
+}: ActionsProps) {
   const [form, setForm] = useState<'silence' | 'maintenance' | null>(null);
   const [outcome, setOutcome] = useState('');
   if (!maySilence.value) return null;
@@ -75,7 +82,7 @@ export function Actions({ canRun = false, isMaintained, serviceId = '', ...targe
       <button type="button" aria-expanded={form === 'silence'} onClick={() => toggle('silence')}>
         Silence …
       </button>
-      {mayMaintain.value && isMaintained === true && (
+      {mayMaintain.value && isMaintained === true && !isAgentAway && (
         <button type="button" onClick={() => setMaintenance(false, '')}>
           End maintenance
         </button>
@@ -85,13 +92,19 @@ export function Actions({ canRun = false, isMaintained, serviceId = '', ...targe
           Maintenance …
         </button>
       )}
+      {form === 'maintenance' && isAgentAway && (
+        <p class="outcome">
+          Maintenance of a host needs its agent, and the agent of {node} does not respond. A silence stops the
+          notifications too.
+        </p>
+      )}
       {form !== null && (
         <ReasonForm
           key={form}
-          kind={form}
+          kind={isAgentAway ? 'silence' : form}
           onSubmit={(fields) => {
             setForm(null);
-            void (form === 'silence'
+            void (form === 'silence' || isAgentAway
               ? silence(fields)
               : setMaintenance(
                   true,
@@ -141,7 +154,9 @@ export function ChangeButton({
   );
 }
 
+/** Asks for the user's name, unless the token has one. */
 export function NameField() {
+  if (userName.value !== '') return <input type="hidden" name="by" value={userName.value} />;
   return (
     <label>
       Your name{' '}

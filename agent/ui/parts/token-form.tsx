@@ -1,40 +1,54 @@
-/** Logs in with an ACL token, which all tabs of this browser then send, and logs out. */
-import { createTokenCommand } from '../../../proto/acl/refusal-advice.ts';
-import { isReadOnly, needsToken, setToken, token } from '../data/api.ts';
-import { hasData, isUnreadable } from '../data/live.ts';
-import { maySilence, rights } from '../data/rights.ts';
+/** Says who is logged in and what they may do, with the buttons to log in and out. */
+import { deniesByDefault, isReadOnly, needsToken, setToken, token } from '../data/api.ts';
+import { hasData } from '../data/live.ts';
+import { maySilence, rights, userName } from '../data/rights.ts';
+import { setQuery } from '../route.ts';
+
+const lacksRights = () => hasData.value && !isReadOnly.value && rights.value !== null && !maySilence.value;
 
 export function TokenForm() {
-  const submit = (event: SubmitEvent) => {
-    event.preventDefault();
-    setToken(String(new FormData(event.currentTarget as HTMLFormElement).get('token') ?? '').trim());
-  };
-  const mayOnlyLook = hasData.value && !isReadOnly.value && rights.value !== null && !maySilence.value;
+  if (token === '' && isReadOnly.value && !deniesByDefault.value && !needsToken.value) return null;
   return (
-    <>
-      <details class="token" open={needsToken.value || isUnreadable.value}>
-        <summary>
-          {token === '' ? 'Log in' : 'Use another token'}
-          {mayOnlyLook && ' (you may only look)'}
-        </summary>
-        {mayOnlyLook && (
-          <p>
-            For a token that may also acknowledge and silence, run <code>{createTokenCommand} --on-call</code>{' '}
-            on a server.
-          </p>
-        )}
-        <form onSubmit={submit}>
-          <label>
-            Token <input name="token" type="password" autocomplete="current-password" required />
-          </label>
-          <button type="submit">Log in</button>
-        </form>
-      </details>
+    <div class="actions account">
       {token !== '' && (
-        <button type="button" onClick={() => setToken('')}>
-          Log out
-        </button>
+        <span class="quiet">
+          Logged in{userName.value && ` as ${userName.value}`}
+          {lacksRights() && '; you may only look'}
+        </span>
       )}
-    </>
+      <LoginButton label={token === '' ? 'Log in' : 'Use another token'} />
+      {token !== '' && <LogoutButton />}
+    </div>
+  );
+}
+
+export function LogoutButton() {
+  return (
+    <button type="button" class="link" onClick={() => setToken('')}>
+      Log out
+    </button>
+  );
+}
+
+function LoginButton({ label }: { label: string }) {
+  return (
+    <button type="button" class="link" onClick={() => setQuery('login', 'true')}>
+      {label}
+    </button>
+  );
+}
+
+export function LoginToAcknowledge() {
+  return token === '' && lacksRights() ? <LoginButton label="Log in to acknowledge" /> : null;
+}
+
+/** Explains why the page has no buttons, even for a token that may acknowledge. */
+export function ReadOnlyNotice() {
+  if (!isReadOnly.value) return null;
+  return (
+    <p class="quiet">
+      <strong>This port is read-only.</strong> To acknowledge or silence a problem, open the page at its main
+      address.
+    </p>
   );
 }

@@ -33,3 +33,9 @@ function isSameMessage(a: ApiNotification, b: ApiNotification): boolean {
     Math.abs(Date.parse(a.Time) - Date.parse(b.Time)) <= spreadMsMax
   );
 }
+
+/** Returns the status whose icon shows what a notification has reported. Only a recovery is green. */
+export function statusOf({ Kind }: ApiNotification): string {
+  if (['resolved', 'steady', 'quorum_back'].includes(Kind)) return 'passing';
+  return ['acknowledged', 'summary', 'partly_resolved', 'test'].includes(Kind) ? '' : 'failed';
+}

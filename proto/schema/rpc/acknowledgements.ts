@@ -1,21 +1,38 @@
-/** The RPC method for acknowledging a failure. */
+/** The RPC methods for acknowledging and releasing a problem. */
 import { z } from 'zod';
 
 import { call } from './wire.ts';
 
+const target = {
+  incident: z.string().max(2_000),
+  node: z.string().max(512),
+  check: z.string().max(1_024),
+  by: z.string().min(1).max(256),
+};
+const signature = z.string().max(256);
+
+/** What the acknowledgement link in a notification is about. */
+export interface LinkedProblems {
+  /** The first 20 open problems. `path` leads to the problem on the web page, and begins with `/ui`. */
+  readonly problems: ReadonlyArray<{ readonly title: string; readonly path: string }>;
+  /** The number of all open problems. */
+  readonly total: number;
+  /** Who has acknowledged the problems. Empty unless all problems are acknowledged. */
+  readonly acknowledgedBy: readonly string[];
+  /** The title of the newest notification, or '' if the servers no longer have it. */
+  readonly lastTitle: string;
+}
+
 export const acknowledgementRpc = {
   /**
-   * Records that a person has acknowledged an incident or a failure. `signature` comes from the
+   * Records that a person has acknowledged an incident or a problem. `signature` comes from the
    * acknowledgement link in a notification, and authorizes the request. It is null if the caller's access was
    * already checked. Returns who has acknowledged, which for a link may be an earlier person.
    */
-  'notify.acknowledge': call(
-    z.object({
-      incident: z.string().max(2_000),
-      node: z.string().max(512),
-      check: z.string().max(1_024),
-      by: z.string().min(1).max(256),
-      signature: z.string().max(256).nullable(),
-    }),
-  ).returns<{ by: string }>(),
+  'notify.acknowledge': call(z.object({ ...target, signature: signature.nullable() })).returns<{
+    by: string;
+  }>(),
+  /** Ends an acknowledgement. Returns the number of released problems, which is 0 if none was acknowledged. */
+  'notify.release': call(z.object(target)).returns<{ released: number }>(),
+  'notify.readLink': call(z.object({ incident: target.incident, signature })).returns<LinkedProblems>(),
 };

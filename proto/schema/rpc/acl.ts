@@ -41,7 +41,7 @@ export const aclRpc = {
    */
   'acl.resolve': call(bySecret).returns<ResolvedToken>(),
   /** Returns the token with this secret, along with its policies and roles. Rejects with TOKEN_UNKNOWN. */
-  'acl.self': call(bySecret).returns<LinkedToken>(),
+  'acl.self': call(bySecret).returns<LinkedToken & { userName?: string }>(),
   /**
    * Lists the tokens, policies and roles, as stored on the leader. If `accessorId` is given, only that token
    * is listed; with '', no tokens are listed.

@@ -112,6 +112,8 @@ const methodsByRule: Readonly<Record<RemoteRule, readonly RpcMethod[]>> = {
     'cursor.remove',
     'cursor.list',
     'notify.acknowledge',
+    'notify.release',
+    'notify.readLink',
     'notify.test',
     'PUT /v1/notify/retry',
     'GET /v1/notify/status',

@@ -255,7 +255,7 @@ function eventOf(
     { Count: names.length, Names: names.slice(0, namesMax).map(({ kind, name }) => `${kind}/${name}`) },
   ]);
   return {
-    Output: `${by || 'An API client'}${token === '' ? '' : ` (token ${token})`} ${what.join('; ')}`,
+    Output: `${by || 'An API client'} ${what.join('; ')}`,
     Evidence: { By: by, AccessorID: token, ...Object.fromEntries(lists) },
   };
 }

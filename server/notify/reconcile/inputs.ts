@@ -6,7 +6,7 @@
 import { isSite } from '../../../proto/schema/catalog.ts';
 import type { RouteConfig } from '../../../proto/schema/notify/settings.ts';
 import type { Silence } from '../../../proto/schema/rpc/silences.ts';
-import type { Acknowledgement } from '../../state/fsm/problems/acknowledgements.ts';
+import { type Acknowledgement, releaseKey } from '../../state/fsm/problems/acknowledgements.ts';
 import type { Inputs } from '../../state/fsm/problems/change-feed.ts';
 import { hasParent } from '../../state/fsm/problems/dependencies.ts';
 import { covers, statusOf } from '../../state/fsm/silences/match.ts';
@@ -112,7 +112,7 @@ export class SilenceTracker {
   }
 }
 
-/** Detects which acknowledgements were added or forgotten. */
+/** Detects which acknowledgements were added, released or forgotten. */
 export class AcknowledgementTracker {
   #index = -1;
   #known = new Set<Acknowledgement>();
@@ -130,7 +130,8 @@ export class AcknowledgementTracker {
     const nodes = new Set(changed.flatMap(({ incident, node }) => (incident === '' ? node : [])));
     const keys: string[] = [];
     for (const stored of problems.values())
-      if (ids.has(stored.id) || nodes.has(subjectOf(stored).node)) keys.push(stored.key);
+      if (ids.has(stored.id) || ids.has(releaseKey(stored.key)) || nodes.has(subjectOf(stored).node))
+        keys.push(stored.key);
     for (const { head, memberships } of incidents.values())
       if (ids.has(head.id)) for (const { member } of memberships) keys.push(member.key);
     return keys;

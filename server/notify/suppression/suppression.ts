@@ -7,7 +7,7 @@ import { isSite } from '../../../proto/schema/catalog.ts';
 import { type Dependency, labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { hostSilenceLimits } from '../../../proto/schema/rpc/silences.ts';
-import { ackKey } from '../../state/fsm/problems/acknowledgements.ts';
+import { ackKey, releasedOffset } from '../../state/fsm/problems/acknowledgements.ts';
 import type { Inputs } from '../../state/fsm/problems/change-feed.ts';
 import { causeOf, type Failure } from '../../state/fsm/problems/dependencies.ts';
 import { linkParentOf, serversLink } from '../../state/fsm/problems/link-parents.ts';
@@ -169,8 +169,8 @@ function linkOf(
 /**
  * Returns the name of the person who acknowledged the problem, either directly or through an incident that
  * contains it. Returns null if nobody has. An acknowledgement ends when the problem becomes critical. It also
- * ends when the check or
- * node recovers and fails again, unless it is known to be flapping, and when history is lost.
+ * ends when the check or node recovers and fails again, unless it is known to be flapping, when somebody
+ * releases the problem, and when history is lost.
  */
 export function acknowledgedBy(
   { acknowledgements, lostHistory }: Readonly<State>,
@@ -192,11 +192,12 @@ export function acknowledgedBy(
     problem.severityOffset,
     ...flapping.map(({ member }) => member.notifiedOffset + 1),
   );
+  const endedOffset = Math.max(lostHistory.offset, releasedOffset({ acknowledgements }, problem.key));
   const by = (key: string, afterOffset = 0) => {
     const found = acknowledgements.get(key);
     return found !== undefined &&
       found.offset >= fromOffset &&
-      found.offset > Math.max(afterOffset, lostHistory.offset)
+      found.offset > Math.max(afterOffset, endedOffset)
       ? found.by
       : null;
   };

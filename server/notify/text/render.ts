@@ -42,7 +42,7 @@ export function notificationOf(
  * Returns the path of the web page to link to: the page of the node, service or check if there is exactly one
  * alert, and otherwise the list of events.
  */
-function pathOf([first, ...more]: readonly Alert[]): string {
+export function pathOf([first, ...more]: readonly Alert[]): string {
   if (first === undefined || more.length > 0) return '/ui/events';
   if (first.node === '') return `/ui/services/${encodeURIComponent(first.service)}`;
   const node = `/ui/nodes/${encodeURIComponent(first.node)}`;

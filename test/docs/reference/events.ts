@@ -47,7 +47,9 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'outage.started': 'Many nodes or checks have failed within a short time; see `notify.outage`.',
   'outage.ended': 'The failure of many nodes or checks that `outage.started` reported has ended.',
   'incident.acknowledged':
-    'A person has acknowledged a failure. In `Evidence`, `Incident` identifies the failure, `By` is the name that the person gave, and `AccessorID` identifies the ACL token. It is empty for the link in a notification.',
+    'A person has acknowledged a problem. In `Evidence`, `Incident` identifies the problem, `By` is the name that the person gave, and `AccessorID` identifies the ACL token. It is empty for the link in a notification.',
+  'incident.released':
+    'A person has released an acknowledged problem. `Evidence` is as in `incident.acknowledged`.',
   'definitions.applied':
     '`rollcall apply` has changed [fleet checks, targets](fleet.md) or cron jobs. In `Evidence`, `By` is the author, and `AccessorID` identifies the ACL token. `Added`, `Changed` and `Removed` each have the number of definitions (`Count`) and the first 100 of their names (`Names`).',
   'session.ended':

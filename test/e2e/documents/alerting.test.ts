@@ -116,7 +116,20 @@ describeWithPeers('guides to notifications, events and uptime', ['curl'], () => 
     const silenceAll = ['silence', 'add', '--node=*', '--for=1h', '--reason=work'];
     expect(await client.host.run(...silenceAll)).toContain('token create --on-call');
     await client.follow(guide, 'Put a host into maintenance mode');
-    await server.follow(guide, 'Let the people on call do this');
+  });
+
+  test('a colleague acknowledges a problem with her token, and releases it', async () => {
+    const guide = 'docs/how-to/put-a-colleague-on-call.md';
+    for (const heading of [
+      '2. Create her token',
+      '3. Send the alerts to her phone',
+      '4. Practice with a problem',
+    ])
+      await server.follow(guide, heading);
+    await expectRequest(/ADAS-TOPIC.*practice.*acknowledged by Ada/);
+    for (const options of ['--enable --for 30m', '--disable'])
+      await server.run(`rollcall maint ${options} --node web-1 --token-file ada.token`);
+    await server.follow(guide, '5. Release the problem');
   });
 
   test('the routes select the receivers that the guide shows', async () => {

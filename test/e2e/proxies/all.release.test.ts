@@ -31,7 +31,7 @@ describeWithPeers(
       const page = await browser.newPage({ ignoreHTTPSErrors: true });
       page.setDefaultTimeout(timeoutMs);
       await page.goto(client.url);
-      await page.getByRole('heading', { name: 'An access token is needed' }).waitFor();
+      await page.getByRole('heading', { name: 'Log in' }).waitFor();
       await page.getByLabel('Token').fill(client.token);
       await page.keyboard.press('Enter');
       await page.getByRole('heading', { name: 'Latest events' }).waitFor();

@@ -444,6 +444,17 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
         signature: null,
       }),
   ],
+  'notify.release': [
+    (w) => {
+      // Only an acknowledged problem can be released, so acknowledge one first.
+      const open = [...w.state.problemIndex.open];
+      const known = open.find(({ id }) => w.state.acknowledgements.has(id));
+      const target = { incident: (known ?? open[0])?.id ?? 'none', node: '', check: '', by: 'ada' };
+      return known
+        ? request('notify.release', target)
+        : request('notify.acknowledge', { ...target, signature: null });
+    },
+  ],
   'session.create': [
     (w) =>
       request('PUT /v1/session/create', {

@@ -82,3 +82,45 @@ test.each([{}, { group: 'datacenter' }])(
     expect(harness.take()).toEqual(['ops firing 1: web (1)', 'ops acknowledged 2: web (1)']);
   },
 );
+
+function release(harness: CoreHarness, key: string) {
+  harness.fsm.commit({ kind: 'notify.release', v: 1, keys: [key], by: 'ann', token: '' });
+  harness.settle();
+}
+
+test.each([false, true])(
+  'a released problem is notified, escalated and repeated; new leader: %s',
+  (isNew) => {
+    const harness = routed({ escalate_after: '15m', escalate_to: 'boss' });
+    harness.set('web', 'critical');
+    harness.pass(10_000);
+    acknowledge(harness, { incident: harness.sent[0]!.incident });
+    harness.pass(hourMs);
+    harness.take();
+    harness.fsm.newEvents();
+    release(harness, 'web/up');
+    expect(harness.take()).toEqual(['ops firing 3: web (1)']);
+    if (isNew) harness.restart();
+    harness.pass(14 * 60_000);
+    expect(harness.take()).toEqual([]);
+    harness.pass(50 * 60_000);
+    expect(harness.take()).toEqual(['boss firing 1: web (1)', 'ops repeat 4: web (1)']);
+    // Subscribers know the alert already.
+    expect(harness.fsm.newEvents()).toEqual([expect.stringContaining('incident.released')]);
+  },
+);
+
+test('the release of one problem leaves the rest of its group acknowledged', () => {
+  const harness = routed({
+    group: 'datacenter',
+    group_wait: '1s',
+    escalate_after: '15m',
+    escalate_to: 'boss',
+  });
+  for (const node of ['a', 'b']) harness.set(node, 'critical');
+  harness.pass(2_000);
+  acknowledge(harness, { incident: harness.sent[0]!.incident });
+  release(harness, 'a/up');
+  harness.pass(hourMs / 2);
+  expect(harness.take().filter((line) => line.startsWith('boss'))).toEqual(['boss firing 1: a (1)']);
+});

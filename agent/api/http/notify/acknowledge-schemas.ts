@@ -1,6 +1,6 @@
 /** Schemas of the routes in `acknowledge.ts`. */
 import { z } from 'zod';
-import { optionalText, text } from '../../../../proto/schema/api/fields.ts';
+import { count, optionalText, text } from '../../../../proto/schema/api/fields.ts';
 import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
 
 export const incidentAck = z.strictObject({
@@ -12,3 +12,8 @@ export const incidentAck = z.strictObject({
 
 export const acknowledgement = z.object({ Incident: text, Node: text, Check: text, By: text });
 export type Acknowledgement = JsonOf<typeof acknowledgement>;
+
+export const release = acknowledgement.extend({
+  Released: count.describe('Number of released problems; 0 if none was acknowledged.'),
+});
+export type Release = JsonOf<typeof release>;

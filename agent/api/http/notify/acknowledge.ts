@@ -1,5 +1,5 @@
 /**
- * `/v1/notify/ack`: acknowledges a failure, which stops its reminders and escalation. Notifications contain a
+ * `/v1/notify/ack`: acknowledges a problem, which stops its reminders and escalation. Notifications contain a
  * signed link to this route, which needs no token. Chat programs and mail scanners open every link in a
  * message, so `GET` only shows a page with a button, and only `POST` acknowledges.
  */
@@ -7,132 +7,132 @@
 import { requireSilencing, silencePermissions } from '../../../../proto/acl/on-call.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
+import { userNameOf } from '../access/user-name.ts';
 import { parseBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
-import { type ApiResponse, json, text } from '../response.ts';
+import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import type { Acknowledgement } from './acknowledge-schemas.ts';
+import { errorPage, problemPage } from './acknowledge-page.ts';
+import type { Acknowledgement, Release } from './acknowledge-schemas.ts';
 
 const schemas = lazyImport(() => import('./acknowledge-schemas.ts'));
+
+const linkQuery = {
+  incident: 'The id in the link of the notification.',
+  signature: 'The signature in that link.',
+};
 
 export const ackRoutes = defineRoutes(schemas, {
   'GET /v1/notify/ack': {
     summary:
       'Returns the web page that opens when a person follows the acknowledgement link in a notification.',
-    access: 'anyone',
+    access: { inHandler: [] },
+    query: linkQuery,
     answer: 'text/html',
-    handler: showPage,
+    handler: (request, context) => showPage(request, context).catch(errorPage),
   },
   // The cryptographic signature in the link authorizes the request, so it needs no ACL token. The `Origin`
   // header cannot be checked: because of the page's `Referrer-Policy`, browsers send `Origin: null` with its
   // form.
   'POST /v1/notify/ack': {
     summary:
-      'Acknowledges a failure, to say that somebody is working on it. The request uses the acknowledgement link from a notification, and the signature in that link authorizes it instead of an ACL token.',
+      'Acknowledges a problem, to say that somebody is working on it. The request uses the acknowledgement link from a notification, and the signature in that link authorizes it instead of an ACL token.',
     access: { inHandler: [] },
     query: {
-      incident: 'Id of the incident.',
-      signature: 'The signature in the link of the notification.',
-      by: 'Name of the person who is working on the failure.',
+      ...linkQuery,
+      by: 'Name of the person who is working on the problem.',
     },
     answer: 'text/html',
     signed: true,
-    handler: acknowledgeByLink,
+    handler: (request, context) => acknowledgeByLink(request, context).catch(errorPage),
   },
   'PUT /v1/notify/ack': {
     summary:
-      'Acknowledges a failure, to say that somebody is working on it. No more reminders are sent for that failure.',
+      'Acknowledges a problem, to say that somebody is working on it. No more reminders are sent for that problem. `By` defaults to the description of the token.',
     access: { inHandler: silencePermissions },
     body: 'incidentAck',
     answer: 'acknowledgement',
     handler: acknowledge,
   },
+  'PUT /v1/notify/release': {
+    summary:
+      'Releases an acknowledged problem. The problem is notified again, and its reminders and escalation resume.',
+    access: { inHandler: silencePermissions },
+    body: 'incidentAck',
+    answer: 'release',
+    handler: release,
+  },
 });
 
-/**
- * Acknowledges a failure with an ACL token. The body is `{"Incident": ID, "By": NAME}`, or has `Node` and
- * `Check` instead of `Incident`.
- */
 async function acknowledge(
   request: ApiRequest,
-  { rpc }: RouteContext,
+  context: RouteContext,
 ): Promise<ApiResponse<Acknowledgement>> {
-  requireSilencing(request.access);
-  const { incident, node, check, by } = await parseBody(request, (await schemas()).incidentAck);
-  if ((incident === '') === (node === '')) {
-    throw new ExpectedError('BAD_REQUEST', 'Specify either an Incident or a Node');
-  }
-  if (by === '')
-    throw new ExpectedError('BAD_REQUEST', 'Missing By: the name of the person who acknowledges the problem');
-  await rpc.call('notify.acknowledge', { incident, node, check, by, signature: null });
+  const { incident, node, check, by } = await parseTarget(request, context);
+  await context.rpc.call('notify.acknowledge', { incident, node, check, by, signature: null });
   return json({ Incident: incident, Node: node, Check: check, By: by });
 }
 
+async function release(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Release>> {
+  const { incident, node, check, by } = await parseTarget(request, context);
+  const { released } = await context.rpc.call('notify.release', { incident, node, check, by });
+  return json({ Incident: incident, Node: node, Check: check, By: by, Released: released });
+}
+
+/** Parses the body `{"Incident": ID, "By": NAME}`, which may have `Node` and `Check` instead of `Incident`. */
+async function parseTarget(request: ApiRequest, context: RouteContext) {
+  requireSilencing(request.access);
+  const body = await parseBody(request, (await schemas()).incidentAck);
+  if ((body.incident === '') === (body.node === '')) {
+    throw new ExpectedError('BAD_REQUEST', 'Specify either an Incident or a Node');
+  }
+  const by = body.by || (await userNameOf(request, context));
+  if (by === '')
+    throw new ExpectedError(
+      'BAD_REQUEST',
+      'Missing By: give your name, or use a token whose description is your name',
+    );
+  return { ...body, by };
+}
+
 /**
- * Acknowledges a failure through the signed link of a notification. The confirmation page sends the person's
+ * Acknowledges a problem through the signed link of a notification. The confirmation page sends the person's
  * name as form data. A button inside a notification, as the push service ntfy shows it, sends no body.
  */
-async function acknowledgeByLink(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
+async function acknowledgeByLink(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
   const form = new URLSearchParams(request.body.toString('utf8'));
   const by = (form.get('by') ?? request.get('by')).trim().slice(0, 256) || 'a recipient of the link';
-  const incident = incidentOf(request);
-  const signature = request.get('signature');
   try {
-    const stored = await rpc.call('notify.acknowledge', { incident, node: '', check: '', by, signature });
-    return page(
-      `<p>Incident ${escapeHtml(incident)} is acknowledged by ${escapeHtml(stored.by)}. Reminders and escalation stop.</p>`,
-    );
+    const stored = await context.rpc.call('notify.acknowledge', {
+      ...linkOf(request),
+      node: '',
+      check: '',
+      by,
+    });
+    return await showPage(request, context, [stored.by]);
   } catch (error) {
-    if (isExpected(error)) return text(error.status, error.message, anyOrigin);
-    throw error;
+    if (!isExpected(error, 'NOT_FOUND')) throw error;
+    return { ...(await showPage(request, context)), status: error.status };
   }
 }
 
-function showPage(request: ApiRequest): ApiResponse {
-  return page(`<form method="post">
-<p>Incident ${escapeHtml(incidentOf(request))}</p>
-<p><label>Your name <input name="by" maxlength="100" required autofocus autocomplete="username"></label></p>
-<p><button>Acknowledge</button></p>
-</form>`);
+async function showPage(
+  request: ApiRequest,
+  { rpc }: RouteContext,
+  acknowledgedBy: string[] = [],
+): Promise<ApiResponse> {
+  try {
+    return problemPage(await rpc.call('notify.readLink', linkOf(request)));
+  } catch (error) {
+    // A server of release 1.1 can acknowledge the problem, but cannot describe it.
+    if (!isExpected(error, 'PROTOCOL')) throw error;
+    const problems = [{ title: 'The problem in your message', path: '/ui' }];
+    return problemPage({ problems, total: 1, acknowledgedBy, lastTitle: '' });
+  }
 }
 
-function incidentOf(request: ApiRequest): string {
-  const incident = request.get('incident');
-  if (incident !== '') return incident;
-  throw new ExpectedError('BAD_REQUEST', 'This link is not complete: it has no incident.');
-}
-
-/**
- * CORS header that lets the web app of the push service ntfy, which posts from its own origin, read the
- * response. That is safe because the response depends only on the signed link.
- */
-const anyOrigin = { 'Access-Control-Allow-Origin': '*' };
-
-const pageHeaders = {
-  ...anyOrigin,
-  'Content-Type': 'text/html; charset=utf-8',
-  'Cache-Control': 'no-store',
-  'Content-Security-Policy':
-    "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'",
-  'X-Content-Type-Options': 'nosniff',
-  // The page's URL contains the signature, which must not leak in a `Referer` header.
-  'Referrer-Policy': 'no-referrer',
-};
-
-function page(content: string): ApiResponse {
-  const html = `<!doctype html>
-<html lang="en">
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width">
-<meta name="robots" content="noindex">
-<title>Acknowledge</title>
-<style>:root { color-scheme: light dark } body { font: 1.1em system-ui; margin: 2em } input, button { font: inherit; padding: .4em }</style>
-${content}
-</html>
-`;
-  return text(200, html, pageHeaders);
-}
-
-function escapeHtml(value: string): string {
-  return value.replaceAll(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
+function linkOf(request: ApiRequest): { incident: string; signature: string } {
+  const link = { incident: request.get('incident'), signature: request.get('signature') };
+  if (link.incident !== '' && link.signature !== '') return link;
+  throw new ExpectedError('BAD_REQUEST', 'This link is not complete.');
 }

@@ -35,6 +35,9 @@ export const clusterStatus = z.object({
 export type ClusterStatus = JsonOf<typeof clusterStatus>;
 
 export const rights = z.object({
+  Name: text.describe(
+    "The description of a personal token; '' for other tokens, and while there is no leader.",
+  ),
   OnCallWrite: z.boolean().describe('Whether the token has `oncall:write`.'),
   OperatorWrite: z.boolean().describe('Whether the token has `operator:write`.'),
   NodeWrite: z.boolean().describe('Whether the token has `node:write` for any node.'),

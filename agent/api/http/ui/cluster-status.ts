@@ -11,10 +11,11 @@ import type { Member } from '../../../gossip/core/membership.ts';
 import { serverAddressFromTags } from '../../../gossip/runtime/member-tags.ts';
 import { withToken } from '../../../link/servers/with-token.ts';
 import { secretOf } from '../access/authorize.ts';
+import { userNameOf } from '../access/user-name.ts';
 import type { ApiRequest } from '../request.ts';
 import { json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import type { ClusterStatus, ServerState } from './cluster-status-schemas.ts';
+import type { ClusterStatus, Rights, ServerState } from './cluster-status-schemas.ts';
 
 /**
  * Timeout of the call to the servers. It is short so that the web page quickly learns when no server
@@ -35,14 +36,22 @@ export const clusterStatusRoutes = defineRoutes(() => import('./cluster-status-s
     summary: 'Says which actions of the web page are allowed for the token that was sent with this request.',
     access: { inHandler: [] },
     answer: 'rights',
-    handler: ({ access }) =>
-      json({
-        OnCallWrite: access.allows('oncall:write'),
-        OperatorWrite: access.allows('operator:write'),
-        NodeWrite: access.allowsAny('node:write'),
-      }),
+    handler: async (request, context) => json(await rightsOf(request, context)),
   },
 });
+
+async function rightsOf(request: ApiRequest, context: RouteContext): Promise<Rights> {
+  const { access } = request;
+  return {
+    Name: await userNameOf(request, context).catch((error: unknown) => {
+      if (isExpected(error)) return '';
+      throw error;
+    }),
+    OnCallWrite: access.allows('oncall:write'),
+    OperatorWrite: access.allows('operator:write'),
+    NodeWrite: access.allowsAny('node:write'),
+  };
+}
 
 async function clusterStatus(request: ApiRequest, context: RouteContext): Promise<ClusterStatus> {
   const { clock, facts, gossip, acl } = context;

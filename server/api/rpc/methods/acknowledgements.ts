@@ -1,6 +1,6 @@
 /**
- * The RPC method with which an operator acknowledges a problem (a failing node or check), or an incident (a
- * group of failures that are notified together).
+ * The RPC methods with which an operator acknowledges or releases a problem, or an incident (a group of
+ * problems that are notified together).
  */
 
 import { canReadService } from '../../../../proto/acl/event-access.ts';
@@ -12,13 +12,12 @@ import { acknowledgementRpc } from '../../../../proto/schema/rpc/acknowledgement
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { joinNames } from '../../../../proto/text/join-names.ts';
 import { storedCheckId } from '../../../../proto/text/plain-words.ts';
-import { isSigned } from '../../../notify/ack-links.ts';
-import type { AckTarget } from '../../../state/fsm/problems/acknowledgements.ts';
+import { type AckTarget, incidentMembers } from '../../../state/fsm/problems/acknowledgements.ts';
 import { findOpenProblems } from '../../../state/fsm/problems/list.ts';
-import { rowWithKey } from '../../../state/fsm/problems/state.ts';
 import type { State } from '../../../state/fsm/state.ts';
-import { type Incident, recordsOf } from '../../../state/fsm/tables/notify.ts';
-import { defineMethods, idempotentWrite } from '../method.ts';
+import { defineMethods, idempotentWrite, leaderRead } from '../method.ts';
+import { acknowledgedByLink, readLink, requireSignature } from './ack-link.ts';
+import { release } from './ack-release.ts';
 
 export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
   'notify.acknowledge': {
@@ -34,9 +33,7 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
       const body = { ...params, ...(token !== '' && { token }) };
       const { raftNode, fsm } = consensus;
       if (storedCheckId(body.check) === serfHealth) body.check = '';
-      if (signature !== null && !isSigned(fsm.state.linkKey, body.incident, signature)) {
-        throw new ExpectedError('BAD_REQUEST', 'This link is not valid.', { status: 403 });
-      }
+      if (signature !== null) requireSignature(fsm.state, body.incident, signature);
       const open = findOpenProblems(fsm.state, raftNode, ({ id, subject }) =>
         body.incident === '' ? subject.node === body.node : id === body.incident,
       );
@@ -72,15 +69,27 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
         );
         throw noProblemError(fsm.state, body, readable);
       }
-      const newestOffset = problem?.severityOffset ?? newestOffsetOf(fsm.state, body.incident);
+      if (problem === undefined && incidentMembers(fsm.state, body.incident) === null)
+        throw new ExpectedError(
+          'NOT_FOUND',
+          `No open problem ${body.incident}: it has ended, or the id is wrong`,
+        );
       // A link needs no token, so it writes only if there is something new to acknowledge.
-      const known = signature === null ? undefined : fsm.state.acknowledgements.get(body.incident);
-      if (known !== undefined && known.offset > Math.max(newestOffset, fsm.state.lostHistory.offset))
-        return { by: known.by };
+      const known = signature === null ? '' : acknowledgedByLink(fsm.state, body.incident);
+      if (known !== '') return { by: known };
       await raftNode.propose({ kind: 'notify.acknowledge', v: 1, ...body });
       return { by: body.by };
     },
   },
+  // A link cannot release, because its holder could then page everybody again and again.
+  'notify.release': {
+    access: (_, { caller }) => requireSilencing(caller.access()),
+    ...idempotentWrite,
+    readBarrier: 'default',
+    handle: release,
+  },
+  // The signature is the proof of access.
+  'notify.readLink': { access: 'anyone', ...leaderRead, handle: readLink },
 });
 
 /**
@@ -99,20 +108,4 @@ function noProblemError(
   const names = others.map((each) => (each.check === '' ? node : `${node}/${each.check}`));
   const advice = names.length === 0 ? '' : `. Name one of the open problems of ${node}: ${joinNames(names)}`;
   return new ExpectedError('BAD_REQUEST', `There is nothing to acknowledge: ${name} is ${status}${advice}`);
-}
-
-/**
- * Returns the offset of an incident's newest failure or notification. Throws NOT_FOUND unless the incident is
- * open.
- */
-function newestOffsetOf(state: Readonly<State>, incident: string): number {
-  const open = recordsOf<Incident>(state.notify, 'incident').filter(
-    ({ id, hasEnded }) => id === incident && !hasEnded,
-  );
-  if (open.length === 0)
-    throw new ExpectedError('NOT_FOUND', `No open incident ${incident}: it has ended, or the id is wrong`);
-  let offset = 0;
-  for (const { key, notifiedOffset } of open.flatMap(({ members }) => members))
-    offset = Math.max(offset, notifiedOffset, rowWithKey(state, key)?.severityOffset ?? 0);
-  return offset;
 }

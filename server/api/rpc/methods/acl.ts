@@ -36,7 +36,8 @@ export const aclMethods = defineMethods(aclRpc, {
     ...leaderRead,
     handle: ({ secret }, { context, consensus }) => {
       const { accessorId } = tokensOf(context).resolve(secret);
-      return linkedToken(consensus.fsm.state.acl, accessorId);
+      const { acl } = consensus.fsm.state;
+      return { ...linkedToken(acl, accessorId), userName: userNameOf(acl, accessorId) };
     },
   },
   'acl.list': {
@@ -176,4 +177,14 @@ function linkedToken({ tokens, policies, roles, index }: AclState, accessorId: s
 
 function withoutParsed({ parsedRules: _, ...policy }: AclPolicy): Omit<AclPolicy, 'parsedRules'> {
   return policy;
+}
+
+/**
+ * Returns the name of the person who uses a token, which is the token's description. Returns '' for the
+ * tokens that rollcall has described itself, such as the operator token of a server.
+ */
+function userNameOf({ tokens, bootstrapIndex }: AclState, accessorId: string): string {
+  const { description, enrolled, login, secretHash, createIndex } = tokens.get(accessorId)!;
+  const isGenerated = enrolled || login || secretHash === '' || createIndex === bootstrapIndex;
+  return isGenerated ? '' : description.trim().slice(0, 100);
 }

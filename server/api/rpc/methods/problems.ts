@@ -132,8 +132,8 @@ export function requireProblemRead(access: Access): void {
 export async function readProblems(
   { caller, consensus, context }: MethodRequest,
   isWanted: (problem: Problem) => boolean,
+  access = caller.access(),
 ): Promise<ProblemList & LogPosition> {
-  const access = caller.access();
   const { state } = consensus.fsm;
   if (!access.hasCredentials)
     return {

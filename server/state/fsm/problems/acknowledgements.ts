@@ -1,17 +1,22 @@
 /**
- * Stores who has acknowledged which failure. rollcall sends no reminders or escalations for an acknowledged
- * failure.
+ * Stores who has acknowledged which problem. rollcall sends no reminders or escalations for an acknowledged
+ * problem, until somebody releases it.
  */
 import { z } from 'zod';
 import { boundedCheckId, boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
+import { joinNames } from '../../../../proto/text/join-names.ts';
 import type { Change } from '../change.ts';
 import { moveTimes } from '../move-times.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { count, defineTable } from '../table.ts';
-import type { ProblemsState } from './state.ts';
+import { type Incident, type Member, type NotifyState, recordsOf } from '../tables/notify.ts';
+import { type ProblemRow, type ProblemsState, rowWithKey } from './state.ts';
 
 const acknowledgement = z.object({
-  /** Id of the acknowledged incident or problem; '' if a check or node was acknowledged by name. */
+  /**
+   * Id of the acknowledged incident or problem; '' if a check or node was acknowledged by name. A row that
+   * records a release has a `releaseKey` here.
+   */
   incident: z.string(),
   node: z.string(),
   check: z.string(),
@@ -43,6 +48,17 @@ const acknowledgeBody = z.object({
   token: boundedName.exactOptional(),
 });
 
+/** Maximum number of problems in one `notify.release` command. */
+export const releasedMax = 100;
+
+const releaseBody = z.object({
+  /** The keys of the problems. */
+  keys: z.array(shortenedText).max(releasedMax),
+  by: boundedName,
+  /** Accessor id of the caller's token, or '' without access control. */
+  token: boundedName,
+});
+
 export const acknowledgementsTable = defineTable({
   name: 'acknowledgements',
   empty: (): AcknowledgementsState => ({ acknowledgements: new Map() }),
@@ -63,11 +79,34 @@ export const acknowledgementsTable = defineTable({
   onClockStep: ({ acknowledgements }, { stepOf }) => moveTimes(acknowledgements, stepOf),
   commands: {
     'notify.acknowledge': { level: 1, version: 1, schema: acknowledgeBody, apply: applyAcknowledge },
+    'notify.release': { level: 3, version: 1, schema: releaseBody, apply: applyRelease },
   },
 });
 
 export function ackKey({ incident, node, check }: AckTarget): string {
   return incident === '' ? JSON.stringify([node, check]) : incident;
+}
+
+/**
+ * Returns the key of the row that records the release of a problem. That row cancels all older
+ * acknowledgements for this problem. Deleting those would not do, because one acknowledgement can cover a
+ * whole group of problems.
+ */
+export function releaseKey(problemKey: string): string {
+  return `released ${problemKey}`;
+}
+
+/** Returns the offset of the event with which a problem was last released, or 0. */
+export function releasedOffset({ acknowledgements }: AcknowledgementsState, problemKey: string): number {
+  return acknowledgements.get(releaseKey(problemKey))?.offset ?? 0;
+}
+
+/** Returns the members of an open incident for all its receivers, or null if no open incident has this id. */
+export function incidentMembers({ notify }: NotifyState, incident: string): Member[] | null {
+  const open = recordsOf<Incident>(notify, 'incident').filter(
+    ({ id, hasEnded }) => id === incident && !hasEnded,
+  );
+  return open.length === 0 ? null : open.flatMap(({ members }) => members);
 }
 
 /**
@@ -77,7 +116,7 @@ export function ackKey({ incident, node, check }: AckTarget): string {
 export const acknowledgementsMax = 2_000;
 
 function applyAcknowledge(
-  change: Change<AcknowledgementsState & ProblemsState>,
+  change: Change<AcknowledgementsState & ProblemsState & NotifyState>,
   body: z.infer<typeof acknowledgeBody>,
 ): ApplyResult {
   const { acknowledgements, events } = change.state;
@@ -87,26 +126,64 @@ function applyAcknowledge(
   // Ignore a retry: the same person has already acknowledged this, and no event was written since.
   if (known?.by === by && known.offset === events.last) return unchanged;
   const row = change.catalog.check(node, check);
+  const problems = incident === '' ? [] : problemsWithId(change.state, incident);
+  // Release 1.1 leaves the names in the event empty, and all servers must write the same names.
+  const only = problems.length === 1 && change.state.level >= 3 ? problems[0] : undefined;
+  const owners = [...new Set(problems.map(({ subject }) => subject.node || subject.serviceName))].sort();
+  const which = only === undefined && owners.length > 0 ? `: the problems of ${joinNames(owners)}` : '';
   change.emit({
     Kind: 'incident.acknowledged',
     Node: node,
     Service: row?.serviceId ?? '',
     ServiceName: row?.serviceName ?? '',
     Check: check,
-    Output: `taken by ${by}${token && ` (token ${token})`}`,
+    ...(only && namesOf(only)),
+    Output: `acknowledged by ${by}${which}`,
     Cause: 'operator',
     Evidence: { Incident: incident, By: by, AccessorID: token },
   });
   // Also acknowledge the problem by its id, which stays the same when a scheduler registers the check again
   // under a new check id.
   const problem = change.state.problems.get(node)?.get(check);
-  for (const id of problem === undefined ? [incident] : [incident, problem.id]) {
-    const added = { incident: id, node, check, by, atWallMs: change.wallMs, offset: events.last };
-    // Delete the entry before setting it, so that it moves to the end of the map as the newest.
-    acknowledgements.delete(ackKey(added));
-    acknowledgements.set(ackKey(added), added);
-    const [oldest] = acknowledgements.keys();
-    if (acknowledgements.size > acknowledgementsMax) acknowledgements.delete(oldest!);
-  }
+  for (const id of problem === undefined ? [incident] : [incident, problem.id])
+    store(change, { incident: id, node, check, by });
   return {};
+}
+
+function applyRelease(
+  change: Change<AcknowledgementsState & ProblemsState>,
+  { keys, by, token }: z.infer<typeof releaseBody>,
+): ApplyResult {
+  const problems = keys.flatMap((key) => rowWithKey(change.state, key) ?? []);
+  for (const problem of problems) {
+    change.emit({
+      Kind: 'incident.released',
+      ...namesOf(problem),
+      Output: `released by ${by}`,
+      Cause: 'operator',
+      Evidence: { Incident: problem.id, By: by, AccessorID: token },
+    });
+    store(change, { incident: releaseKey(problem.key), node: '', check: '', by });
+  }
+  return problems.length === 0 ? unchanged : {};
+}
+
+function store({ state, wallMs }: Change<AcknowledgementsState>, fields: AckTarget & { by: string }): void {
+  const { acknowledgements, events } = state;
+  // Delete the entry before setting it, so that it moves to the end of the map as the newest.
+  acknowledgements.delete(ackKey(fields));
+  acknowledgements.set(ackKey(fields), { ...fields, atWallMs: wallMs, offset: events.last });
+  const [oldest] = acknowledgements.keys();
+  if (acknowledgements.size > acknowledgementsMax) acknowledgements.delete(oldest!);
+}
+
+/** Returns the open problem with this id, or the problems in the incident with this id. */
+function problemsWithId(state: ProblemsState & NotifyState, id: string): ProblemRow[] {
+  for (const row of state.problemIndex.open) if (row.id === id) return [row];
+  const keys = new Set(incidentMembers(state, id)?.map(({ key }) => key));
+  return [...keys].flatMap((key) => rowWithKey(state, key) ?? []);
+}
+
+function namesOf({ subject: { node, service, serviceName, check } }: ProblemRow) {
+  return { Node: node, Service: service, ServiceName: serviceName, Check: check };
 }

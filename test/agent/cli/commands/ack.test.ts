@@ -8,6 +8,6 @@ test.each([
 ])('ack %s names the failure', async (failure, target) => {
   const answers = { 'PUT /v1/notify/ack': { body: {} } };
   const { out, requests } = await ask(answers, ['ack', failure, '--by', 'ann']);
-  expect(out).toBe(`${failure} is taken by ann.\n`);
+  expect(out).toBe(`${failure} is acknowledged by ann.\n`);
   expect(JSON.parse(requests.at(-1)!.body)).toEqual({ ...target, By: 'ann' });
 });

@@ -70,9 +70,7 @@ fleet_checks:
   expect(dry.out).toContain('header.X-Token[0]: (hidden) → (hidden)\n    interval: 1m → 2m\nDry run');
   expect(dry.error).toContain('warning: fleet_checks site: no host matches its selector');
   expect((await apply((await run('export')).out)).out).toBe('No differences (1 unchanged).\n');
-  await outputOf('events', '--kind', 'definitions.applied').toMatch(
-    /ann \(token [\da-f-]{36}\) added fleet check site/,
-  );
+  await outputOf('events', '--kind', 'definitions.applied').toMatch(/ann added fleet check site/);
   await apply(file('1m', 'first-secret', 'wbe'));
   expect((await apply(file('1m', 'first-secret', 'web'))).out).toContain('site, added to 1 host: web-1\n');
 });
@@ -119,7 +117,9 @@ test('one agent checks a target, which has evidence, measured values and mainten
   });
   expect(values.json<{ Values: unknown[] }>().Values).toHaveLength(1);
   expect((await run('ack', 'blog')).code).toBe(0);
-  await outputOf('events', '--kind', 'incident.acknowledged').toMatch(/blog\/home.*\(token [\da-f-]{36}\)/);
+  await outputOf('events', '--kind', 'incident.acknowledged', '--format', 'json').toMatch(
+    /"blog".*"home".*"AccessorID":"[\da-f-]{36}"/,
+  );
   expect((await run('force-leave', 'blog')).error).toContain('`rollcall remove target blog`');
   await run('maint', '--enable', '--node', 'blog', '--reason', 'moving');
   await outputOf('events', '--node', 'blog').toMatch(/maintenance\.started .* moving/);

@@ -180,6 +180,8 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
     { node, target: { name: node, host: '127.0.0.1', gossipPort: 1, rpcPort: null } },
   ],
   'notify.acknowledge': [operators, { incident: 'x', node: '', check: '', by: 'me', signature: null }],
+  'notify.release': [operators, { incident: 'x', node: '', check: '', by: 'me' }],
+  'notify.readLink': [anyone, { incident: 'x', signature: 'x' }],
   'GET /v1/notify/failed': [readers, forwarded()],
   'PUT /v1/notify/retry': [operators, forwarded()],
   'GET /v1/notify/status': [readers, forwarded()],

@@ -76,7 +76,7 @@ test('the leader creates one key for links, and accepts only links that it has s
     return until(cluster, leader.handlers!.calls['notify.acknowledge'](params, peer));
   };
   const signature = new URL(ackUrl('http://a', keys[0]!, '1a2b3c4d-7')).searchParams.get('signature');
-  await expect(send({ signature })).rejects.toThrow('No open incident 1a2b3c4d-7');
+  await expect(send({ signature })).rejects.toThrow('No open problem 1a2b3c4d-7');
   leader.consensus.fsm.state.notify.set('incident/ops/1a2b3c4d-7', { id: '1a2b3c4d-7', members: [] });
   await send({ signature });
   // The link writes again only when the incident has a new failure. A token can always change the name.

@@ -1,4 +1,8 @@
-import { expect, test } from 'vitest';
+import { readFileSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { AgentHarness } from '../../../agent-harness.ts';
 
 test('a failing check can be acknowledged, by link only with a valid signature', async () => {
@@ -14,13 +18,14 @@ test('a failing check can be acknowledged, by link only with a valid signature',
   expect((await ack({ By: 'ann' })).text).toBe('Specify either an Incident or a Node');
 
   const link = '/v1/notify/ack?incident=1a2b3c4d-7&signature=x';
+  const invalid = expect.stringContaining('This link is not valid.');
   const page = await harness.request('GET', link);
-  expect([page.status, page.text]).toEqual([200, expect.stringContaining('<form method="post">')]);
+  expect([page.status, page.text]).toEqual([403, invalid]);
   const posted = await harness.request('POST', link);
-  expect([posted.status, posted.text]).toEqual([403, 'This link is not valid.']);
+  expect([posted.status, posted.text]).toEqual([403, invalid]);
   // What a browser sends for the button at http://NAME:8500: only the signature decides.
   const clicked = await harness.request('POST', link, undefined, { Origin: 'null' });
-  expect(clicked.text).toBe('This link is not valid.');
+  expect(clicked.text).toEqual(invalid);
   expect((await harness.request('GET', '/v1/notify/ack')).status).toBe(400);
   const origins = await Promise.all(
     ['GET', 'POST', 'PUT'].map(async (method) =>
@@ -28,6 +33,32 @@ test('a failing check can be acknowledged, by link only with a valid signature',
     ),
   );
   expect(origins).toEqual(['*', '*', null]);
-  const injected = await harness.request('GET', '/v1/notify/ack?incident=%3Cb%3E');
-  expect(injected.text).not.toContain('<b>');
+});
+
+test('the link names its problem, and shows whether it is acknowledged, released or over', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'rollcall-ack-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const file = join(folder, 'message.json');
+  const harness = new AgentHarness();
+  harness.write(`check: {id: disk, name: <i>Disk, ttl: 1h, status: critical, start_period: 0s, affects_discovery: false}
+notify:
+  page_url: http://page
+  receivers: [{name: ops, type: exec, args: [tee, "${file}"]}]
+  routes: [{receiver: ops, delay: 0s}]`);
+  await harness.start();
+  const readLink = (): string => JSON.parse(readFileSync(file, 'utf8')).AckURL.replace('http://page', '');
+  await expect.poll(readLink, { timeout: 60_000 }).toContain('signature');
+  const link = readLink();
+  const show = async () => (await harness.request('GET', link)).text;
+  const press = async (by: string) => (await harness.request('POST', `${link}&by=${by}`)).text;
+  expect(await show()).toMatch(
+    /<h1>web-1: &#60;i&#62;Disk is critical.*<form.*ui\/nodes\/web-1\/checks\/disk/s,
+  );
+  expect(await press('%3Cann')).toMatch(/Disk is critical.*Acknowledged by &#60;ann/s);
+  expect(await show()).not.toContain('<form');
+  await harness.request('PUT', '/v1/notify/release', { Node: 'web-1', Check: 'disk', By: 'ann' });
+  expect(await show()).toContain('<form');
+  expect(await press('bob')).toContain('Acknowledged by bob');
+  await harness.request('PUT', '/v1/agent/check/pass/disk');
+  await expect.poll(show, { timeout: 60_000 }).toMatch(/Nothing to acknowledge.*Disk has recovered/s);
 });

@@ -147,6 +147,26 @@ test('a check and a service are acknowledged by the names in the list', async ()
   await run('ack shop --by Cy');
   const shop = (await list()).filter(({ ServiceName }) => ServiceName === 'shop');
   expect(shop.map(({ AcknowledgedBy }) => AcknowledgedBy)).toEqual(['Cy', 'Cy']);
+  expect(await run('events --kind incident.acknowledged')).toMatch(/search.*acknowledged by Bob$/m);
+});
+
+test('a check and its service are released together, whichever is named', async () => {
+  const shop = async () => (await list()).filter(({ ServiceName }) => ServiceName === 'shop');
+  const { ID } = (await shop()).find(({ Kind }) => Kind === 'service')!;
+  for (const name of ['web-1/http', 'shop', ID]) {
+    await run('ack shop --by Cy');
+    expect(await run(`ack --release ${name}`)).toContain('is released');
+    expect((await shop()).map(({ AcknowledgedBy }) => AcknowledgedBy)).toEqual(['', '']);
+  }
+  expect(await run('ack --release shop')).toBe('shop was not acknowledged.\n');
+});
+
+test('the name comes from a personal token, and not from one that rollcall has described', async () => {
+  const { SecretID } = JSON.parse(await run('acl token create --on-call --description Grace --format json'));
+  const body = { Node: 'web-1', Check: 'http' };
+  const answer = await harness.request('PUT', '/v1/notify/ack', body, { 'X-Consul-Token': SecretID });
+  expect(answer.json()).toMatchObject({ By: 'Grace' });
+  expect((await request('PUT', '/v1/notify/ack', body)).text).toMatch(/^Missing By/);
 });
 
 test.each([

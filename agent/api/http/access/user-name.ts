@@ -1,0 +1,13 @@
+import type { ApiRequest } from '../request.ts';
+import type { RouteContext } from '../route.ts';
+import { secretOf } from './authorize.ts';
+
+/**
+ * Returns the name of the person whose token came with the request, or '' if the request has no personal
+ * token. Rejects if the servers have no leader.
+ */
+export async function userNameOf(request: ApiRequest, { acl, rpc }: RouteContext): Promise<string> {
+  const secret = secretOf(request);
+  if (acl === null || !secret) return '';
+  return (await rpc.call('acl.self', { secret }, { timeoutMs: 5_000 })).userName ?? '';
+}

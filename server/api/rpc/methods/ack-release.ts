@@ -1,0 +1,75 @@
+/** Releases acknowledged problems, so that they are notified again. */
+import { fullAccess } from '../../../../proto/acl/access.ts';
+import { ExpectedError } from '../../../../proto/errors.ts';
+import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
+import { serfHealth } from '../../../../proto/schema/constants.ts';
+import { hasOnlyChecks } from '../../../../proto/schema/node-kind.ts';
+import type { ListedProblem } from '../../../../proto/schema/rpc/problems.ts';
+import { storedCheckId } from '../../../../proto/text/plain-words.ts';
+import {
+  type AckTarget,
+  incidentMembers,
+  releasedMax,
+} from '../../../state/fsm/problems/acknowledgements.ts';
+import type { State } from '../../../state/fsm/state.ts';
+import type { MethodRequest } from '../method.ts';
+import { readProblems } from './problems.ts';
+
+/** Throws NOT_FOUND if the target has no open problem. */
+export async function release(
+  { by, ...target }: ParamsOf<'notify.release'>,
+  request: MethodRequest,
+): Promise<{ released: number }> {
+  const { fsm, raftNode } = request.consensus;
+  const { problems } = await readProblems(request, ({ kind }) => kind !== 'server', fullAccess);
+  request.authorize();
+  const named = namedProblems(fsm.state, problems, target);
+  if (named.length === 0) {
+    const name = target.incident || [target.node, target.check].filter(Boolean).join('/');
+    throw new ExpectedError('NOT_FOUND', `There is nothing to release: no open problem is named ${name}`);
+  }
+  const all = keysToRelease(named, problems);
+  const token = request.caller.access().accessorId;
+  for (let at = 0; at < all.length; at += releasedMax)
+    await raftNode.propose({
+      kind: 'notify.release',
+      v: 1,
+      keys: all.slice(at, at + releasedMax),
+      by,
+      token,
+    });
+  return { released: all.length };
+}
+
+function namedProblems(
+  state: Readonly<State>,
+  open: readonly ListedProblem[],
+  { incident, node, check }: AckTarget,
+): ListedProblem[] {
+  if (incident !== '') {
+    const keys = new Set(incidentMembers(state, incident)?.map(({ key }) => key));
+    return open.filter(({ id, key }) => id === incident || keys.has(key));
+  }
+  const ofNode = open.filter((each) => each.kind !== 'service' && each.node === node);
+  if (check === '' && hasOnlyChecks(state.catalog.node(node))) return ofNode;
+  return ofNode.filter((each) => each.check === (storedCheckId(check) === serfHealth ? '' : check));
+}
+
+/**
+ * Returns the keys of the acknowledged problems among `named` and among their effects, such as the service of
+ * a check or the hosts of a site. A receiver may know only the effect, and would otherwise hear nothing.
+ */
+function keysToRelease(named: readonly ListedProblem[], open: readonly ListedProblem[]): string[] {
+  const acknowledged = new Set(
+    open.filter(({ acknowledgedBy }) => acknowledgedBy !== '').map(({ key }) => key),
+  );
+  const keys = new Set(named.map(({ key }) => key));
+  for (const { kind, causes } of named) {
+    // A service counts as acknowledged for as long as all its causes are.
+    if (kind === 'service' && causes.every((key) => acknowledged.has(key) && !keys.has(key)))
+      for (const key of causes) keys.add(key);
+  }
+  return open
+    .filter(({ key, causes }) => acknowledged.has(key) && [key, ...causes].some((each) => keys.has(each)))
+    .map(({ key }) => key);
+}
