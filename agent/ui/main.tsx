@@ -1,7 +1,8 @@
 /** The web page at `/ui` of every agent. */
 import { render } from 'preact';
-import { isReadOnly } from './data/api.ts';
-import { problemCounts, useAllProblems } from './data/lists.ts';
+import { nodeKinds } from '../../proto/schema/node-kind.ts';
+import { kindLists } from './text/names.ts';
+import { useAllProblems } from './data/lists.ts';
 import { hasData, isStale, startLive } from './data/live.ts';
 import { startRights } from './data/rights.ts';
 import { startSilences } from './data/silences.ts';
@@ -9,7 +10,7 @@ import { startStatus, status } from './data/status.ts';
 import { CheckPage } from './pages/check.tsx';
 import { Cluster } from './pages/cluster.tsx';
 import { Events } from './pages/events.tsx';
-import { Checks, Nodes, Services } from './pages/lists.tsx';
+import { Checks, Nodes, NodesOfKind, Services } from './pages/lists.tsx';
 import { Locks } from './pages/locks.tsx';
 import { Login } from './pages/login.tsx';
 import { NoData } from './pages/no-data.tsx';
@@ -19,22 +20,10 @@ import { Overview } from './pages/overview.tsx';
 import { Report } from './pages/report.tsx';
 import { ServicePage } from './pages/service.tsx';
 import { Freshness, TroubleBanner } from './parts/freshness.tsx';
-import { toneOf } from './parts/status.tsx';
+import { Navigation } from './parts/navigation.tsx';
 import { ReadOnlyNotice, TokenForm } from './parts/token-form.tsx';
 import { href, path, query, startRouting } from './route.ts';
 import { startTitle } from './title.ts';
-
-const menu = {
-  '': 'Overview',
-  services: 'Services',
-  nodes: 'Nodes',
-  checks: 'Checks',
-  locks: 'Locks',
-  events: 'Events',
-  report: 'Report',
-  notifications: 'Notifications',
-  cluster: 'Cluster',
-};
 
 function View() {
   const [list = '', name, part, id] = path.value;
@@ -46,6 +35,8 @@ function View() {
     return <CheckPage key={`${name} ${id}`} node={name} id={id} />;
   }
   if (list === 'nodes') return name === undefined ? <Nodes /> : <NodePage key={name} name={name} />;
+  const kind = nodeKinds.find((each) => kindLists[each].page === list);
+  if (kind !== undefined) return <NodesOfKind key={kind} kind={kind} />;
   if (list === 'services') return name === undefined ? <Services /> : <ServicePage key={name} name={name} />;
   if (list === 'locks') return <Locks />;
   if (list === 'events') return <Events />;
@@ -72,21 +63,8 @@ function ProblemCounter() {
   return null;
 }
 
-/** Shows the number of open problems in the navigation, so that it is visible on every page. */
-function ProblemBadge() {
-  const counts = problemCounts.value;
-  if (!counts?.Open || isStale.value) return null;
-  return (
-    <span class={`badge ${toneOf(counts.Severity)}`}>
-      {counts.Open.toLocaleString('en')}
-      <span class="hidden-text"> open</span>
-    </span>
-  );
-}
-
 function Page() {
   const [list = ''] = path.value;
-  const pages = Object.entries(menu).filter(([part]) => part !== 'locks' || !isReadOnly.value);
   return (
     <>
       <a class="skip" href="#main">
@@ -96,18 +74,7 @@ function Page() {
         <a class="brand" href={href()}>
           rollcall <span>{status.value?.Datacenter}</span>
         </a>
-        <nav aria-label="Pages">
-          {pages.map(([part, name]) => (
-            <a
-              key={part}
-              href={part === '' ? href() : href(part)}
-              aria-current={part === list ? 'page' : undefined}
-            >
-              {name}
-              {part === '' && <ProblemBadge />}
-            </a>
-          ))}
-        </nav>
+        <Navigation />
       </header>
       {list !== '' && hasData.value && <ProblemCounter />}
       <TroubleBanner />

@@ -39,7 +39,6 @@ export function isRepeatable<M extends CallMethod>(method: M, params: RpcCalls[M
     return (params as RpcCalls['catalog.write']['params']).idempotencyKey !== null;
   return [
     'agent.output',
-    'agent.results',
     'agent.values',
     'catalog.query',
     'catalog.versions',

@@ -13,6 +13,7 @@ import type {
 } from '../../../proto/schema/lists.ts';
 import { type Params, requestInTurn, withParams } from './api.ts';
 import { useLive } from './live.ts';
+import { usePolled } from './polled.ts';
 
 export interface Rows {
   readonly checks: ListedCheck;
@@ -26,6 +27,48 @@ export function useList<Name extends keyof Rows>(
   params: Params,
 ): ListPage<Rows[Name]> | undefined {
   return useLive(withParams(`/v1/lists/${name}`, params));
+}
+
+const figuresEveryMs = 5_000;
+const historiesEveryMs = 30_000;
+
+/** Adds the newest results to checks of one node. `outputMax` is in characters. */
+export function useCheckFigures(checks: readonly ListedCheck[], outputMax = 2_000): ListedCheck[] {
+  return useAdded(
+    'Figures',
+    checks,
+    { ...selectionOf(checks), figures: true, output: outputMax },
+    figuresEveryMs,
+  );
+}
+
+/** Adds the recent histories to checks. `selection` is needed if they belong to several nodes. */
+export function useCheckHistories(
+  checks: readonly ListedCheck[],
+  selection = selectionOf(checks),
+): ListedCheck[] {
+  return useAdded('History', checks, { ...selection, history: true, output: 0 }, historiesEveryMs);
+}
+
+function selectionOf(checks: readonly ListedCheck[]): Params {
+  return { node: checks[0]?.Node, id: checks.map(({ ID }) => ID) };
+}
+
+/** Polls one more field of all these checks. It has its own request, so that the statuses never wait for it. */
+function useAdded(
+  field: 'Figures' | 'History',
+  checks: readonly ListedCheck[],
+  params: Params,
+  everyMs: number,
+): ListedCheck[] {
+  const version = checks.map(({ Since, NodeSince }) => Since + NodeSince).join();
+  const path = withParams('/v1/lists/checks', { ...params, limit: checks.length });
+  const [found] = usePolled<ListPage<ListedCheck>>(path, everyMs, version);
+  const rows = typeof found === 'object' ? found.Rows : [];
+  return checks.map((check) => ({
+    ...check,
+    [field]: rows.find(({ Node, ID }) => Node === check.Node && ID === check.ID)?.[field],
+  }));
 }
 
 /** Interval at which problems are polled. Problems also change as time passes, without any event. */

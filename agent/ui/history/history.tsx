@@ -29,9 +29,9 @@ const allDays = `${daysShown * 24}h`;
 const everyMs = 60_000;
 
 /** Polls the history of a check, and loads it again when `version` changes. */
-export function useHistory(node: string, check: string, version: unknown, since = allDays) {
+function useHistory(node: string, check: string, version: unknown) {
   return usePolled<ApiHistory>(
-    `/v1/events/history?${new URLSearchParams({ node, check, since })}`,
+    `/v1/events/history?${new URLSearchParams({ node, check, since: allDays })}`,
     everyMs,
     version,
   )[0];

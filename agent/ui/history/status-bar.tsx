@@ -5,15 +5,7 @@ import { formatAge, formatFull, formatTime } from '../text/time.ts';
 /**
  * Draws a history as one colored bar, from the oldest status on the left to the current status on the right.
  */
-export function StatusBar({
-  history,
-  period,
-  small = false,
-}: {
-  history: Timeline;
-  period: Period;
-  small?: boolean;
-}) {
+export function StatusBar({ history, period }: { history: Timeline; period: Period }) {
   const lengthMs = period.toWallMs - period.fromWallMs;
   const spans = history.Spans.map((span) => ({ span, ...periodOf(span, history) })).filter(
     ({ toWallMs }) => toWallMs > period.fromWallMs,
@@ -23,7 +15,7 @@ export function StatusBar({
   const bad = spans.filter(({ span }) => toneOf(span.Status) === 'bad').length;
   const label = bad === 0 ? 'no failure' : `${bad} ${bad === 1 ? 'failure' : 'failures'}`;
   return (
-    <div class={small ? 'bar small' : 'bar'}>
+    <div class="bar">
       <svg
         viewBox="0 0 1000 10"
         preserveAspectRatio="none"
@@ -48,12 +40,10 @@ export function StatusBar({
           );
         })}
       </svg>
-      {!small && (
-        <div class="ends">
-          <span>{formatTime(period.fromWallMs, period.toWallMs)}</span>
-          <span>now</span>
-        </div>
-      )}
+      <div class="ends">
+        <span>{formatTime(period.fromWallMs, period.toWallMs)}</span>
+        <span>now</span>
+      </div>
     </div>
   );
 }

@@ -3,6 +3,7 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
+import { requestTypes } from '../../../proto/schema/network-checks.ts';
 import type { ApiValue, CheckValues } from '../../api/http/ui/check-values-schemas.ts';
 import { hasRuns } from '../data/lists.ts';
 import { usePolled } from '../data/polled.ts';
@@ -72,18 +73,23 @@ function Charts({ check, choice }: { check: ListedCheck; choice: ComponentChildr
       {typeof found === 'object' && values.length === 0 && <p class="quiet">No values yet.</p>}
       <div class="charts">
         {values.map((value) => (
-          <ValueChart key={value.Name} value={value} period={isLong ? 1 : 0} />
+          <ValueChart key={value.Name} name={titleOf(check, value)} value={value} period={isLong ? 1 : 0} />
         ))}
       </div>
     </section>
   );
 }
 
-function ValueChart({ value, period }: { value: ApiValue; period: number }) {
+function titleOf({ Type }: ListedCheck, { Name }: ApiValue): string {
+  if (Name === '') return requestTypes.includes(Type) ? 'Response time' : 'Duration of a run';
+  if (Type === 'icmp') return 'Response time';
+  return Type === 'tls' ? 'Days left on the certificate' : Name;
+}
+
+function ValueChart({ name, value, period }: { name: string; value: ApiValue; period: number }) {
   const { StepSeconds = 60, Points = [] } = value.Periods[period] ?? {};
   const chart = drawChart(value, Points, StepSeconds);
   if (chart === null) return null;
-  const name = value.Name || 'Duration of a run';
   const format = (number: number) => formatValue(number, value.Unit);
   const highest = Math.max(...Points.map(([, , , high]) => high));
   return (

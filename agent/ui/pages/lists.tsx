@@ -1,83 +1,109 @@
-/** The lists of all services, nodes and checks. */
-import { kindTitles } from '../../api/text/report.ts';
+/** The lists of all services, hosts, websites, cron jobs and checks. */
+import type { ListedCheck, ListedNode, ListedService } from '../../../proto/schema/lists.ts';
+import { type NodeKind, nodeKinds } from '../../../proto/schema/node-kind.ts';
+import { countText } from '../../api/text/problems.ts';
 import { FilteredList } from '../parts/filtered-list.tsx';
-import { FleetCounts } from '../parts/fleet-counts.tsx';
-import { useFleetMap } from '../parts/fleet-map.tsx';
-import { Since, When } from '../parts/since.tsx';
+import { NodeTable } from '../parts/node-tables.tsx';
+import { NetworkCheckPanel, NodePanel, Panel } from '../parts/panels.tsx';
+import { Since } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
-import { checkHref, nodeHref, serviceHref } from '../route.ts';
-import { listText, serviceTitle } from '../text/names.ts';
+import { type Columns, Table } from '../parts/table.tsx';
+import { checkHref, serviceHref } from '../route.ts';
+import { kindCount, kindLabels, kindLists, listText, serviceTitle } from '../text/names.ts';
+
+const sitesMax = 10;
+/** The key in the files of `rollcall apply` that defines each kind. */
+const applyKeys: Partial<Record<NodeKind, string>> = { target: 'targets', job: 'cron_jobs' };
+
+const serviceColumns: Columns<ListedService> = {
+  Status: (service) => <Status status={service.Status} />,
+  Service: ({ Name }) => <a href={serviceHref(Name)}>{serviceTitle(Name)}</a>,
+  Healthy: ({ Healthy, Expected }) => `${Healthy} of ${Expected}`,
+  Tags: ({ Tags, TagCount }) => listText(Tags, TagCount),
+};
 
 export function Services() {
   return (
     <FilteredList
       title="Services"
       list="services"
-      keyOf={({ Name }) => Name}
-      columns={{
-        Status: (service) => <Status status={service.Status} />,
-        Service: ({ Name }) => <a href={serviceHref(Name)}>{serviceTitle(Name)}</a>,
-        Healthy: ({ Healthy, Expected }) => `${Healthy} of ${Expected}`,
-        Tags: ({ Tags, TagCount }) => listText(Tags, TagCount),
-      }}
+      countOf={(count) => countText(count, 'service')}
+      table={(rows) => <Table rows={rows} keyOf={({ Name }) => Name} columns={serviceColumns} />}
     />
   );
 }
 
-export function Nodes() {
-  const map = useFleetMap();
+export function NodesOfKind({ kind }: { kind: NodeKind }) {
+  const key = applyKeys[kind];
   return (
-    <FilteredList
-      title="Nodes"
-      list="nodes"
-      keyOf={({ Name }) => Name}
-      columns={{
-        Status: (node) => <Status status={node.Status} />,
-        Name: ({ Name, Status: status, Since: since, ShutdownUnconfirmed }) => (
-          <>
-            <a href={nodeHref(Name)}>{Name}</a>
-            {status === 'shutdown' && (
-              <span class="quiet">
-                {' '}
-                {since !== '' && (
-                  <>
-                    since <When ms={Date.parse(since)} />,{' '}
-                  </>
-                )}
-                expected back{ShutdownUnconfirmed && ' (shutdown unconfirmed)'}
-              </span>
-            )}
-          </>
-        ),
-        Kind: ({ Kind, Remote }) =>
-          Remote === undefined ? kindTitles[Kind] : `Remote host${Remote.Site && ` in ${Remote.Site}`}`,
-        Address: ({ Address }) => Address,
-        Services: (node) => listText(node.Services.map(serviceTitle), node.ServiceCount),
-      }}
-    >
-      <FleetCounts map={map} />
-    </FilteredList>
+    <>
+      <FilteredList
+        title={kindLists[kind].title}
+        list="nodes"
+        fixed={{ kind, figures: true }}
+        empty={
+          key && (
+            <>
+              To add one, write it under <code>{key}:</code> in a file, and run{' '}
+              <code>rollcall apply FILE</code>.
+            </>
+          )
+        }
+        countOf={(count) => kindCount(count, kind)}
+        table={(rows) => <NodeTable kind={kind} rows={rows} isDetailed />}
+      />
+      {kind === 'host' && <NodePanel kind="site" limit={sitesMax} />}
+      {kind === 'target' && <NetworkCheckPanel />}
+    </>
   );
 }
+
+/** One search over all kinds of nodes. */
+export function Nodes() {
+  const tableOf = (kind: NodeKind, rows: readonly ListedNode[]) =>
+    rows.length > 0 && (
+      <Panel key={kind} {...kindLists[kind]}>
+        <NodeTable kind={kind} rows={rows} isDetailed />
+      </Panel>
+    );
+  return (
+    <FilteredList
+      title="Hosts, websites and cron jobs"
+      list="nodes"
+      fixed={{ figures: true }}
+      countOf={(count) => countText(count, 'row')}
+      table={(rows) =>
+        nodeKinds.map((kind) =>
+          tableOf(
+            kind,
+            rows.filter(({ Kind }) => Kind === kind),
+          ),
+        )
+      }
+    />
+  );
+}
+
+const checkColumns: Columns<ListedCheck> = {
+  // Show the node's state if it is not alive, because the catalog keeps the last, outdated status of a failed
+  // node's checks.
+  Status: (check) => <Status status={check.NodeState === 'alive' ? check.Status : check.NodeState} />,
+  Check: ({ Node, ID, Name }) => <a href={checkHref(Node, ID)}>{Name}</a>,
+  'Belongs to': ({ Node }) => Node,
+  Kind: ({ NodeKind }) => kindLabels[NodeKind],
+  Service: ({ ServiceName }) => ServiceName,
+  For: (check) => (
+    <Since ms={Date.parse(check.NodeState === 'alive' ? check.Since : check.NodeSince)} word="" />
+  ),
+};
 
 export function Checks() {
   return (
     <FilteredList
       title="Checks"
       list="checks"
-      keyOf={({ Node, ID }) => `${Node} ${ID}`}
-      columns={{
-        // Show the node's state if it is not alive, because the catalog keeps the last, outdated status of a
-        // failed node's checks.
-        Status: (check) => <Status status={check.NodeState === 'alive' ? check.Status : check.NodeState} />,
-        Check: ({ Node, ID, Name }) => <a href={checkHref(Node, ID)}>{Name}</a>,
-        Node: ({ Node }) => Node,
-        Kind: ({ NodeKind }) => kindTitles[NodeKind],
-        Service: ({ ServiceName }) => ServiceName,
-        For: (check) => (
-          <Since ms={Date.parse(check.NodeState === 'alive' ? check.Since : check.NodeSince)} word="" />
-        ),
-      }}
+      countOf={(count) => countText(count, 'check')}
+      table={(rows) => <Table rows={rows} keyOf={({ Node, ID }) => `${Node} ${ID}`} columns={checkColumns} />}
     />
   );
 }

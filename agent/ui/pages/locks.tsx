@@ -32,7 +32,7 @@ const columns: Columns<ListedLock> = {
         {status === 'restarting' && <div>Ends unless its agent is back soon</div>}
       </>
     ),
-  Node: ({ Session }) => Session && <a href={nodeHref(Session.Node)}>{Session.Node}</a>,
+  Host: ({ Session }) => Session && <a href={nodeHref(Session.Node)}>{Session.Node}</a>,
   'Session since': ({ Session }) => Session && <When ms={Date.parse(Session.Created)} />,
   TTL: ({ Session }) => Session && (Session.TTL || 'none'),
   Checks: ({ Session }) => Session && (Session.Checks.map(shownCheckId).join(', ') || 'none'),

@@ -1,6 +1,7 @@
 import type { ListedNode } from '../../../proto/schema/lists.ts';
 import { shutdownText } from '../../../proto/text/shutdown-text.ts';
-import { kindTitles } from '../../api/text/report.ts';
+import { KeyFigures } from '../parts/figures.tsx';
+import { useKindInNavigation } from '../parts/navigation.tsx';
 import { useList } from '../data/lists.ts';
 import { FailureStorySection } from '../history/failure.tsx';
 import { AvailabilityHistory } from '../history/history.tsx';
@@ -18,28 +19,30 @@ import { Since, When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { TargetAgents } from '../parts/target-agents.tsx';
 import { serviceHref } from '../route.ts';
-import { serviceTitle } from '../text/names.ts';
+import { kindLabels, serviceTitle } from '../text/names.ts';
 import { resourceRank } from '../text/resources.ts';
 
 const checksPerPage = 20;
 
 export function NodePage({ name }: { name: string }) {
-  const found = useList('nodes', { node: name });
+  const found = useList('nodes', { node: name, figures: true });
   const pager = usePager(checksPerPage);
   const checks = useList('checks', { node: name, ...pager.page });
+  useKindInNavigation(found?.Rows[0]?.Kind);
   if (found === undefined) return <h1 tabIndex={-1}>{name}</h1>;
   const [node] = found.Rows;
   return (
     <>
       <h1 tabIndex={-1}>{name}</h1>
       {node === undefined ? (
-        <p>There is no host, site, target or cron job with this name now.</p>
+        <p>There is no host, site, website, device or cron job with this name now.</p>
       ) : (
         <Summary node={node} />
       )}
       {node?.Remote !== undefined && <RemoteConnection host={name} />}
       {node?.State === 'alive' && node.Kind === 'host' && <Resources host={name} />}
       <ProblemList selection={{ node: name }} />
+      {node?.Kind === 'target' && node.Figures && <KeyFigures figures={node.Figures} />}
       {node?.State === 'failed' && <FailureStorySection node={name} isFailed />}
       {node?.Kind === 'job' && <Job name={name} />}
       {node?.Kind === 'site' && <SiteHosts site={name} />}
@@ -62,11 +65,11 @@ export function NodePage({ name }: { name: string }) {
           {pager.buttons(checks.Matching)}
         </section>
       )}
-      {node?.Kind === 'target' && <TargetAgents target={name} />}
       {node?.State === 'alive' && node.Kind !== 'job' && (
         <Values checks={checks?.Rows.toSorted((a, b) => resourceRank(a) - resourceRank(b)) ?? []} />
       )}
       <AvailabilityHistory kind="node" name={name} version={`${node?.Status} ${node?.Since}`} />
+      {node?.Kind === 'target' && <TargetAgents target={name} />}
       {node?.State !== 'failed' && <FailureStorySection node={name} isFailed={false} />}
       <RecordedEvents params={{ node: name }} />
     </>
@@ -80,7 +83,7 @@ function Summary({ node }: { node: ListedNode }) {
       <p class="lead">
         <Status status={node.Status} /> {State !== 'alive' && <Since ms={Date.parse(node.Since)} />}
         <span class="quiet">
-          {kindTitles[node.Kind]}
+          {kindLabels[node.Kind]}
           {Address && ` · ${Address}`}
           {Object.entries(Meta).map(([key, value]) => value && ` · ${key}=${value}`)}
         </span>

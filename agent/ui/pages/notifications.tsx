@@ -106,7 +106,9 @@ function Silences() {
     <section>
       <h2>Silences</h2>
       {shown.length === 0 && (
-        <p class="quiet">There are none. The page of each node, service and check has a button for it.</p>
+        <p class="quiet">
+          There are none. The page of each host, website, cron job, service and check has a button for it.
+        </p>
       )}
       <ul class="changes">
         {shown.map((silence) => (
@@ -138,7 +140,7 @@ function Silences() {
 }
 
 function describe({ Node, Service, Check, Tag, Labels }: ApiSilence): string {
-  const patterns = Object.entries({ node: Node, service: Service, check: Check, tag: Tag, ...Labels });
+  const patterns = Object.entries({ name: Node, service: Service, check: Check, tag: Tag, ...Labels });
   return patterns
     .filter(([, pattern]) => pattern !== '')
     .map(([name, pattern]) => `${name} ${pattern}`)

@@ -104,7 +104,7 @@ function InstanceSection({ name, instance }: { name: string; instance: ListedIns
       </div>
       <MaintenanceBanner of={instance} />
       {instance.NodeState === 'failed' ? (
-        <p>The node does not respond.</p>
+        <p>The host does not respond.</p>
       ) : (
         <>
           {CheckCount === 0 ? <p class="quiet">No checks.</p> : <CheckList checks={Checks} />}

@@ -1,39 +1,31 @@
-/** Lists checks of one node, each with its newest output and a status bar of its last 24 hours. */
+/** Lists checks of one node, each with its newest result and a bar of its recent history. */
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
-import { outputText } from '../../../proto/text/check-output.ts';
-import type { ApiCheck } from '../../api/http/consul/row-schemas.ts';
-import { usePolled } from '../data/polled.ts';
-import { agentNowWallMs } from '../data/status.ts';
-import { useHistory } from '../history/history.tsx';
-import { StatusBar } from '../history/status-bar.tsx';
+import { causeOf, outputText } from '../../../proto/text/check-output.ts';
+import { useCheckFigures, useCheckHistories } from '../data/lists.ts';
+import { RecentBar } from '../history/recent-bar.tsx';
 import { checkHref } from '../route.ts';
-import { formatAge } from '../text/time.ts';
+import { Checked } from './figures.tsx';
 import { Output } from './output.tsx';
-import { Since } from './since.tsx';
-import { Status, toneOf } from './status.tsx';
+import { Relative, Since } from './since.tsx';
+import { Status } from './status.tsx';
 
-const dayMs = 86_400_000;
-const outputsEveryMs = 10_000;
-/** An output that is older than this is shown with its age. */
-const freshMs = 60_000;
-
-/**
- * Shows the checks. `checks` must not be empty, and should be short because each status bar costs a request.
- */
+/** Shows between 1 and 20 checks. */
 export function CheckList({ checks }: { checks: readonly ListedCheck[] }) {
-  const { Node, NodeState } = checks[0]!;
-  const isAway = NodeState !== 'alive';
-  const newestOf = useNewestResults(checks);
+  const isAway = checks[0]!.NodeState !== 'alive';
+  const rows = useCheckHistories(useCheckFigures(checks));
   return (
     <ul class="check-rows">
-      {checks.map((check) => (
+      {rows.map((check) => (
         <li key={check.ID}>
           {isAway ? <Status status="" label={`was ${check.Status}`} /> : <Status status={check.Status} />}
-          <a class="name" href={checkHref(Node, check.ID)}>
+          <a class="name" href={checkHref(check.Node, check.ID)}>
             {check.Name}
           </a>
-          <Value check={check} newest={newestOf(check)} />
-          <DayBar check={check} />
+          <div class="value">
+            <Output text={resultText(check) || check.Notes} lines={3} />
+            <ResultAge check={check} />
+          </div>
+          <RecentBar history={check.History} />
           {!isAway && <Since ms={Date.parse(check.Since)} />}
         </li>
       ))}
@@ -41,40 +33,24 @@ export function CheckList({ checks }: { checks: readonly ListedCheck[] }) {
   );
 }
 
-/**
- * Polls the results of checks of one node, and returns a function that finds one. `checks` must not be empty.
- */
-export function useNewestResults(checks: readonly ListedCheck[]) {
-  // The catalog has only the output of the last change of status, so ask the agent that runs the checks.
-  const path = `/v1/health/node/${encodeURIComponent(checks[0]!.Node)}?output=live&stale`;
-  const [live] = usePolled<ApiCheck[]>(path, outputsEveryMs, checks.map(({ Since }) => Since).join());
-  return ({ ID }: ListedCheck) =>
-    Array.isArray(live) ? live.find(({ CheckID, OutputLive }) => OutputLive && CheckID === ID) : undefined;
+/** Returns the newest result for people. A passing check gets only one line, such as `200 OK in 54 ms`. */
+export function resultText({ Status: status, Output: recorded, Figures }: ListedCheck): string {
+  const output = Figures?.Output ?? recorded;
+  return status === 'passing' ? causeOf(output, Figures?.ResponseMs) : outputText(output);
 }
 
-/**
- * Shows the newest output of a check, with its age unless it is fresh. A passing check gets only one line.
- */
-function Value({ check, newest }: { check: ListedCheck; newest: ApiCheck | undefined }) {
-  const isGood = toneOf(check.Status) === 'good';
-  const output = outputText(newest?.Output ?? check.Output);
-  const ageMs = agentNowWallMs.value - Date.parse(newest?.OutputTime ?? check.Since);
+/** Says how old the result is. Without an answer of the agent, it is that of the last change of status. */
+export function ResultAge({ check: { Figures, NodeKind, Since: since } }: { check: ListedCheck }) {
+  if (Figures)
+    return (
+      <span class="since">
+        <Checked figures={Figures} />
+      </span>
+    );
+  if (NodeKind === 'job' || since === '') return null;
   return (
-    <div class={isGood ? 'value one-line' : 'value'}>
-      {output !== '' && ageMs >= freshMs && (
-        <span class="since">
-          {newest === undefined && 'up to '}
-          {formatAge(ageMs)} old:
-        </span>
-      )}
-      <Output text={isGood ? output.split('\n', 1)[0]! : output || check.Notes} lines={3} />
-    </div>
+    <span class="since">
+      from the last change of status, <Relative ms={Date.parse(since)} />
+    </span>
   );
-}
-
-function DayBar({ check }: { check: ListedCheck }) {
-  const history = useHistory(check.Node, check.ID, `${check.Since} ${check.NodeSince}`, '24h');
-  if (typeof history !== 'object') return <div class="bar small" />;
-  const toWallMs = Date.parse(history.Until);
-  return <StatusBar history={history} period={{ fromWallMs: toWallMs - dayMs, toWallMs }} small />;
 }

@@ -3,8 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ListPage } from '../../../proto/schema/lists.ts';
 import { nodeKinds } from '../../../proto/schema/node-kind.ts';
-import { countText } from '../../api/text/problems.ts';
-import { kindTitles } from '../../api/text/report.ts';
+import { kindLabels } from '../text/names.ts';
 import { type Params, withParams } from '../data/api.ts';
 import { type Rows, useList } from '../data/lists.ts';
 import { usePolled } from '../data/polled.ts';
@@ -12,20 +11,32 @@ import { query } from '../route.ts';
 import { usePager } from './pager.tsx';
 import { Choice, SearchBar, searchParams } from './search.tsx';
 import { Status } from './status.tsx';
-import { Table, type TableProps } from './table.tsx';
 
 const pageRows = 100;
 const choicesEveryMs = 60_000;
 
-interface Props<Name extends keyof Rows> extends Omit<TableProps<Rows[Name]>, 'rows'> {
+interface Props<Name extends keyof Rows> {
   readonly list: Name;
+  table(rows: readonly Rows[Name][]): ComponentChildren;
+}
+
+interface PageProps {
+  readonly title: string;
+  /** Query parameters that the user cannot change. */
+  readonly fixed?: Params;
+  /** Shown instead of the search if the list has no rows at all. */
+  readonly empty?: ComponentChildren;
+  /** Returns a text such as `9 hosts`. */
+  countOf(count: number): string;
 }
 
 export function FilteredList<Name extends keyof Rows>({
   title,
-  children,
+  fixed = {},
+  empty,
+  countOf,
   ...props
-}: Props<Name> & { title: string; children?: ComponentChildren }) {
+}: Props<Name> & PageProps) {
   const params = {
     ...searchParams(),
     kind: query('kind'),
@@ -33,20 +44,28 @@ export function FilteredList<Name extends keyof Rows>({
     label: query('label'),
     group: query('group'),
     output: 0,
+    ...fixed,
   };
   const pager = usePager(pageRows, JSON.stringify(params));
   const found = useList(props.list, { ...params, ...pager.page });
-  const choicesPath = withParams(`/v1/lists/${props.list}`, { limit: 0, choices: true });
+  const choicesPath = withParams(`/v1/lists/${props.list}`, { kind: fixed.kind, limit: 0, choices: true });
   const [choices] = usePolled<ListPage<never>>(choicesPath, choicesEveryMs);
   const { Tags, Labels, LabelKeys } = (typeof choices === 'object' && choices.Choices) || {};
   const keys = [...(Tags?.Count ? ['tag'] : []), ...(LabelKeys?.Values ?? [])];
+  if (found?.Total === 0 && empty) {
+    return (
+      <>
+        <h1 tabIndex={-1}>{title}</h1>
+        <p>{empty}</p>
+      </>
+    );
+  }
   return (
     <>
       <h1 tabIndex={-1}>{title}</h1>
-      {children}
       <SearchBar what={title.toLowerCase()} statuses={found?.Statuses.map((each) => each.Status) ?? []}>
-        {props.list !== 'services' && (
-          <Choice name="kind" label="Kind" none="Any kind" options={nodeKinds} titles={kindTitles} />
+        {props.list !== 'services' && !fixed.kind && (
+          <Choice name="kind" label="Kind" none="Any kind" options={nodeKinds} titles={kindLabels} />
         )}
         <Choice name="tag" label="Tag" none="Any tag" options={Tags?.Values ?? []} count={Tags?.Count} />
         <Choice
@@ -66,9 +85,9 @@ export function FilteredList<Name extends keyof Rows>({
         />
       </SearchBar>
       <p class="quiet" role="status">
-        {found === undefined ? 'Loading …' : matchingText(found, props.list.slice(0, -1))}
+        {found === undefined ? 'Loading …' : matchingText(found, countOf(found.Total))}
       </p>
-      {found !== undefined && found.Rows.length > 0 && <Table rows={found.Rows} {...props} />}
+      {found !== undefined && found.Rows.length > 0 && props.table(found.Rows)}
       {found?.Groups.map((group) => (
         <Group key={group.Name} group={group} params={{ ...params, 'in-group': group.Name }} {...props} />
       ))}
@@ -80,8 +99,7 @@ export function FilteredList<Name extends keyof Rows>({
 /**
  * Returns `9 nodes` or `2 of 9 nodes match`. A bare `9 of 9` would be read as the number of healthy nodes.
  */
-function matchingText({ Matching, Total }: ListPage<unknown>, noun: string): string {
-  const all = countText(Total, noun);
+function matchingText({ Matching, Total }: ListPage<unknown>, all: string): string {
   return Matching === Total ? all : `${Matching.toLocaleString('en')} of ${all} match`;
 }
 
@@ -108,7 +126,7 @@ function GroupRows<Name extends keyof Rows>({ params, ...props }: Props<Name> & 
   const found = useList(props.list, { ...params, ...pager.page });
   return (
     <>
-      {found !== undefined && <Table rows={found.Rows} {...props} />}
+      {found !== undefined && props.table(found.Rows)}
       {pager.buttons(found?.Matching)}
     </>
   );

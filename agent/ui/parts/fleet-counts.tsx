@@ -1,12 +1,12 @@
 import type { FleetMap } from '../../../proto/schema/lists.ts';
-import { countText, nodesText } from '../../api/text/problems.ts';
+import { nodesText } from '../../api/text/problems.ts';
 import { problemCounts } from '../data/lists.ts';
 import { status } from '../data/status.ts';
+import { kindCount } from '../text/names.ts';
 
 /**
  * Counts the hosts, sites, targets and cron jobs, such as
- * `4 of 5 hosts alive, 1 expected back; 2 targets, 1 cron job`. The overview and the list of nodes both show
- * this line, so that their numbers agree.
+ * `4 of 5 hosts alive, 1 expected back; 2 websites and devices, 1 cron job`.
  */
 export function FleetCounts({ map }: { map: FleetMap | undefined }) {
   const counts = problemCounts.value;
@@ -14,9 +14,9 @@ export function FleetCounts({ map }: { map: FleetMap | undefined }) {
   const shutDown = map?.Statuses.find(({ Status }) => Status === 'shutdown')?.Count;
   const hosts = [nodesText(counts), shutDown && `${shutDown.toLocaleString('en')} expected back`];
   const others = [
-    map?.Sites && countText(map.Sites, 'site'),
-    map?.Targets && countText(map.Targets, 'target'),
-    map?.Jobs && countText(map.Jobs, 'cron job'),
+    map?.Sites && kindCount(map.Sites, 'site'),
+    map?.Targets && kindCount(map.Targets, 'target'),
+    map?.Jobs && kindCount(map.Jobs, 'job'),
   ];
   const parts = [hosts, others].map((texts) => texts.filter(Boolean).join(', '));
   const isOwnView = status.value?.IsRemote && counts.Nodes.Expected === 1;

@@ -6,17 +6,15 @@ import { useLive } from '../data/live.ts';
 import { root } from '../data/root.ts';
 import { href, nodeHref, query, setQuery } from '../route.ts';
 import { listText } from '../text/names.ts';
-import { Status, symbolOf, toneOf } from './status.tsx';
+import { Legend, labelOf, symbolOf, toneOf } from './status.tsx';
 
 const storageKey = `rollcall-map-group${root}`;
-/** Tiles show the name of their host in fleets up to this size. */
-const namedHostsMax = 24;
+/** The overview lists every host of a fleet up to this size. A larger fleet gets the map. */
+export const listedHostsMax = 24;
 /** Larger fleets get the smallest tiles. */
 const mediumHostsMax = 500;
 const namedGroupsMax = 3;
-const labels: Readonly<Record<string, string>> = { shutdown: 'shut down', expected: 'silenced or starting' };
 
-const labelOf = (status: string) => labels[status] ?? status;
 const isProblem = (status: string) => ['bad', 'warn'].includes(toneOf(status));
 
 /** Loads the map, grouped by the key in the page's address, or else by the key that the user chose last. */
@@ -52,7 +50,7 @@ function shareOf(group: FleetMapGroup): string {
  */
 export function MapSummary({ map }: { map: FleetMap }) {
   const failing = map.Groups.filter((group) => shareOf(group) !== '');
-  if (failing.length === 0 || map.Groups.length < 2 || map.Total <= namedHostsMax) return null;
+  if (failing.length === 0 || map.Groups.length < 2 || map.Total <= listedHostsMax) return null;
   const first = failing
     .slice(0, namedGroupsMax)
     .map((group) => `${nameOf(map.Key, group)} (${shareOf(group)})`);
@@ -61,20 +59,18 @@ export function MapSummary({ map }: { map: FleetMap }) {
 
 export function FleetMapSection({ map }: { map: FleetMap }) {
   const { Key, Keys, Groups, Statuses, Total, Omitted } = map;
-  const size = Total <= namedHostsMax ? 'named' : Total <= mediumHostsMax ? 'medium' : 'small';
+  const size = Total <= mediumHostsMax ? 'medium' : 'small';
   // The map is fetched again after every event. Thousands of tiles are rendered again only if one of them has
   // changed.
   const groups = useMemo(
     () =>
-      Groups.map((group, at) => (
-        <Group key={group.Value} metaKey={Key} group={group} isFirst={at === 0} isNamed={size === 'named'} />
-      )),
+      Groups.map((group, at) => <Group key={group.Value} metaKey={Key} group={group} isFirst={at === 0} />),
     [JSON.stringify([Key, Groups])],
   );
   return (
-    <section class={`map ${size}`} aria-labelledby="map-title">
+    <section class={`panel map ${size}`} aria-labelledby="map-title">
       <div class="title">
-        <h2 id="map-title">Hosts</h2>
+        <h2 id="map-title">Map of all hosts</h2>
         {Keys.length > 0 && (
           <label class="quiet">
             Group by{' '}
@@ -86,13 +82,7 @@ export function FleetMapSection({ map }: { map: FleetMap }) {
           </label>
         )}
       </div>
-      <ul class="legend">
-        {Statuses.map(({ Status: status, Count }) => (
-          <li key={status}>
-            <Status status={status} label={`${Count.toLocaleString()} ${labelOf(status)}`} />
-          </li>
-        ))}
-      </ul>
+      <Legend statuses={Statuses} />
       {/* biome-ignore lint/a11y/noStaticElementInteractions: It handles the keys of the links inside it. */}
       <div class="groups" onKeyDown={moveFocus}>
         {groups}
@@ -101,7 +91,7 @@ export function FleetMapSection({ map }: { map: FleetMap }) {
         Left and right arrow: previous and next host. Up and down: previous and next group.
       </p>
       {Omitted > 0 && <p class="quiet">The {Omitted.toLocaleString()} healthiest hosts have no tile.</p>}
-      {Keys.length === 0 && Total > namedHostsMax && (
+      {Keys.length === 0 && (
         <p class="quiet">
           To see the hosts by rack or role, set <code>node_meta</code> in their configuration.
         </p>
@@ -115,14 +105,13 @@ interface GroupProps {
   readonly metaKey: string;
   readonly group: FleetMapGroup;
   readonly isFirst: boolean;
-  readonly isNamed: boolean;
 }
 
-function Group({ metaKey, group, isFirst, isNamed }: GroupProps) {
+function Group({ metaKey, group, isFirst }: GroupProps) {
   const name = nameOf(metaKey, group);
   const share = shareOf(group);
   const hosts = group.Statuses.flatMap(({ Status, Hosts }) => Hosts.map((host) => [host, Status] as const));
-  const listHref = withParams(href('nodes'), { label: `${metaKey}=${group.Value}` });
+  const listHref = withParams(href('hosts'), { label: `${metaKey}=${group.Value}` });
   return (
     <div style={{ '--hosts': hosts.length }}>
       {metaKey !== '' && (
@@ -155,9 +144,7 @@ function Group({ metaKey, group, isFirst, isNamed }: GroupProps) {
             data-symbol={symbolOf(status)}
             // The whole map is one stop of the Tab key, so that nobody has to pass thousands of links.
             tabIndex={isFirst && at === 0 ? 0 : -1}
-          >
-            {isNamed ? host : null}
-          </a>
+          />
         ))}
       </div>
     </div>

@@ -24,7 +24,7 @@ export const memberColumns: Columns<Readonly<Record<'Name' | 'State' | 'Since', 
       <Status status={State} /> {State !== 'alive' && <Since ms={Date.parse(since)} />}
     </>
   ),
-  Node: ({ Name }) => <a href={nodeHref(Name)}>{Name}</a>,
+  Host: ({ Name }) => <a href={nodeHref(Name)}>{Name}</a>,
 };
 
 export function Gossip() {

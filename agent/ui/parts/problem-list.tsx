@@ -3,13 +3,12 @@
 import { useState } from 'preact/hooks';
 import type { ApiProblemPage } from '../../../proto/schema/api/lists.ts';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
-import { nodeKindNames } from '../../../proto/schema/node-kind.ts';
 import { ownerOf, partOf } from '../../../proto/text/problem-sentence.ts';
 import { countText, outputBelowTitle, outputOf } from '../../api/text/problems.ts';
 import type { Params } from '../data/api.ts';
 import { useProblems } from '../data/lists.ts';
 import { checkHref, href, nodeHref, serviceHref } from '../route.ts';
-import { listText, serviceTitle } from '../text/names.ts';
+import { kindCount, kindLabels, listText, serviceTitle } from '../text/names.ts';
 import { Acknowledge, AcknowledgeGroup } from './acknowledge.tsx';
 import { Output } from './output.tsx';
 import { usePager } from './pager.tsx';
@@ -60,7 +59,6 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
   const [isOpen, setOpen] = useState(false);
   const isService = problem.Kind === 'service';
   const members = { ...selection, expected: problem.Expected, 'in-group': group?.Key, output: 0 };
-  const noun = nodeKindNames[NodeKind];
   return (
     <li class={toneOf(problem.Severity)}>
       <div class="what">
@@ -101,7 +99,7 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
           )}
           <details onToggle={(event) => setOpen(event.currentTarget.open)}>
             <summary>
-              {isService && `Checks fail on ${countText(group.Nodes, noun)}: `}
+              {isService && `Checks fail on ${kindCount(group.Nodes, NodeKind)}: `}
               {listText(group.FirstNodes, group.Nodes)}
             </summary>
             {isOpen && <GroupNodes members={members} />}
@@ -122,11 +120,10 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
 function Title({ row: { Problem: problem, NodeKind, Group: group } }: { row: Row }) {
   const { Kind, Node, ServiceName, CheckID, CheckName } = problem;
   const names = { node: Node, serviceName: ServiceName, checkName: CheckName || CheckID };
-  const noun = nodeKindNames[NodeKind];
   if (group !== null && Kind !== 'service') {
     return (
       <>
-        <span class="name">{countText(group.Nodes, noun)}</span> {NodeKind !== 'job' && partOf(names)}{' '}
+        <span class="name">{kindCount(group.Nodes, NodeKind)}</span> {NodeKind !== 'job' && partOf(names)}{' '}
         <span class="badge">{countText(group.Count, 'problem')}</span>
       </>
     );
@@ -146,7 +143,9 @@ function Title({ row: { Problem: problem, NodeKind, Group: group } }: { row: Row
       <a class="name" href={Node === '' ? hrefOf(problem) : nodeHref(Node)}>
         {ownerOf(names) || 'Servers'}
       </a>
-      {showsKind && <span class="where">{Kind === 'service' ? 'service' : noun}</span>}
+      {showsKind && (
+        <span class="where">{Kind === 'service' ? 'service' : kindLabels[NodeKind].toLowerCase()}</span>
+      )}
       {hasCheck && <a href={hrefOf(problem)}>{partOf(names)}</a>}
     </>
   );

@@ -1,11 +1,10 @@
 /** The disks, memory and load of a running host, as its checks of these types have measured them. */
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
-import { useList } from '../data/lists.ts';
+import { useCheckFigures, useList } from '../data/lists.ts';
 import { Plot, useValues } from '../history/values.tsx';
 import { checkHref } from '../route.ts';
 import { drawChart } from '../text/chart.ts';
 import { type Reading, readingsOf, resourceTitles, resourceTypes, shownCheck } from '../text/resources.ts';
-import { useNewestResults } from './check-list.tsx';
 import { Status } from './status.tsx';
 
 const fileSystemsMax = 5;
@@ -17,18 +16,24 @@ export function Resources({ host }: { host: string }) {
 }
 
 function Panels({ checks }: { checks: readonly ListedCheck[] }) {
-  const newestOf = useNewestResults(checks);
+  const panels = resourceTypes.flatMap((type) => {
+    const ofType = checks.filter(({ Type }) => Type === type);
+    return ofType.length === 0 ? [] : [{ check: shownCheck(ofType), worst: ofType[0]! }];
+  });
+  // A file system can fail without being full, so the text is that of the failure.
+  const quoted = useCheckFigures(
+    panels.map(({ check, worst }) => (worst.Status === 'passing' ? check : worst)),
+  );
   return (
     <section class="resources" aria-label="Disks, memory and load">
-      {resourceTypes.map((type) => {
-        const ofType = checks.filter(({ Type }) => Type === type);
-        const [worst] = ofType;
-        if (worst === undefined) return null;
-        const check = shownCheck(ofType);
-        // A file system can fail without being full, so the text is that of the failure.
-        const output = newestOf(worst.Status === 'passing' ? check : worst)?.Output ?? '';
-        return <Panel key={check.ID} check={check} status={worst.Status} output={output} />;
-      })}
+      {panels.map(({ check, worst }, at) => (
+        <Panel
+          key={check.ID}
+          check={check}
+          status={worst.Status}
+          output={quoted[at]!.Figures?.Output ?? ''}
+        />
+      ))}
     </section>
   );
 }

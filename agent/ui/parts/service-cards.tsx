@@ -4,7 +4,6 @@ import { serviceTitle } from '../text/names.ts';
 import { Status, toneOf } from './status.tsx';
 
 export function ServiceCards({ services }: { services: readonly ListedService[] }) {
-  if (services.length === 0) return <p class="quiet">No services are registered.</p>;
   return (
     <ul class="cards">
       {services.map(({ Name, Healthy, Expected, Status: status }) => (

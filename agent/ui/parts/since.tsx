@@ -37,10 +37,19 @@ export function At({ ms }: { ms: number }) {
  * say `in 3 min`, so that a small difference between clocks does not put an event into the future.
  */
 export function When({ ms, isAhead = false }: { ms: number; isAhead?: boolean }) {
-  const ageMs = agentNowWallMs.value - ms;
   return (
     <span class="when">
-      <At ms={ms} />, {isAhead && ageMs < 0 ? `in ${formatAge(-ageMs)}` : `${formatAge(ageMs)} ago`}
+      <At ms={ms} />, <Relative ms={ms} isAhead={isAhead} />
+    </span>
+  );
+}
+
+/** Like `When`, but shows only the distance from now, with the exact time as a tooltip. */
+export function Relative({ ms, isAhead = false }: { ms: number; isAhead?: boolean }) {
+  const ageMs = agentNowWallMs.value - ms;
+  return (
+    <span title={formatFull(ms)}>
+      {isAhead && ageMs < 0 ? `in ${formatAge(-ageMs)}` : `${formatAge(ageMs)} ago`}
     </span>
   );
 }

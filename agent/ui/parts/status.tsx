@@ -38,9 +38,28 @@ export function symbolOf(status: string): string {
   return symbols[status] ?? '·';
 }
 
+const labels: Readonly<Record<string, string>> = { shutdown: 'shut down', expected: 'silenced or starting' };
+
+export function labelOf(status: string): string {
+  return labels[status] ?? status;
+}
+
+/** Counts the rows of a list by status. */
+export function Legend({ statuses }: { statuses: ReadonlyArray<{ Status: string; Count: number }> }) {
+  return (
+    <ul class="legend">
+      {statuses.map(({ Status: status, Count }) => (
+        <li key={status}>
+          <Status status={status} label={`${Count.toLocaleString('en')} ${labelOf(status)}`} />
+        </li>
+      ))}
+    </ul>
+  );
+}
+
 export function Status({
   status,
-  label = status === 'shutdown' ? 'shut down' : status,
+  label = labelOf(status),
   short = false,
 }: {
   status: string;

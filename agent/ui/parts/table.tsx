@@ -11,13 +11,15 @@ export interface TableProps<Item> {
   readonly rows: readonly Item[];
   readonly keyOf: (item: Item) => string;
   readonly columns: Columns<Item>;
+  /** CSS classes for another layout than the default. */
+  readonly layout?: string;
 }
 
-export function Table<Item>({ rows, keyOf, columns }: TableProps<Item>) {
+export function Table<Item>({ rows, keyOf, columns, layout }: TableProps<Item>) {
   const { shown, more } = useMore(rows);
   return (
     <>
-      <table>
+      <table class={layout}>
         <thead>
           <tr>
             {Object.keys(columns).map((name) => (

@@ -27,7 +27,7 @@ export function TargetAgents({ target, check }: { target: string; check?: string
     <section>
       <h2>Checked by</h2>
       {typeof found === 'string' && <p class="quiet">The agents cannot be loaded: {found}</p>}
-      {typeof found !== 'string' && rows.length === 0 && <p>No agent checks this target.</p>}
+      {typeof found !== 'string' && rows.length === 0 && <p>No agent checks this website or device.</p>}
       {rows.length > 0 && (
         <Table
           rows={rows}

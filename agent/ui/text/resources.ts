@@ -1,5 +1,6 @@
 /** Selects the checks and values that describe the disks, memory and load of a host. */
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
+import { networkTypes } from '../../../proto/schema/network-checks.ts';
 import { violatesRange } from '../../../proto/text/nagios-range.ts';
 import type { ApiValue } from '../../api/http/ui/check-values-schemas.ts';
 
@@ -11,9 +12,10 @@ export const resourceTitles: Readonly<Record<string, string>> = {
 };
 export const resourceTypes = Object.keys(resourceTitles);
 
-/** A sort key that puts the checks of disks, memory and load before all others. */
+/** A sort key that puts the checks of disks, memory and load first, and then those with a response time. */
 export function resourceRank({ Type }: ListedCheck): number {
-  return resourceTypes.includes(Type) ? resourceTypes.indexOf(Type) : resourceTypes.length;
+  const types = [...resourceTypes, ...networkTypes];
+  return types.includes(Type) ? types.indexOf(Type) : types.length;
 }
 
 /**

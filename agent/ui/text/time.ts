@@ -72,3 +72,9 @@ export function formatShare(share: number): string {
   const percent = Math.floor(share * 10_000) / 100;
   return `${percent === 100 || percent === 0 ? percent : percent.toFixed(2)} %`;
 }
+
+/** Formats an interval without rounding it: 90 seconds are `90 s`, and 120 seconds are `2 min`. */
+export function formatInterval(seconds: number): string {
+  if (seconds % 3_600 === 0) return `${seconds / 3_600} h`;
+  return seconds % 60 === 0 ? `${seconds / 60} min` : `${seconds} s`;
+}
