@@ -22,7 +22,7 @@ const statusLine = /HTTP ([A-Z]+ \S{1,2048}): (\d{3}) (.{0,100}?) ?Output: ?/;
 /** Go's form of a request without a response: `Get "https://shop/": reason`. */
 const requestError = /^([A-Z][a-z]+) "(https?:[^"]+)": (.+)/;
 const networkResult =
-  /^((?:ICMP|TLS|SNMP|DNS [A-Z]+|(?:TCP|UDP) connect|gRPC check|(?:dial|read|write) (?:tcp|udp|unix)) \S+|dial (?:tcp|udp)): (.+)/;
+  /^((?:TLS|SNMP) \S+:\d+|(?:ICMP|DNS [A-Z]+|(?:TCP|UDP) connect|gRPC check|(?:dial|read|write) (?:tcp|udp|unix)) \S+|dial (?:tcp|udp)): (.+)/;
 /** The line that the servers add to the output of a target. */
 const agentsLine = /\n(\d+ of \d+ agents?: .*)$/;
 /** Sentences of rollcall after which the output of a check follows. */
@@ -133,9 +133,10 @@ function readNetworkResult(text: string): ReadableOutput | null {
 function readOther(output: string): ReadableOutput {
   const text = withoutQuotedHtml(output);
   // A script or a cron job that calls curl may print a whole page.
-  const page = /<!doctype html|<html[\s>]/i.exec(text);
+  const pages = /<(?:!doctype html|html|head|body|h1)[\s>].*?(?:<\/html>\s*|$)/gis;
+  const page = text.match(pages);
   const [first = '', ...details] = text
-    .slice(0, page?.index)
+    .replace(pages, '')
     .replace(/^TTL expired \(last output before timeout follows\): /, 'TTL expired\nLast report: ')
     .trim()
     .split(/\r?\n/);
@@ -148,6 +149,6 @@ function readOther(output: string): ReadableOutput {
   return {
     cause: cause || 'The check printed a web page',
     details,
-    body: bodyExcerpt(text.slice(page.index)),
+    body: bodyExcerpt(page[0]),
   };
 }

@@ -39,8 +39,7 @@ export function titleOf(names: ProblemNames & NodeFacts, status: string, output:
   const whole = { owner, part: '', subject: owner, phrase: statusPhrase(status), cause: '' };
   const isCritical = status === 'critical';
   if (names.node === '' && names.checkName === '') {
-    const phrase = /^.*: [1-9]\d* of \d/.test(output) ? 'has too few healthy instances' : 'is down';
-    return isCritical ? { ...whole, phrase } : whole;
+    return isCritical ? { ...whole, phrase: serviceFailure(output) } : whole;
   }
   switch (names.nodeKind) {
     case 'site':
@@ -68,6 +67,10 @@ export function titleText({ subject, phrase, cause }: Title): string {
   return `${subject} ${phrase}${cause && `: ${cause}`}`;
 }
 
+function serviceFailure(output: string): string {
+  return /^.*: [1-9]\d* of \d/.test(output) ? 'has too few healthy instances' : 'is down';
+}
+
 /** Words the failure of a cron job from the first sentence of its output, which the leader has written. */
 function jobFailure(output: string): Pick<Title, 'phrase' | 'cause'> {
   if (output.startsWith('The job was due ')) return { phrase: 'has not run', cause: '' };
@@ -77,13 +80,14 @@ function jobFailure(output: string): Pick<Title, 'phrase' | 'cause'> {
 }
 
 /** Returns the `Output` of an event as people read it. */
-export function eventOutputText({ Kind, To, Output }: Pick<HealthEvent, 'Kind' | 'To' | 'Output'>): string {
+export function eventOutputText({ Kind, Node, To, Output }: Pick<HealthEvent, 'Kind' | 'Node' | 'To' | 'Output'>): string {
   if (/^(?:check|service)\./.test(Kind)) return outputText(Output, To === 'critical' || To === 'warning');
   const end = isAboutProblem(Kind) ? Output.indexOf('. ') : -1;
   if (end === -1) return Output;
   const output = Output.slice(end + 2);
   const sentence = Output.slice(0, end)
     .replace(/: Cron job is critical$/, ` ${jobFailure(output).phrase}`)
+    .replace(/: service is critical$/, (same) => Node === '' ? ` ${serviceFailure(output)}` : same)
     .replace(/: Cron job /, ' ');
   return `${sentence}. ${causeOf(output)}`;
 }

@@ -84,8 +84,8 @@ function formatEvent(event: HealthEvent | LocalEvent, { display, isLive }: Event
 }
 
 /** The event `journal.lost` has no output, and its number is in the evidence. */
-function outputOf({ Kind, To, Cause, Output, Evidence }: HealthEvent | LocalEvent): string {
-  if (Kind !== 'journal.lost' || Evidence === null) return eventOutputText({ Kind, To, Output });
+function outputOf({ Kind, Node, To, Cause, Output, Evidence }: HealthEvent | LocalEvent): string {
+  if (Kind !== 'journal.lost' || Evidence === null) return eventOutputText({ Kind, Node, To, Output });
   const { Count, Since } = Evidence as { Count: number; Since: string };
   if (Cause === 'limit') return `Services and checks that were left out: ${Count}`;
   return `${Count === 1 ? '1 change was' : `${Count} changes were`} lost since ${Since}.`;

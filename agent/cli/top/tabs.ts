@@ -113,7 +113,7 @@ export const tabs: readonly Tab[] = [
           Service,
           Check,
           To,
-          firstLine(eventOutputText({ Kind, To, Output })),
+          firstLine(eventOutputText({ Kind, Node, To, Output })),
         ],
         details: () => {
           // Show the output instead of the evidence if the event has no evidence, or if it reports the return
