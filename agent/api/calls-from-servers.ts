@@ -1,18 +1,18 @@
 /** RPC methods that a server calls on this agent, over the connection that the agent opened. */
 
 import type { CheckView } from '../../checks/reports.ts';
-import type { NewestResult } from '../../proto/schema/rpc/agents.ts';
-import { figuresOf } from '../local/result-figures.ts';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import { keyToBase64 } from '../../proto/gossip/encryption.ts';
 import type { Handlers } from '../../proto/rpc/client.ts';
 import type { RpcCalls, RpcPeer } from '../../proto/rpc/rpc.ts';
 import { valueSeriesMax } from '../../proto/schema/limits.ts';
+import type { NewestResult } from '../../proto/schema/rpc/agents.ts';
 import type { GossipMembership } from '../gossip/runtime/gossip-client.ts';
 import type { NodeIdCheck } from '../link/servers/node-id-check.ts';
 import type { RunHistory } from '../link/servers/run-history.ts';
 import type { LocalServices } from '../local/local-services.ts';
 import { runCheck, setMaintenance } from '../local/operator-actions.ts';
+import { figuresOf } from '../local/result-figures.ts';
 
 /**
  * The size limit for all outputs and their ids in one response. For the checks that are left out, the server
@@ -34,7 +34,10 @@ interface CallbackPorts {
 
 export function makeAgentRpcHandlers(
   node: string,
-  local: Pick<LocalServices, 'checks' | 'runner' | 'values' | 'runCheck' | 'setMaintenance' | 'services' | 'saved'>,
+  local: Pick<
+    LocalServices,
+    'checks' | 'runner' | 'values' | 'runCheck' | 'setMaintenance' | 'services' | 'saved'
+  >,
   nodeId: Pick<NodeIdCheck, 'answer'>,
   { token, targetCheck, runHistory, gossip, notePauses }: CallbackPorts,
 ): Handlers {

@@ -20,7 +20,8 @@ export function figuresOf(view: CheckView | undefined): Figures {
 }
 
 function intervalOf({ definition, failures }: CheckView): number | null {
-  const hasOtherInterval = failures > 0 && (definition.retryIntervalMs ?? definition.recoveryIntervalMs) !== null;
+  const hasOtherInterval =
+    failures > 0 && (definition.retryIntervalMs ?? definition.recoveryIntervalMs) !== null;
   return hasOtherInterval ? null : definition.intervalMs || null;
 }
 
@@ -34,13 +35,15 @@ function responseOf({ definition: { spec }, lastResult, durationMs }: CheckView)
 
 function certificateEndOf({ definition: { spec }, lastResult, resultWallMs }: CheckView): number | null {
   const days = spec.type === 'tls' ? lastResult?.metrics?.[0]?.value : undefined;
-  const endWallMs = days === undefined ? lastResult?.certificateEndWallMs : (resultWallMs ?? 0) + days * dayMs;
+  const endWallMs =
+    days === undefined ? lastResult?.certificateEndWallMs : (resultWallMs ?? 0) + days * dayMs;
   // A device can present any date, and one invalid time would make the server refuse all results.
   return endWallMs !== undefined && endWallMs > 0 ? Math.min(unixMsMax, Math.round(endWallMs)) : null;
 }
 
 function usageOf({ definition: { spec }, lastResult }: CheckView): number | null {
   if (spec.type !== 'disk' && spec.type !== 'memory') return null;
-  const shares = lastResult?.metrics?.filter(({ unit, value }) => unit === '%' && Number.isFinite(value)) ?? [];
+  const shares =
+    lastResult?.metrics?.filter(({ unit, value }) => unit === '%' && Number.isFinite(value)) ?? [];
   return shares.length === 0 ? null : Math.max(...shares.map(({ value }) => value));
 }

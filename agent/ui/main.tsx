@@ -1,7 +1,6 @@
 /** The web page at `/ui` of every agent. */
 import { render } from 'preact';
 import { nodeKinds } from '../../proto/schema/node-kind.ts';
-import { kindLists } from './text/names.ts';
 import { useAllProblems } from './data/lists.ts';
 import { hasData, isStale, startLive } from './data/live.ts';
 import { startRights } from './data/rights.ts';
@@ -23,6 +22,7 @@ import { Freshness, TroubleBanner } from './parts/freshness.tsx';
 import { Navigation } from './parts/navigation.tsx';
 import { ReadOnlyNotice, TokenForm } from './parts/token-form.tsx';
 import { href, path, query, startRouting } from './route.ts';
+import { kindLists } from './text/names.ts';
 import { startTitle } from './title.ts';
 
 function View() {

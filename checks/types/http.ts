@@ -111,7 +111,12 @@ function resultOf(
   const statuses: ResultStatus[] = failures.map((failure) => failure.status);
   if (assertion?.statuses == null) statuses.push(toResultStatus(status));
   const worst = (['critical', 'warning'] as const).find((each) => statuses.includes(each)) ?? 'passing';
-  return { status: worst, output: lines.join('\n'), details: { httpStatus: status, latencyMs }, certificateEndWallMs: response.certificate?.validToWallMs };
+  return {
+    status: worst,
+    output: lines.join('\n'),
+    details: { httpStatus: status, latencyMs },
+    certificateEndWallMs: response.certificate?.validToWallMs,
+  };
 }
 
 function toResultStatus(httpStatus: number): ResultStatus {

@@ -89,7 +89,7 @@ describeWithPeers('the web page', ['chromium'], () => {
   }
 
   async function photograph(name: string): Promise<void> {
-    for (const [size, width, height] of [['desktop', 1440, 900] as const, ['phone', 390, 844] as const]) {
+    for (const [size, width, height] of [['desktop', 1280, 900] as const, ['phone', 390, 844] as const]) {
       await page.setViewportSize({ width, height });
       await page.screenshot({ path: join(screenshots, `${name}-${size}.png`), timeout });
       const contentWidth = await page.evaluate('document.documentElement.scrollWidth');
@@ -117,7 +117,7 @@ describeWithPeers('the web page', ['chromium'], () => {
     expect(await page.title()).toMatch(/^\(1\)/);
     expect(await page.locator('.problems > li .name').allTextContents()).toEqual(['shop']);
     expect(await page.locator('nav .badge').textContent()).toBe('1 open');
-    await page.getByRole('link', { name: 'web: critical' }).waitFor();
+    await page.locator('.host tr', { hasText: 'web shop answers is critical' }).waitFor();
     // The output is text, not markup.
     await page.getByText(markup).first().waitFor();
     // Both lines of the output are visible.
@@ -140,7 +140,7 @@ describeWithPeers('the web page', ['chromium'], () => {
     ['checks', '/ui/checks', 'Checks', 'mail queue'],
     ['status-page', '/status', 'Example status', 'All services are down'],
     ['services', '/ui/services', 'Services', 'shop'],
-    ['nodes', '/ui/nodes', 'Nodes', 'server-1'],
+    ['hosts', '/ui/hosts', 'Hosts', 'shop answers is critical'],
     ['locks', '/ui/locks', 'Locks', 'jobs/backup/.lock'],
     ['events', '/ui/events?status=critical', 'Events', 'shop answers'],
     ['notifications', '/ui/notifications', 'Notifications', 'there are no receivers'],
@@ -290,8 +290,8 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await page.getByText('All have zone=b').waitFor();
     await page.setViewportSize({ width: 1440, height: 900 });
     const card = (await page.locator('.problems').boundingBox())!;
-    const services = (await page.getByRole('heading', { name: 'Services' }).boundingBox())!;
-    expect(services.x).toBeGreaterThan(card.x + card.width);
+    const map = (await page.getByRole('heading', { name: 'Map of all hosts' }).boundingBox())!;
+    expect(map.y).toBeGreaterThan(card.y + card.height);
     await page.getByLabel('Group by').selectOption('zone');
     await page.getByRole('heading', { name: 'zone b 120 of 120' }).waitFor();
     await page.getByLabel('Group by').selectOption('rack');
@@ -344,17 +344,13 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await page.goto(`${server.url}/ui`);
     await page.getByText('No result since the agent last stopped. Last output: 503').waitFor();
     await page.getByText('1 of 2 hosts alive, 1 expected back').waitFor();
-    await page.getByRole('link', { name: 'web: shut down' }).waitFor();
+    await page.locator('.host tr', { hasText: 'web shut down, expected back' }).waitFor();
     await page.getByRole('link', { name: /shop 0 of 1/ }).waitFor();
     await photograph('shut-down');
     await page.goto(`${server.url}/ui/services/shop`);
     await page.getByText('Its host web was shut down, and is expected back.').waitFor();
     await page.goto(`${server.url}/ui/nodes`);
-    await page.getByText('1 of 2 hosts alive, 1 expected back').waitFor();
-    await page
-      .locator('tr', { hasText: /shut down.*web.*expected back.*Host/ })
-      .getByRole('link')
-      .click();
+    await page.locator('tr', { hasText: 'web shut down, expected back' }).getByRole('link').click();
     await page.getByText(/web was shut down at .* and is expected back/).waitFor();
     await photograph('expected-back');
     expect(await rollcall(['checks', 'web', '--http-addr', server.url])).toMatchObject({
@@ -366,7 +362,7 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await photograph('restarted');
   });
 
-  test('the page of a host begins with its disks, memory and load', async () => {
+  test('a host, a cron job and a website have their figures, on their own pages and on the overview', async () => {
     const file = join(fleet.folder, 'resources.yaml');
     await writeFile(
       file,
@@ -376,7 +372,16 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
   - {id: c, disk: /, interval: 1s}`,
     );
     const agent = await fleet.start('measured', ['--dev', '--config', file]);
-    await fleet.until('the agent responds', () => agent.get('/v1/agent/self'));
+    const applied = join(fleet.folder, 'applied.yaml');
+    await writeFile(
+      applied,
+      `cron_jobs: [{name: backup, every: 2h, grace: 10m}]
+targets: [{name: blog, checks: [{id: home, http: "${server.url}/ui", interval: 1s}]}]`,
+    );
+    await fleet.until(
+      'the file is applied',
+      async () => (await rollcall(['apply', applied, '--http-addr', agent.url])).code === 0,
+    );
     await page.goto(`${agent.url}/ui/nodes/measured`);
     await expect
       .poll(() => page.locator('main > section').first().locator('figcaption').allTextContents())
@@ -385,29 +390,31 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
       );
     await photograph('host');
     expect(await findBarriers('light')).toEqual([]);
-    await agent.process.kill();
-  });
 
-  test('a cron job has its schedule and its last runs', async () => {
-    const agent = await fleet.start('jobs', ['--dev']);
-    const file = join(fleet.folder, 'jobs.yaml');
-    await writeFile(file, 'cron_jobs: [{name: backup, every: 2h, grace: 10m}]');
-    await fleet.until(
-      'the job is applied',
-      async () => (await rollcall(['apply', file, '--http-addr', agent.url])).code === 0,
-    );
     await page.goto(`${agent.url}/ui/nodes/backup`);
     await page.getByRole('button', { name: 'Show the secret URL' }).click();
     const url = await page.getByText('/v1/ping/').textContent();
     for (const end of ['/start', '/3', '']) await fetch(url + end, { method: 'POST' });
+    await page.reload();
     await page.locator('tr', { hasText: /failed.*3$/ }).waitFor();
     await page.locator('tr', { hasText: 'succeeded' }).waitFor();
     expect(await page.locator('.facts').textContent()).toMatch(/every 2h,.*Next deadline.*in 2 h/);
     await page.locator('.events').getByText('backup was added.').waitFor();
     await photograph('job');
     expect(await findBarriers('light')).toEqual([]);
+    await page.getByRole('button', { name: 'More', exact: true }).press('Enter');
     await page.getByRole('link', { name: 'Events', exact: true }).click();
-    await page.getByText(/^(?!unknown)\S+ added cron job backup\./).waitFor();
+    await page.getByText(/^(?!unknown)\S+ added .*cron job backup/).waitFor();
+
+    await page.getByRole('link', { name: 'Overview' }).click();
+    await page.locator('tr', { hasText: /measured.*\d %\d+ %$/ }).waitFor();
+    await page.locator('tr', { hasText: /backup every 2h.* agoin 2 h/ }).waitFor();
+    await page
+      .locator('tr', { hasText: /blog.*100 %.* ms$/ })
+      .getByRole('link')
+      .click();
+    await page.getByText(/^200 OK in \d+ ms/).waitFor();
+    await page.getByText(/^checked .* ago, every 1 s$/).waitFor();
     await agent.process.kill();
   });
 

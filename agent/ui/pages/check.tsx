@@ -1,12 +1,12 @@
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
-import { ResultAge, resultText } from '../parts/check-list.tsx';
-import { useKindInNavigation } from '../parts/navigation.tsx';
 import { hasRuns, useCheckFigures, useList, useProblems } from '../data/lists.ts';
 import { CheckHistory } from '../history/history.tsx';
 import { Values } from '../history/values.tsx';
 import { Acknowledge } from '../parts/acknowledge.tsx';
 import { Actions, MaintenanceBanner } from '../parts/actions.tsx';
+import { ResultAge, resultText } from '../parts/check-list.tsx';
 import { Job } from '../parts/job.tsx';
+import { useKindInNavigation } from '../parts/navigation.tsx';
 import { Output } from '../parts/output.tsx';
 import { ProblemEntries } from '../parts/problem-list.tsx';
 import { SilenceNote } from '../parts/silence-note.tsx';

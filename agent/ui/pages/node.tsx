@@ -1,7 +1,5 @@
 import type { ListedNode } from '../../../proto/schema/lists.ts';
 import { shutdownText } from '../../../proto/text/shutdown-text.ts';
-import { KeyFigures } from '../parts/figures.tsx';
-import { useKindInNavigation } from '../parts/navigation.tsx';
 import { useList } from '../data/lists.ts';
 import { FailureStorySection } from '../history/failure.tsx';
 import { AvailabilityHistory } from '../history/history.tsx';
@@ -9,7 +7,9 @@ import { RecordedEvents } from '../history/recorded-events.tsx';
 import { Values } from '../history/values.tsx';
 import { Actions, MaintenanceBanner } from '../parts/actions.tsx';
 import { CheckList } from '../parts/check-list.tsx';
+import { KeyFigures } from '../parts/figures.tsx';
 import { Job } from '../parts/job.tsx';
+import { useKindInNavigation } from '../parts/navigation.tsx';
 import { usePager } from '../parts/pager.tsx';
 import { ProblemList } from '../parts/problem-list.tsx';
 import { RemoteConnection, SiteHosts } from '../parts/remote.tsx';

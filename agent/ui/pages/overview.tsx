@@ -2,6 +2,7 @@
 
 import { useState } from 'preact/hooks';
 import { eventKinds } from '../../../proto/schema/constants.ts';
+import type { FleetMap } from '../../../proto/schema/lists.ts';
 import { countText, expectedText, headlineOf } from '../../api/text/problems.ts';
 import { problemCounts, useAllProblems } from '../data/lists.ts';
 import { isStale } from '../data/live.ts';
@@ -11,10 +12,9 @@ import { FleetCounts } from '../parts/fleet-counts.tsx';
 import { FleetMapSection, listedHostsMax, MapSummary, useFleetMap } from '../parts/fleet-map.tsx';
 import { LastFailures } from '../parts/last-failures.tsx';
 import { usePager } from '../parts/pager.tsx';
-import { ProblemEntries, ProblemList, problemsPerPage } from '../parts/problem-list.tsx';
 import { NetworkCheckPanel, NodePanel, Panel, ServicePanel } from '../parts/panels.tsx';
+import { ProblemEntries, ProblemList, problemsPerPage } from '../parts/problem-list.tsx';
 import { toneOf } from '../parts/status.tsx';
-import type { FleetMap } from '../../../proto/schema/lists.ts';
 import { BrokenReceivers } from './notifications.tsx';
 
 /**

@@ -1,6 +1,7 @@
 /** Lists checks of one node, each with its newest result and a bar of its recent history. */
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
-import { causeOf, outputText } from '../../../proto/text/check-output.ts';
+import { networkTypes } from '../../../proto/schema/network-checks.ts';
+import { causeOf, outputText, readOutput } from '../../../proto/text/check-output.ts';
 import { useCheckFigures, useCheckHistories } from '../data/lists.ts';
 import { RecentBar } from '../history/recent-bar.tsx';
 import { checkHref } from '../route.ts';
@@ -33,10 +34,12 @@ export function CheckList({ checks }: { checks: readonly ListedCheck[] }) {
   );
 }
 
-/** Returns the newest result for people. A passing check gets only one line, such as `200 OK in 54 ms`. */
-export function resultText({ Status: status, Output: recorded, Figures }: ListedCheck): string {
+/** Words the newest result. A passing check gets a line such as `200 OK in 54 ms`, and its URL. */
+export function resultText({ Type, Status: status, Output: recorded, Figures }: ListedCheck): string {
   const output = Figures?.Output ?? recorded;
-  return status === 'passing' ? causeOf(output, Figures?.ResponseMs) : outputText(output);
+  if (status !== 'passing') return outputText(output);
+  const address = networkTypes.includes(Type) ? readOutput(output).details.slice(0, 1) : [];
+  return [causeOf(output, Figures?.ResponseMs), ...address].join('\n');
 }
 
 /** Says how old the result is. Without an answer of the agent, it is that of the last change of status. */

@@ -28,7 +28,10 @@ const instanceChecksMax = 20;
 const namesMax = 10_000;
 const namesPerStep = 256;
 
-export function listChecks(hosts: Iterable<Host>, query: ListQuery & { readonly ids?: readonly string[]; readonly withoutService?: boolean }): Work<ListPage<ListedCheck>> {
+export function listChecks(
+  hosts: Iterable<Host>,
+  query: ListQuery & { readonly ids?: readonly string[]; readonly withoutService?: boolean },
+): Work<ListPage<ListedCheck>> {
   const { service, check: id, named, types, recorded, ids = [], withoutService = false } = query;
   const isListed = (check: CheckRow) =>
     (recorded || isOrdinary(check)) &&

@@ -33,8 +33,14 @@ export interface FigurePorts extends ResultPorts {
   now(): Now;
 }
 
-export async function withCheckFigures(rows: readonly ListedCheck[], outputMax: number, ports: ResultPorts): Promise<ListedCheck[]> {
-  const checks = rows.slice(0, rowsMax).map(({ Node, ID, Status }) => ({ node: Node, id: ID, status: Status }));
+export async function withCheckFigures(
+  rows: readonly ListedCheck[],
+  outputMax: number,
+  ports: ResultPorts,
+): Promise<ListedCheck[]> {
+  const checks = rows
+    .slice(0, rowsMax)
+    .map(({ Node, ID, Status }) => ({ node: Node, id: ID, status: Status }));
   const results = await newestResults(checks, outputMax, ports);
   return rows.map((row, at) => {
     const result = checks[at] && results.get(checks[at]);
@@ -50,7 +56,10 @@ export async function withCheckFigures(rows: readonly ListedCheck[], outputMax: 
   });
 }
 
-export async function withCheckHistories(rows: readonly ListedCheck[], { history, access, now }: FigurePorts): Promise<ListedCheck[]> {
+export async function withCheckHistories(
+  rows: readonly ListedCheck[],
+  { history, access, now }: FigurePorts,
+): Promise<ListedCheck[]> {
   const { wallMs } = now();
   const timelines: Timeline[] = [];
   for (const { Node, ID } of rows.slice(0, checkHistoriesMax))
@@ -61,11 +70,21 @@ export async function withCheckHistories(rows: readonly ListedCheck[], { history
   );
 }
 
-export async function withNodeFigures(rows: readonly ListedNode[], ports: FigurePorts): Promise<ListedNode[]> {
+export async function withNodeFigures(
+  rows: readonly ListedNode[],
+  ports: FigurePorts,
+): Promise<ListedNode[]> {
   const nodes = await runSliced(ports.clock, readNodes(rows.slice(0, rowsMax), ports), 'reads');
   const { wallMs } = ports.now();
-  const partSeconds = partSecondsFor(nodes.flatMap(({ timeline }) => timeline ?? []), wallMs);
-  const results = await newestResults(nodes.flatMap(({ measuring }) => measuring), failureLengthMax, ports);
+  const partSeconds = partSecondsFor(
+    nodes.flatMap(({ timeline }) => timeline ?? []),
+    wallMs,
+  );
+  const results = await newestResults(
+    nodes.flatMap(({ measuring }) => measuring),
+    failureLengthMax,
+    ports,
+  );
   const first = nodes.map(({ row, checks, measuring, timeline, job }) => ({
     ...row,
     Figures: {

@@ -20,13 +20,21 @@ export interface Timeline {
  * younger, so that a new user does not look at empty bars.
  */
 export function partSecondsFor(timelines: readonly Timeline[], nowWallMs: number): number {
-  const starts = timelines.map(({ spans }) => spans.find(({ status }) => status !== '')?.fromWallMs ?? nowWallMs);
+  const starts = timelines.map(
+    ({ spans }) => spans.find(({ status }) => status !== '')?.fromWallMs ?? nowWallMs,
+  );
   const ageSeconds = (nowWallMs - Math.min(...starts)) / 1_000;
-  return partLengthsSeconds.find((seconds) => seconds * partCount >= ageSeconds) ?? partLengthsSeconds.at(-1)!;
+  return (
+    partLengthsSeconds.find((seconds) => seconds * partCount >= ageSeconds) ?? partLengthsSeconds.at(-1)!
+  );
 }
 
 /** Gives each part its worst status, so that even a failure of a second is visible. */
-export function recentHistory({ spans, upMs, knownMs }: Timeline, partSeconds: number, nowWallMs: number): RecentHistory {
+export function recentHistory(
+  { spans, upMs, knownMs }: Timeline,
+  partSeconds: number,
+  nowWallMs: number,
+): RecentHistory {
   const partMs = partSeconds * 1_000;
   // The parts begin at fixed times. Otherwise a failure would change its width from one request to the next.
   const firstWallMs = (Math.floor(nowWallMs / partMs) + 1 - partCount) * partMs;
@@ -37,5 +45,10 @@ export function recentHistory({ spans, upMs, knownMs }: Timeline, partSeconds: n
     for (let part = first; part < end; part++)
       if (bestFirst.indexOf(status) > bestFirst.indexOf(parts[part]!)) parts[part] = status;
   }
-  return { From: isoTime(firstWallMs), PartSeconds: partSeconds, Parts: parts, Uptime: knownMs === 0 ? null : upMs / knownMs };
+  return {
+    From: isoTime(firstWallMs),
+    PartSeconds: partSeconds,
+    Parts: parts,
+    Uptime: knownMs === 0 ? null : upMs / knownMs,
+  };
 }

@@ -11,8 +11,12 @@ import { problemJson } from '../../../../proto/schema/problem-json.ts';
 import { listRpc } from '../../../../proto/schema/rpc/lists.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { listChecks, listInstances, listNames, listNodes } from '../../lists/catalog-lists.ts';
-import { type FigurePorts, withCheckFigures, withCheckHistories, withNodeFigures } from '../../lists/figures.ts';
-import { askAgent } from './agents.ts';
+import {
+  type FigurePorts,
+  withCheckFigures,
+  withCheckHistories,
+  withNodeFigures,
+} from '../../lists/figures.ts';
 import { fleetMap } from '../../lists/fleet-map.ts';
 import { type Host, hostsOf } from '../../lists/hosts.ts';
 import { listLocks } from '../../lists/lock-list.ts';
@@ -20,6 +24,7 @@ import { type NodeLookup, problemPage } from '../../lists/problem-list.ts';
 import { type AskServers, type Contacts, withContacts } from '../../lists/remote-contacts.ts';
 import { listServices } from '../../lists/service-list.ts';
 import { defineMethods, leaderRead, localRead, type MethodRequest } from '../method.ts';
+import { askAgent } from './agents.ts';
 import type { MethodContext } from './context.ts';
 import { readProblems, requireProblemRead } from './problems.ts';
 

@@ -19,6 +19,7 @@ function readEverything(rpc: Rpc): Promise<unknown[]> {
     ...lists.flatMap((method) => queries.map((query) => rpc.call(method, forwarded(query)))),
     rpc.call('GET /v1/lists/names', forwarded('field=ServiceID&field=ServiceName&field=CheckID')),
     rpc.call('GET /v1/lists/names', forwarded('field=ServiceName&near=payrol')),
+    rpc.call('GET /v1/lists/nodes', forwarded('figures')),
     rpc.call('GET /v1/lists/map', forwarded()),
     rpc.call('GET /v1/lists/problems', forwarded('grouped')),
   ]);
