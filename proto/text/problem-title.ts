@@ -72,7 +72,7 @@ function serviceFailure(output: string): string {
 }
 
 /** Words the failure of a cron job from the first sentence of its output, which the leader has written. */
-function jobFailure(output: string): Pick<Title, 'phrase' | 'cause'> {
+export function jobFailure(output: string): Pick<Title, 'phrase' | 'cause'> {
   if (output.startsWith('The job was due ')) return { phrase: 'has not run', cause: '' };
   if (/^The (?:job|run .*) started at /.test(output)) return { phrase: 'has not finished', cause: '' };
   const failed = /^The job failed(?: with (exit code \d+))?/.exec(output);
@@ -80,14 +80,19 @@ function jobFailure(output: string): Pick<Title, 'phrase' | 'cause'> {
 }
 
 /** Returns the `Output` of an event as people read it. */
-export function eventOutputText({ Kind, Node, To, Output }: Pick<HealthEvent, 'Kind' | 'Node' | 'To' | 'Output'>): string {
+export function eventOutputText({
+  Kind,
+  Node,
+  To,
+  Output,
+}: Pick<HealthEvent, 'Kind' | 'Node' | 'To' | 'Output'>): string {
   if (/^(?:check|service)\./.test(Kind)) return outputText(Output, To === 'critical' || To === 'warning');
   const end = isAboutProblem(Kind) ? Output.indexOf('. ') : -1;
   if (end === -1) return Output;
   const output = Output.slice(end + 2);
   const sentence = Output.slice(0, end)
     .replace(/: Cron job is critical$/, ` ${jobFailure(output).phrase}`)
-    .replace(/: service is critical$/, (same) => Node === '' ? ` ${serviceFailure(output)}` : same)
+    .replace(/: service is critical$/, (same) => (Node === '' ? ` ${serviceFailure(output)}` : same))
     .replace(/: Cron job /, ' ');
   return `${sentence}. ${causeOf(output)}`;
 }

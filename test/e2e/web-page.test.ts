@@ -115,7 +115,7 @@ describeWithPeers('the web page', ['chromium'], () => {
     // The check, and its service without a healthy instance.
     await open('/ui', '1 problem');
     expect(await page.title()).toMatch(/^\(1\)/);
-    expect(await page.locator('.problems > li .name').allTextContents()).toEqual(['shop']);
+    expect(await page.locator('.problems > li .name').allTextContents()).toEqual(['shop is down']);
     expect(await page.locator('nav .badge').textContent()).toBe('1 open');
     await page.getByRole('link', { name: 'web: critical' }).waitFor();
     // The output is text, not markup.

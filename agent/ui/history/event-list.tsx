@@ -3,6 +3,7 @@
  * ended.
  */
 import type { ComponentChild } from 'preact';
+import { jobChange, targetChange } from '../text/change-words.ts';
 import { useState } from 'preact/hooks';
 import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
@@ -128,8 +129,12 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
       ];
     case 'problem.resolved':
       return ['A problem of ', subject, ' ended.'];
-    case 'check.changed':
+    case 'check.changed': {
+      const [ofJob, ofTarget] = [jobChange(event, CheckName), targetChange(event)];
+      if (ofJob !== '') return [node, ` ${ofJob}.`];
+      if (ofTarget !== '') return [node, ' (', check, `) ${ofTarget}.`];
       return [node, ': ', check, ` went from ${From} to `, to, '.'];
+    }
     case 'check.added':
       return [node, ': ', check, ' was added.'];
     case 'check.removed':

@@ -35,7 +35,7 @@ test.each([
     cluster.host('lisbon-1').start();
     await run(30_000);
     expect(observer.event('node.recovered lisbon-1').Evidence).toMatchObject({ Absence });
-    expect(observer.message('resolved lisbon').text).toContain(`\n${text}`);
+    expect(observer.message('resolved lisbon').text).toMatch(new RegExp(`^${text}`));
   },
 );
 

@@ -114,7 +114,7 @@ test("the error at the end of a job's log reaches the message about that job, an
   const { text, alerts } = run.render(run.sent[0]!);
   expect(text).toMatch(/The job failed with exit code 2.*\(truncated\).*FATAL: no space left$/s);
   const job = { ...alerts[0]!, check: 'run', output: shortOutput(alerts[0]!.output, 'group') };
-  expect(memberLines({ ...run.render(run.sent[0]!), alerts: [job, job], total: 2 })).toContain(
+  expect(memberLines({ ...run.render(run.sent[0]!), alerts: [job, job], total: 2 }, 0)).toContain(
     'The job failed with exit code 2. … FATAL: no space left',
   );
 });
@@ -122,7 +122,9 @@ test("the error at the end of a job's log reaches the message about that job, an
 test('a reminder says how old its output may be, and marks a cut', () => {
   const run = new Scenario({ receiver: 'ops', repeat: '1m' });
   run.disk('critical', 70, `91 % used ${'x'.repeat(3_000)}`);
-  expect(run.render(run.sent[1]!).text).toMatch(/up to 1 min old\):\n91 % used x+ … \(truncated\) … x+$/);
+  expect(run.render(run.sent[1]!).text).toMatch(
+    /^91 % used x+ … \(truncated\) … x+\nSince .*\nThis result is up to 1 min old$/,
+  );
 });
 
 test.each([
@@ -245,8 +247,8 @@ test('the recovery of a host says why it was gone, alone and in a group, and cla
   };
   const crashed = { Absence: 'host_crashed', AbsentMs: 185_000 } as const;
   const sentence = 'Gone for 3 min: the host lost power or crashed, and has booted again.';
-  expect(recoveryText({ a: crashed })).toContain(`\n${sentence}`);
-  expect(recoveryText({ a: { AbsentMs: 185_000 } })).toMatch(/UTC[^\n]*\nBefore: s1 got no answer[^\n]*$/);
+  expect(recoveryText({ a: crashed })).toContain(`${sentence}\nFrom `);
+  expect(recoveryText({ a: { AbsentMs: 185_000 } })).toMatch(/^Before: s1 got no answer.*\n.*UTC.*$/);
   expect(recoveryText({ a: crashed, b: crashed })).toContain(`- b has recovered after 3 min. ${sentence}`);
 });
 

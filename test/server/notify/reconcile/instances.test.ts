@@ -26,7 +26,7 @@ test('instances on missing hosts count for a share in min_passing', () => {
   for (const node of ['web', 'b', 'c']) run.instance('a', 'passing', node, { minPassing: '50%' });
   for (const node of ['b', 'c']) run.shutDown(node);
   run.seconds(620);
-  expect(run.titles()).toEqual(serviceDown);
+  expect(run.titles()).toEqual(['ops shop has too few healthy instances']);
 });
 
 test('a service that was shut down in maintenance is not notified', () => {

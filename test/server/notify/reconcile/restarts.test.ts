@@ -20,7 +20,7 @@ test.each([2, 40])(
       run.fsm.alive('web');
     }
     expect(run.titles().sort()).toEqual([
-      expect.stringMatching(/^boss .* is critical/),
+      'boss shop is down',
       expect.stringMatching(/^ops web: alive.* is critical/),
     ]);
   },
@@ -102,7 +102,7 @@ test('cancelled deployments are not notified if a deployment works now and then'
 
 test.each([
   [4, []],
-  [3, [serviceDown]],
+  [3, ['ops shop has too few healthy instances']],
 ])('a service with min_passing 4 that starts %i instances one after the other', (count, titles) => {
   const run = new Scenario();
   for (let n = 0; n < count; n++) {

@@ -1,0 +1,19 @@
+import { isRecord } from '../../../proto/encoding/type-guards.ts';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { readOutput } from '../../../proto/text/check-output.ts';
+import { jobFailure } from '../../../proto/text/problem-title.ts';
+
+/** Words a change of a cron job's check in the past tense, such as `had not run`. Otherwise returns ''. */
+export function jobChange({ Check, To, Output }: HealthEvent, checkName: string): string {
+  if (Check !== 'run' || checkName !== 'Cron job') return '';
+  if (To === 'critical')
+    return jobFailure(Output).phrase.replace('has failed', 'failed').replace('has', 'had');
+  return To === 'passing' ? 'succeeded' : '';
+}
+
+/** Returns `went down` or `recovered` if that describes a change of a target's check, and otherwise ''. */
+export function targetChange({ From, To, Output, Evidence }: HealthEvent): string {
+  if (!isRecord(Evidence) || !('Agents' in Evidence)) return '';
+  if (To === 'critical' && readOutput(Output).meansDown) return 'went down';
+  return From === 'critical' && To === 'passing' ? 'recovered' : '';
+}
