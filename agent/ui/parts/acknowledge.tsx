@@ -133,7 +133,7 @@ function Form({ texts, badge, count, canRelease, load }: FormProps) {
   );
   return (
     <div class="actions notified">
-      {badge !== '' && <strong class="acknowledged">{badge}</strong>}
+      {badge !== '' && <div class="outcome"><strong class="acknowledged">{badge}</strong></div>}
       <div class="where">
         {texts.map((text) => (
           <div key={text}>{text}</div>

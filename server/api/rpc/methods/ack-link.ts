@@ -6,6 +6,7 @@ import type { LinkedProblems } from '../../../../proto/schema/rpc/acknowledgemen
 import { isSigned } from '../../../notify/ack-links.ts';
 import type { RecentNotification } from '../../../notify/records.ts';
 import { summaryOf } from '../../../notify/text/message-text.ts';
+import { nodeFactsOf } from '../../../notify/text/node-facts.ts';
 import { pathOf } from '../../../notify/text/render.ts';
 import { incidentMembers, releasedOffset } from '../../../state/fsm/problems/acknowledgements.ts';
 import { rowWithKey } from '../../../state/fsm/problems/state.ts';
@@ -42,7 +43,7 @@ export async function readLink(
   );
   return {
     problems: [...members.values()].slice(0, listedMax).map(({ alert, flapping }) => ({
-      title: summaryOf({ kind: flapping === 'yes' ? 'flapping' : 'firing', alerts: [alert], total: 1 }),
+      title: summaryOf({ kind: flapping === 'yes' ? 'flapping' : 'firing', alerts: [{ ...alert, ...nodeFactsOf(state.catalog, alert) }], total: 1 }),
       path: pathOf([alert]),
     })),
     total: members.size,

@@ -43,8 +43,7 @@ test('the link names its problem, and shows whether it is acknowledged, released
   harness.write(`check: {id: disk, name: <i>Disk, ttl: 1h, status: critical, start_period: 0s, affects_discovery: false}
 notify:
   page_url: http://page
-  receivers: [{name: ops, type: exec, args: [tee, "${file}"]}]
-  routes: [{receiver: ops, delay: 0s}]`);
+  receivers: [{name: ops, type: exec, args: [tee, "${file}"]}]`);
   await harness.start();
   const readLink = (): string => JSON.parse(readFileSync(file, 'utf8')).AckURL.replace('http://page', '');
   await expect.poll(readLink, { timeout: 60_000 }).toContain('signature');
