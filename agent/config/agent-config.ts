@@ -6,7 +6,7 @@ import type { AddressChoice } from './address/choose-address.ts';
 import type { ValuesOf } from './setting.ts';
 import type { SettingInfo, settings } from './settings/index.ts';
 
-export type { StatusPageConfig } from './settings/status-page.ts';
+export type { StatusPageConfig } from './status-page-config.ts';
 export type { HttpsConfig, TlsConfig } from './settings/tls.ts';
 export type { WatchConfig, WatchHandler } from './settings/watches.ts';
 

@@ -128,9 +128,11 @@ export const afterParentMs = 30_000;
 export const fleetKinds = ['fleet_checks', 'targets', 'cron_jobs'] as const;
 /**
  * The kinds of changes that `rollcall apply` reports. `notify` stands for a key of that block other than
- * `receivers`.
+ * `receivers`, and `status_page` for a key of that block.
  */
-export const appliedKinds = [...fleetKinds, 'receivers', 'notify'] as const;
+export const appliedKinds = [...fleetKinds, 'receivers', 'notify', 'status_page'] as const;
+/** The command level from which `rollcall apply` takes `status_page`. */
+export const appliedPageLevel = 3;
 /** The words for one definition of each kind in a sentence. */
 export const fleetKindNames = {
   fleet_checks: 'fleet check',
@@ -138,6 +140,7 @@ export const fleetKindNames = {
   cron_jobs: 'cron job',
   receivers: 'receiver',
   notify: 'notify',
+  status_page: 'status page',
 } as const;
 /**
  * Maximum number of characters that are kept of the output that a cron job sends, or that an agent reports

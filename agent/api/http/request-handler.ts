@@ -120,7 +120,7 @@ export class RequestHandler {
     budget: ConnectionBudget,
     { readOnly = false, statusPage = false }: Restrictions,
   ) {
-    this.#router = new Router(statusPage ? statusListenerRoutes : { ...allRoutes, ...openApiRoutes });
+    this.#router = new Router(statusPage ? statusListenerRoutes() : { ...allRoutes, ...openApiRoutes });
     this.#context = context;
     this.#active = active;
     this.#budget = budget;

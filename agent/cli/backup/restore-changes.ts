@@ -63,6 +63,8 @@ const kinds: Readonly<Record<string, (state: State, wallMs: number) => Item[]>> 
   'fleet check': fleetItems('fleet_checks'),
   'notification rule': ({ appliedNotify }) =>
     [...partsOf(JSON.parse(appliedNotify || '{}'))].map(([id, { value }]) => ({ id, content: value })),
+  'status page key': ({ appliedStatusPage }) =>
+    Object.entries(JSON.parse(appliedStatusPage || '{}')).map(([id, content]) => ({ id, content })),
   silence: ({ silences }, wallMs) =>
     [...silences.values()]
       .filter((silence) => lastEnd(silence) > wallMs)

@@ -1,6 +1,7 @@
 /**
  * `rollcall apply PATH…`: stores definitions on the servers. These are fleet checks (checks for many hosts),
- * targets (nodes without an agent, which other agents check), cron jobs and the rules for notifications.
+ * targets (nodes without an agent, which other agents check), cron jobs, the rules for notifications and the
+ * status page.
  */
 
 import { Command } from 'commander';
@@ -38,7 +39,7 @@ export function command(io: Io): Command {
       if (Object.keys(definitions).length === 0) {
         throw new Exit(
           exitFailed,
-          'the files have no fleet_checks, targets, cron_jobs or notify, so nothing was applied',
+          'the files have no fleet_checks, targets, cron_jobs, notify or status_page, so nothing was applied',
         );
       }
       const api = apiOf(options, io);
@@ -72,7 +73,15 @@ function linesOf(change: Change): string[] {
   const { Action, Kind, Name, Before, After, Hosts } = change;
   const title = `${signs[Action]} ${fleetKindNames[Kind]} ${Name}${Hosts === null ? '' : `, ${affectedText(Action, Hosts)}`}`;
   if (Action !== 'change') return [title];
-  return [title, ...differences(Before, After, Kind === 'notify' ? Name : '', changeHider(change))];
+  return [
+    title,
+    ...differences(
+      Before,
+      After,
+      Kind === 'notify' || Kind === 'status_page' ? Name : '',
+      changeHider(change),
+    ),
+  ];
 }
 
 function reroutedLines(

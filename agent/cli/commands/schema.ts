@@ -2,6 +2,7 @@
 
 import { Argument, Command } from 'commander';
 import { z } from 'zod';
+import { appliedPageSchema } from '../../../proto/schema/status-page-settings.ts';
 import { fleetInputs } from '../../../proto/schema/definitions/fleet.ts';
 import { checkInput, serviceInput } from '../../../proto/schema/definitions.ts';
 import { healthEvent, streamRecord } from '../../../proto/schema/event.ts';
@@ -63,6 +64,7 @@ const applyFile = fileKeys
   .pick({ defaults: true, templates: true })
   .extend({
     notify: z.union([notifySchema, z.literal(useFiles)]).optional(),
+    status_page: appliedPageSchema.optional(),
     fleet_checks: z.array(fleetInputs.fleet_checks.extend(inFiles)).optional(),
     targets: z
       .array(fleetInputs.targets.extend({ for_each: inFiles.for_each, checks: z.array(checkInFile) }))

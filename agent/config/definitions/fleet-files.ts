@@ -6,6 +6,7 @@
 import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { isDefaultCheckId } from '../../../proto/schema/default-checks.ts';
 import { type FleetKind, parseFleetDefinition, uniqueName } from '../../../proto/schema/definitions/fleet.ts';
+import { referencesIn } from '../../../proto/schema/fleet-rights.ts';
 import { hiddenValue, useFiles } from '../../../proto/schema/notify/applied.ts';
 import { explainUnknownKey } from '../../../proto/text/unknown-key.ts';
 import { type Problem, Problems } from '../problems.ts';
@@ -36,6 +37,9 @@ import { type PlacedFleetDefinition, reportFleetCycle } from './dependencies.ts'
 import { expandDefinitions } from './expand.ts';
 import { findUnreadFiles } from './unread-files.ts';
 
+const appliedKeys = [...fleetKinds, 'notify', 'status_page'];
+const onlyInAgentFiles =
+  'cannot be applied: put it into a file in /etc/rollcall.d on the host, and run `rollcall reload` there';
 const sharedKeys = ['defaults', 'templates'];
 /** Maximum number of skipped or empty files that are reported by name. */
 const omissionsMax = 20;
@@ -45,7 +49,7 @@ export interface FleetFiles {
    * The definitions by kind, as plain values with templates and defaults expanded. A kind is present if any
    * file has its key, even with an empty list.
    */
-  readonly definitions: Partial<Record<FleetKind, unknown[]>> & { notify?: unknown };
+  readonly definitions: Partial<Record<FleetKind, unknown[]>> & { notify?: unknown; status_page?: unknown };
   /**
    * Puts the file, line and column before a message of the servers that begins with a key inside of `notify`.
    */
@@ -91,6 +95,8 @@ export async function readFleetFiles(paths: readonly string[], { prune = false }
   const files = read.map(({ path }) => path);
   const notify = mergedNotify(trees, problems);
   if (notify !== undefined) definitions.notify = toPlain(notify);
+  const page = trees.length === 0 ? undefined : valueAt(mergeLayers(trees), ['status_page']);
+  if (page !== undefined) definitions.status_page = toPlain(page);
   return {
     definitions,
     locate: (message) => locate(notify, message),
@@ -110,14 +116,25 @@ function withValidKeys(tree: SourceObject, problems: Problems): SourceObject {
       if (toPlain(value) !== useFiles)
         validateSettings(map([[key, { keyAt, value }]], tree.at), problems, isFilledByServers);
       entries.set(key, { keyAt, value });
+    } else if (key === 'status_page') {
+      validateSettings(map([[key, { keyAt, value }]], tree.at), problems, () => false);
+      const reports = valueAt(value, ['cron_reports']);
+      if (reports !== undefined) problems.error(reports.at, [key, 'cron_reports'], onlyInAgentFiles);
+      if (referencesIn(JSON.stringify(toPlain(value))).length > 0)
+        problems.error(
+          keyAt,
+          [key],
+          'cannot refer to files or variables when it is applied: write their values',
+        );
+      entries.set(key, { keyAt, value });
     } else if (keysAt(['notify'])?.includes(key))
       problems.error(keyAt, [key], 'belongs under the key notify');
     else if (!(fleetKinds as readonly string[]).includes(key)) {
-      const { suggestion } = explainUnknownKey(key, [...fleetKinds, 'notify', ...sharedKeys]);
+      const { suggestion } = explainUnknownKey(key, [...appliedKeys, ...sharedKeys]);
       const message =
         suggestion === undefined && keysAt([])?.includes(key)
-          ? 'cannot be applied: put it into a file in /etc/rollcall.d on the host, and run `rollcall reload` there'
-          : `is not a key of a file for apply, which has ${fleetKinds.join(', ')}, notify`;
+          ? onlyInAgentFiles
+          : `is not a key of a file for apply, which has ${appliedKeys.join(', ')}`;
       problems.error(keyAt, [key], message, suggestion);
     } else if (value.kind !== 'list') problems.error(value.at, [key], 'must be a list; write [] for none');
     else {

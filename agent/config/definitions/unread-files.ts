@@ -17,7 +17,7 @@ export interface UnreadFile {
 
 /** Matches a key such as `cron_jobs` in YAML, JSON or HCL. */
 const definitionKey = new RegExp(
-  `(?:^|[{,])[ \\t]*["']?(?:${fleetKinds.join('|')}|notify)["']?[ \\t]*[:={]`,
+  `(?:^|[{,])[ \\t]*["']?(?:${fleetKinds.join('|')}|notify|status_page)["']?[ \\t]*[:={]`,
   'm',
 );
 /**

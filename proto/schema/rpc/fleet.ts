@@ -131,9 +131,11 @@ export const fleetRpc = {
       definitions: z.array(fleetSource),
       /** The JSON of `notify`, if the files have that key. */
       notify: z.string().optional(),
+      /** The JSON of `status_page`. Without it, even `prune` keeps the applied page. */
+      statusPage: z.string().optional(),
       /**
        * Set if the files have no list of definitions, not even an empty list. `prune` then affects only
-       * `notify`.
+       * `notify` and `statusPage`.
        */
       isOnlyNotify: z.boolean().optional(),
       prune: z.boolean(),
@@ -149,9 +151,15 @@ export const fleetRpc = {
   }>(),
   /**
    * Returns all stored definitions, sorted by name. `notify` is JSON without secrets, or '' if none is
-   * applied.
+   * applied. `statusPage` is JSON, and is missing if none is applied.
    */
-  'fleet.list': call(noParams).returns<{ definitions: readonly FleetSource[]; notify: string }>(),
+  'fleet.list': call(noParams).returns<{
+    definitions: readonly FleetSource[];
+    notify: string;
+    statusPage?: string;
+  }>(),
+  /** Returns the JSON of the applied `status_page`, or '', to the agent of `node`. */
+  'fleet.statusPage': call(z.object({ node: name })).returns<{ source: string }>(),
   /**
    * Removes definitions by name, and answers like `fleet.put`. A name that is not stored only causes a
    * warning.

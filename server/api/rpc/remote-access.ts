@@ -93,6 +93,7 @@ const methodsByRule: Readonly<Record<RemoteRule, readonly RpcMethod[]>> = {
     'agent.maintenance',
     'fleet.put',
     'fleet.list',
+    'fleet.statusPage',
     'fleet.remove',
     'cron.secrets',
     'kv.query',

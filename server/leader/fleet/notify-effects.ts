@@ -56,12 +56,21 @@ export function* findRerouted(
 }
 
 /** Warns about the names in routes that neither the catalog nor the definitions of this `apply` have. */
-export function* findUnknownRouteNames(
-  { catalog, absentNodes }: Readonly<State>,
-  { given }: Plan,
+export function findUnknownRouteNames(
+  state: Readonly<State>,
+  plan: Plan,
   routes: readonly RouteConfig[],
 ): Work<string[]> {
-  const used = namesInRoutes(routes);
+  return findUnknownNames(state, plan, 'notify.routes', namesInRoutes(routes));
+}
+
+/** Warns about the names under `key` that are neither in the catalog nor in this `apply`. */
+export function* findUnknownNames(
+  { catalog, absentNodes }: Readonly<State>,
+  { given }: Plan,
+  key: 'notify.routes' | 'status_page.groups',
+  used: ReadonlyArray<readonly ['node' | 'service' | 'check', string]>,
+): Work<string[]> {
   if (used.length === 0) return [];
   const known = { node: new Set(absentNodes.keys()), service: new Set<string>(), check: new Set<string>() };
   for (const { kind, definition } of given) {
@@ -71,14 +80,18 @@ export function* findUnknownRouteNames(
   }
   for (const node of [...catalog.names()]) {
     known.node.add(node);
-    for (const { id, name } of catalog.servicesOf(node)) known.service.add(id).add(name);
+    for (const { id, name } of catalog.servicesOf(node)) {
+      known.service.add(name);
+      // Only a route can also name a service by its id.
+      if (key === 'notify.routes') known.service.add(id);
+    }
     for (const { id, name } of catalog.checksOf(node))
       known.check.add(id).add(name).add(shownCheckName(name));
     yield;
   }
   const warnings = new Set<string>();
   for (const [kind, name] of used.filter(([kind, name]) => !known[kind].has(name)).slice(0, listedMax)) {
-    warnings.add(`notify.routes: there is no ${kind} "${name}": ${spellingAdvice(name, known[kind])}`);
+    warnings.add(`${key}: there is no ${kind} "${name}": ${spellingAdvice(name, known[kind])}`);
     yield;
   }
   return [...warnings];

@@ -180,6 +180,7 @@ export function commandOf(
   author: Author,
   datacenter: string,
   { block, changes }: Pick<NotifyPlan, 'block' | 'changes'> = { block: null, changes: [] },
+  ofStatusPage: NotifyPlan['changes'] = [],
 ): Definitions {
   const remove = removed.map(({ kind, name }) => ({ kind, name }));
   return {
@@ -188,7 +189,7 @@ export function commandOf(
     put: changed.map(putOf),
     remove,
     ...(changes.length > 0 && { notify: block === null ? '' : JSON.stringify(block) }),
-    event: eventOf({ changed, removed }, changes, author),
+    event: eventOf({ changed, removed }, [...changes, ...ofStatusPage], author),
   };
 }
 
@@ -229,20 +230,20 @@ function hasSameTimes(before: CronJob | null, job: CronJob): boolean {
 /** Builds the `definitions.applied` event. It lists only names, because definitions may contain passwords. */
 function eventOf(
   { changed, removed }: Pick<Plan, 'changed' | 'removed'>,
-  ofNotify: NotifyPlan['changes'],
+  ofBlocks: NotifyPlan['changes'],
   { by, token }: Author,
 ): Definitions['event'] {
   const namesOf = (list: readonly Given[]) => list.map(({ kind, definition: { name } }) => ({ kind, name }));
   const actions = Object.entries({
     Added: [
       ...namesOf(changed.filter(({ before }) => before === undefined)),
-      ...ofNotify.filter(({ before }) => before === null),
+      ...ofBlocks.filter(({ before }) => before === null),
     ],
     Changed: [
       ...namesOf(changed.filter(({ before }) => before !== undefined)),
-      ...ofNotify.filter(({ before, after }) => before !== null && after !== null),
+      ...ofBlocks.filter(({ before, after }) => before !== null && after !== null),
     ],
-    Removed: [...removed, ...ofNotify.filter(({ after }) => after === null)],
+    Removed: [...removed, ...ofBlocks.filter(({ after }) => after === null)],
   });
   const what = actions
     .filter(([, names]) => names.length > 0)

@@ -482,6 +482,16 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
     (w) => request('PUT /v1/txn', [{ KV: { Verb: 'set', Key: checkId(w), Value: 'YQ==', Flags: 1 } }]),
   ],
   'fleet.put': [apply, apply],
+  'fleet.putWithPage': [
+    (w) =>
+      request('fleet.put', {
+        definitions: [],
+        statusPage: JSON.stringify({ title: `Status ${w.state.index}` }),
+        prune: false,
+        dryRun: false,
+        by: 'ada',
+      }),
+  ],
   'fleet.maintenance': [
     (w) =>
       request('agent.maintenance', {

@@ -196,7 +196,7 @@ export class Driver {
       });
     }
     await waitForServers();
-    await first.run('rollcall operator finalize-upgrade');
+    expect(await first.run('rollcall operator finalize-upgrade')).toContain('The upgrade is finalized.');
   }
 
   async #stepClocks(random: SeededRandom): Promise<void> {

@@ -1,6 +1,6 @@
 /**
  * The playbook of examples/ansible sets up three servers and a client agent with the previous release, over
- * SSH. It then upgrades all hosts to this version under load.
+ * SSH. It then upgrades all hosts to this version under load, and the upgrade is finalized.
  */
 import { mkdtempSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
@@ -10,6 +10,7 @@ import { afterAll, expect } from 'vitest';
 import { blocksOf, read, root } from '../../docs/documents.ts';
 import { agentPid, eventLog, failuresIn, get, waitUntilHealthy } from '../cluster.ts';
 import { attempt, type Outcome, run, stdoutOf } from '../commands.ts';
+import { documentedCommand, follow } from '../documents.ts';
 import { Load } from '../load.ts';
 import {
   copyPackage,
@@ -31,6 +32,7 @@ const servers = [server1, server2, server3];
 const hosts = [...servers, rpmHost];
 const webhook = new Webhook();
 const subscriber = new Subscriber(rpmHost);
+const guide = 'docs/how-to/upgrade.md';
 let load: Load | undefined;
 afterAll(() => load?.stop());
 /** The number of events before the upgrade. */
@@ -135,13 +137,33 @@ step('the playbook upgrades one host after the other, the servers first', async 
   expect(times).toEqual(times.toSorted((a, b) => a - b));
 });
 
-step('a client agent goes back, no event is lost or doubled, and nobody was paged', async () => {
+step('after the finalization, no event is lost or doubled, and nobody was paged', async () => {
+  await follow(server2, guide, 'Finalize');
+  // A client agent can still go back.
   await copyPackage(rpmHost, previous, 'rpm');
   await rpmHost.run('rpm --upgrade --oldpackage --nodeps /home/admin/rollcall-*.rpm');
   await waitUntilHealthy(servers, [rpmHost]);
   const events = await load!.stopAndVerify(servers, subscriber);
   expect(failuresIn(events.slice(eventsBefore))).toEqual([]);
   expect(webhook.heard).toEqual([]);
+});
+
+step('a server that goes back too late stops once, and changes no data', async () => {
+  const checksums = () => server3.run('find /var/lib/rollcall -type f | sort | xargs sha256sum');
+  await server3.run('systemctl stop rollcall');
+  const before = await checksums();
+  await copyPackage(server3, previous);
+  await follow(server3, guide, 'Go back');
+  expect((await server3.attempt('systemctl start rollcall')).exitCode).toBe(1);
+  // A unit that waits for its restart has the state `activating`.
+  expect(await server3.run('systemctl show --value --property=ActiveState rollcall')).toBe('failed');
+  expect(await server3.journal('--unit=rollcall')).toContain(`to rollcall ${current.version} is finalized`);
+  expect(await checksums()).toBe(before);
+
+  await copyPackage(server3, current);
+  await server3.run(documentedCommand(guide, 'Upgrade the servers', /^sudo dpkg/), { user: 'admin' });
+  await follow(server3, 'docs/reference/stability.md', 'Going back');
+  await waitUntilHealthy(servers, [rpmHost]);
 });
 
 step('a first server that was reinstalled joins the cluster, and creates no second one', async () => {

@@ -20,6 +20,10 @@ export const definitions = z
       .describe(
         'The block `notify` of the configuration, in which `(hidden)` stands for a stored secret. The text `files` removes the applied block.',
       ),
+    status_page: z
+      .record(z.string(), z.unknown())
+      .optional()
+      .describe('The block `status_page` of the configuration, without `cron_reports`.'),
   })
   .describe(
     'As a file for `rollcall apply`, without templates and defaults. The servers validate the items.',

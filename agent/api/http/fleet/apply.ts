@@ -5,8 +5,9 @@
 import type { IncomingMessage } from 'node:http';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
-import { fleetKinds } from '../../../../proto/schema/constants.ts';
+import { appliedPageLevel, fleetKinds } from '../../../../proto/schema/constants.ts';
 import type { FleetChange, HostList } from '../../../../proto/schema/rpc/fleet.ts';
+import { notFinalizedText } from '../../../../proto/version.ts';
 import { decodeJsonBody, readBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
@@ -34,7 +35,7 @@ const timeoutMs = 25_000;
 export const applyRoutes = defineRoutes(schemas, {
   'PUT /v1/apply': {
     summary:
-      'Stores definitions on the servers, as `rollcall apply` does. A definition describes a fleet check (a check that many hosts run), a target (a website or device without an agent), a cron job, a receiver of notifications or another key of `notify`. Either all definitions of the request are stored, or none.',
+      'Stores definitions on the servers, as `rollcall apply` does. A definition describes a fleet check (a check that many hosts run), a target (a website or device without an agent), a cron job, a receiver of notifications, another key of `notify`, or a key of `status_page`. Either all definitions of the request are stored, or none.',
     access: 'operator:write',
     query: {
       'dry-run': 'Only report what would change.',
@@ -77,13 +78,17 @@ async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRes
   );
   const [prune, dryRun] = [request.flag('prune'), request.flag('dry-run')];
   const hasNoList = fleetKinds.every((kind) => body[kind] === undefined);
-  if (prune && hasNoList && body.notify === undefined) {
+  if (prune && hasNoList && body.notify === undefined && body.status_page === undefined) {
     const text = 'prune without any list would remove everything: if that is intended, write `targets: []`';
     throw new ExpectedError('BAD_REQUEST', text);
   }
+  if (body.status_page !== undefined) await requirePageLevel(rpc);
+  // The status page is pruned together with the targets that it shows.
+  const page = body.status_page ?? (prune && !hasNoList ? {} : undefined);
   const params = {
     definitions,
     ...(body.notify !== undefined && { notify: JSON.stringify(body.notify) }),
+    ...(page !== undefined && { statusPage: JSON.stringify(page) }),
     ...(hasNoList && { isOnlyNotify: true }),
     prune,
     dryRun,
@@ -106,6 +111,14 @@ async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRes
     Rerouted: { Count: rerouted.count, Problems },
     Offset: offset,
   });
+}
+
+/** The leader checks the level too, but a server of release 1.1 would ignore the page and report success. */
+async function requirePageLevel(rpc: RouteContext['rpc']): Promise<void> {
+  const { level, leaderName } = await rpc.call('status', {});
+  if (level >= appliedPageLevel) return;
+  if (leaderName === '') throw new ExpectedError('NO_LEADER');
+  throw new ExpectedError('BAD_REQUEST', notFinalizedText('applying status_page'));
 }
 
 async function remove(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiApplyResult>> {
@@ -143,11 +156,12 @@ function changeJson({ kind, name, before, after, hosts }: FleetChange): ApiApply
 }
 
 async function list(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiDefinitions>> {
-  const { definitions, notify } = await rpc.call('fleet.list', {});
+  const { definitions, notify, statusPage } = await rpc.call('fleet.list', {});
   const ofKind = (wanted: string) =>
     definitions.filter(({ kind }) => kind === wanted).map(({ source }) => JSON.parse(source));
   return json({
     ...Object.fromEntries(fleetKinds.map((kind) => [kind, ofKind(kind)])),
     ...(notify !== '' && { notify: JSON.parse(notify) }),
+    ...(statusPage !== undefined && { status_page: JSON.parse(statusPage) }),
   });
 }

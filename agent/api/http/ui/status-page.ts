@@ -1,82 +1,102 @@
 /**
  * The public status page (`status_page`). It needs no token, because only the configuration decides what is
- * published. A request cannot ask for anything else.
+ * published. A request cannot ask for anything else. Only `ports.status_page` serves what `rollcall apply`
+ * has stored, so that an `apply` publishes nothing on a port that the host has opened for another purpose.
  */
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import type { Availability, StatusPage } from '../../../../proto/schema/status-page.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
 import { Calendar } from '../../../../proto/text/period.ts';
-import type { StatusPageConfig } from '../../../config/agent-config.ts';
+import { type StatusPageConfig, withAppliedPage } from '../../../config/status-page-config.ts';
 import { ResponseCache } from '../consul/response-cache.ts';
 import { type Days, daysSince, readAvailability } from '../events/history.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { page, rootRoutes } from '../root.ts';
-import { defineRoutes, type Route, type RouteContext, type Routes } from '../route.ts';
+import { defineRoutes, type RouteContext, type Routes } from '../route.ts';
+import { AppliedPageReader, type AppliedSource, nothingApplied } from './applied-page-reader.ts';
 
 const daysShown = 90;
 const timeoutMs = 3_000;
 
-const html: Route<never> = {
-  access: 'anyone',
-  anyHost: true,
-  handler: (_request, context) => {
-    configOf(context);
-    return page('status.html');
-  },
-};
+const forAnyone = { access: 'anyone', anyHost: true } as const;
 
 export const statusPageRoutes = defineRoutes(() => import('../../../../proto/schema/status-page.ts'), {
-  'GET /status': { summary: 'Serves the public status page.', answer: 'text/html', ...html },
+  'GET /status': {
+    summary: 'Serves the public status page.',
+    answer: 'text/html',
+    ...forAnyone,
+    handler: (_request, context) => html(context, nothingApplied),
+  },
   'GET /v1/status/page': {
     summary:
-      'Returns the data of the public status page. The status is 404 if the configuration of this agent has no `status_page`.',
-    access: 'anyone',
+      'Returns the data of the public status page, or status 404 if there is none. Only `ports.status_page` serves an applied page.',
     answer: 'statusPage',
-    anyHost: true,
-    handler: (_request, context) => respond(context),
+    ...forAnyone,
+    handler: (_request, context) => data(context, nothingApplied),
   },
 });
 
-/** All routes that the `ports.status_page` listener serves. */
-export const statusListenerRoutes: Routes = {
-  ...statusPageRoutes,
-  'GET /': html,
-  'GET /ui/assets/{file}': rootRoutes['GET /ui/assets/{file}'],
-};
+/** Returns all routes that one listener on `ports.status_page` serves. */
+export function statusListenerRoutes(): Routes {
+  const reader = new AppliedPageReader();
+  const routeOf = (respond: typeof html | typeof data) => ({
+    ...forAnyone,
+    handler: async (_request: unknown, context: RouteContext) => respond(context, await reader.read(context)),
+  });
+  return {
+    'GET /': routeOf(html),
+    'GET /status': routeOf(html),
+    'GET /v1/status/page': routeOf(data),
+    'GET /ui/assets/{file}': rootRoutes['GET /ui/assets/{file}'],
+  };
+}
 
 /**
  * Cache of the page's data. All visitors share one response, so more visitors do not add load on the servers.
- * A reload starts a new cache.
+ * The key is the page in the agent's files, so that a reload starts a new cache, or else the listener's context.
  */
-const caches = new WeakMap<StatusPageConfig, ResponseCache>();
+const caches = new WeakMap<StatusPageConfig | RouteContext, ResponseCache>();
 
-async function respond(context: RouteContext): Promise<ApiResponse<StatusPage>> {
-  const config = configOf(context);
-  const cache = caches.get(config) ?? new ResponseCache(context.clock);
-  caches.set(config, cache);
-  return json<StatusPage>(await cache.get('', '', () => readPage(config, context)), {
-    'Cache-Control': 'no-cache',
-  });
+function html(context: RouteContext, applied: AppliedSource) {
+  requirePage(context, applied);
+  return page('status.html');
 }
 
-function configOf({ config }: RouteContext): StatusPageConfig {
-  const { statusPage } = config();
-  if (statusPage !== null) return statusPage;
+async function data(context: RouteContext, applied: AppliedSource): Promise<ApiResponse<StatusPage>> {
+  requirePage(context, applied);
+  const { source, isStale } = applied;
+  const inFiles = context.config().statusPage;
+  const cache = caches.get(inFiles ?? context) ?? new ResponseCache(context.clock);
+  caches.set(inFiles ?? context, cache);
+  const key = isStale ? 'stale' : source === '' ? 'files' : 'applied';
+  const read = () => readPage(withAppliedPage(inFiles, JSON.parse(source || '{}')), context, isStale);
+  return json<StatusPage>(await cache.get(key, source, read), { 'Cache-Control': 'no-cache' });
+}
+
+/** Throws NOT_FOUND if it is certain that there is no page. */
+function requirePage({ config }: RouteContext, { source, isStale }: AppliedSource): void {
+  if (config().statusPage !== null || source !== '' || isStale) return;
   throw new ExpectedError(
     'NOT_FOUND',
-    'This agent has no status page: add status_page to its configuration.',
+    'There is no status page on this port: store status_page with `rollcall apply`, and open ports.status_page of a server or client agent.',
   );
 }
 
-async function readPage(config: StatusPageConfig, context: RouteContext): Promise<StatusPage> {
+async function readPage(
+  config: StatusPageConfig,
+  context: RouteContext,
+  isStale: boolean,
+): Promise<StatusPage> {
   const nowWallMs = context.clock.wallMs();
   const calendar = new Calendar(config.timezone);
   const days = daysSince(calendar, calendar.dayStart(nowWallMs, 1 - daysShown), nowWallMs);
-  const found = await readAll(config, days, context).catch((error: unknown) => {
-    // Do not publish the error message, which may contain names and addresses of servers.
-    if (isExpected(error)) return null;
-    throw error;
-  });
+  const found = isStale
+    ? null
+    : await readAll(config, days, context).catch((error: unknown) => {
+        // Do not publish the error message, which may contain names and addresses of servers.
+        if (isExpected(error)) return null;
+        throw error;
+      });
   const now = new Date(context.clock.wallMs()).toISOString();
   const period = { Since: isoTime(days.sinceWallMs), Until: now };
   const unknown = {

@@ -12,14 +12,16 @@ import { fleetRpc } from '../../../../proto/schema/rpc/fleet.ts';
 import { announceDelayMs, workIndex, workOf } from '../../../leader/fleet/agent-work.ts';
 import { cronJobStatus, pingCommand } from '../../../leader/fleet/cron-jobs.ts';
 import { effectsOf } from '../../../leader/fleet/effects.ts';
+import { findUnknownNames } from '../../../leader/fleet/notify-effects.ts';
 import { exportedNotify } from '../../../leader/fleet/notify-secrets.ts';
 import { commandOf, planApply, planRemoval } from '../../../leader/fleet/plan.ts';
+import { planStatusPage } from '../../../leader/fleet/status-page-plan.ts';
 import { costOf } from '../../../leader/rate-limits.ts';
 import { metaOf } from '../../../state/fsm/catalog/host-fields.ts';
 import { cronCheckId, workTopics } from '../../../state/fsm/fleet/state.ts';
 import { sortedEntries } from '../../../state/fsm/table.ts';
 import { requireOwnNode } from '../caller.ts';
-import { defineMethods, idempotentWrite, leaderRead, type MethodRequest } from '../method.ts';
+import { defineMethods, idempotentWrite, leaderRead, localRead, type MethodRequest } from '../method.ts';
 import { prepareNotify } from './apply-notify.ts';
 import { leaderTasksOf, untilStopped } from './context.ts';
 import { proposeUnlessRefused } from './propose-unless-refused.ts';
@@ -44,16 +46,26 @@ export const fleetMethods = defineMethods(fleetRpc, {
         planApply(fsm.state, definitions, prune && !params.isOnlyNotify),
       );
       const { changes, warnings } = await runSliced(context.clock, effectsOf(fsm.state, plan));
+      const page = planStatusPage(fsm.state, params.statusPage, prune);
+      const unknownOnPage = await runSliced(
+        context.clock,
+        findUnknownNames(fsm.state, plan, 'status_page.groups', page.names),
+      );
       const notify = await prepareNotify(params, plan, request);
       const answer = {
-        changes: [...changes, ...notify.changes],
-        warnings: [...warnings, ...notify.warnings],
-        unchanged: plan.given.length - plan.changed.length + notify.unchanged,
+        changes: [...changes, ...notify.changes, ...page.changes],
+        warnings: [...warnings, ...notify.warnings, ...unknownOnPage],
+        unchanged: plan.given.length - plan.changed.length + notify.unchanged + page.unchanged,
         rerouted: notify.rerouted,
       };
       if (dryRun || answer.changes.length === 0) return { ...answer, offset: 0 };
-      const command = commandOf(plan, { by, token: caller.access().accessorId }, context.datacenter, notify);
-      const { event } = await raftNode.propose({ kind: 'fleet.put', v: 1, ...command });
+      const author = { by, token: caller.access().accessorId };
+      const command = commandOf(plan, author, context.datacenter, notify, page.changes);
+      const { event } = await raftNode.propose(
+        page.changes.length === 0
+          ? { kind: 'fleet.put', v: 1, ...command }
+          : { kind: 'fleet.putWithPage', v: 1, ...command, statusPage: page.source },
+      );
       return { ...answer, offset: event };
     },
   },
@@ -63,12 +75,19 @@ export const fleetMethods = defineMethods(fleetRpc, {
     ...leaderRead,
     handle: (_, { consensus }) => {
       const rows = fleetKinds.flatMap((kind) => sortedEntries(consensus.fsm.state.fleet[kind]));
-      const { appliedNotify } = consensus.fsm.state;
+      const { appliedNotify, appliedStatusPage } = consensus.fsm.state;
       return {
         definitions: rows.map(([, { kind, source }]) => ({ kind, source })),
         notify: appliedNotify && JSON.stringify(exportedNotify(JSON.parse(appliedNotify))),
+        ...(appliedStatusPage !== '' && { statusPage: appliedStatusPage }),
       };
     },
+  },
+  // Any server answers, so that visitors still see the notes while there is no leader.
+  'fleet.statusPage': {
+    access: ({ node }, { caller }) => caller.access().require('node:write', node),
+    ...localRead,
+    handle: (_, { consensus }) => ({ source: consensus.fsm.state.appliedStatusPage }),
   },
   'fleet.remove': {
     access: 'operator:write',

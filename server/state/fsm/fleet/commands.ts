@@ -16,6 +16,7 @@ import { builtInChecks, builtInRow, isReservedCheckId } from '../../../../proto/
 import { ownCheck } from '../../../../proto/schema/catalog.ts';
 import { fleetKinds } from '../../../../proto/schema/constants.ts';
 import { appliedNotifyMax } from '../../../../proto/schema/notify/applied.ts';
+import { appliedPageLengthMax } from '../../../../proto/schema/status-page-settings.ts';
 import { maintenanceDuration } from '../../../../proto/schema/rpc/agents.ts';
 import { registerNode } from '../catalog/catalog-register.ts';
 import { checkInput, type EventMeta, putCheck, removeCheck } from '../catalog/checks.ts';
@@ -80,6 +81,11 @@ export const definitionsBody = z.object({
 });
 export type Definitions = z.infer<typeof definitionsBody>;
 
+export const definitionsWithPageBody = definitionsBody.extend({
+  /** The new value of `appliedStatusPage`. */
+  statusPage: z.string().max(appliedPageLengthMax),
+});
+
 const byOperator: EventMeta = { Cause: 'operator' };
 
 /**
@@ -88,7 +94,7 @@ const byOperator: EventMeta = { Cause: 'operator' };
  */
 export function applyDefinitions(
   change: Change<FleetState & EnrollmentState>,
-  body: Definitions,
+  body: Definitions & { statusPage?: string },
 ): ApplyResult<{ event: number }> {
   const { state, catalog, index, wallMs } = change;
   if (state.fleetRevision !== body.after) {
@@ -124,6 +130,7 @@ export function applyDefinitions(
     setCronRun(state, name, rescheduled(run, wallMs));
   }
   state.appliedNotify = body.notify ?? state.appliedNotify;
+  state.appliedStatusPage = body.statusPage ?? state.appliedStatusPage;
   state.fleetRevision = index;
   if ([...body.put, ...body.remove].some(({ kind }) => kind === 'fleet_checks'))
     dropRemovedFleetChecks(change);

@@ -38,6 +38,10 @@ export function restoreFleet(change: Change<FleetState>, saved: CoreState & Flee
     state.appliedNotify = saved.appliedNotify;
     state.fleetRevision = index;
   }
+  if (saved.appliedStatusPage !== state.appliedStatusPage) {
+    state.appliedStatusPage = saved.appliedStatusPage;
+    state.fleetRevision = index;
+  }
   dropRemovedFleetChecks(change);
   for (const target of [...state.targetAgents.keys()]) {
     if (!state.fleet.targets.has(target)) setAgents(state, target, []);

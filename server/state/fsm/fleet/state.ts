@@ -119,7 +119,9 @@ export interface FleetState {
   readonly fleet: Record<FleetKind, Map<string, FleetRow>>;
   /** The JSON of the applied `notify` block, or ''. It has secrets, and must never be shown. */
   appliedNotify: string;
-  /** Raft index of the last change of `fleet` or `appliedNotify`; 0 if there was none. */
+  /** The JSON of the applied `status_page` block, or ''. */
+  appliedStatusPage: string;
+  /** Raft index of the last change of `fleet` or of an applied block; 0 if there was none. */
   fleetRevision: number;
   /**
    * For each target (a host or URL without an agent), the names of the agents that check it. `agentTargets`

@@ -3,8 +3,9 @@
  */
 
 import { z } from 'zod';
-import { fleetKinds } from '../../../../proto/schema/constants.ts';
+import { appliedPageLevel, fleetKinds } from '../../../../proto/schema/constants.ts';
 import { findAppliedError } from '../../../../proto/schema/notify/applied.ts';
+import { appliedPageSchema } from '../../../../proto/schema/status-page-settings.ts';
 import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
 import { count, defineTable } from '../table.ts';
 import {
@@ -13,6 +14,7 @@ import {
   applyTargetAgents,
   applyTargetStatuses,
   definitionsBody,
+  definitionsWithPageBody,
   maintenanceBody,
   targetAgentsBody,
   targetStatusesBody,
@@ -36,6 +38,7 @@ export const fleetTable = defineTable({
   empty: (): FleetState => ({
     fleet: { fleet_checks: new Map(), targets: new Map(), cron_jobs: new Map() },
     appliedNotify: '',
+    appliedStatusPage: '',
     fleetRevision: 0,
     targetAgents: new Map(),
     agentTargets: new Map(),
@@ -53,6 +56,13 @@ export const fleetTable = defineTable({
       save: ({ appliedNotify }) => (appliedNotify === '' ? [] : [appliedNotify]),
       load(state, source) {
         state.appliedNotify = source;
+      },
+    },
+    appliedStatusPage: {
+      schema: z.string().refine((source) => appliedPageSchema.safeParse(tryParseJson(source)).success),
+      save: ({ appliedStatusPage }) => (appliedStatusPage === '' ? [] : [appliedStatusPage]),
+      load(state, source) {
+        state.appliedStatusPage = source;
       },
     },
     appliedIndex: {
@@ -81,6 +91,12 @@ export const fleetTable = defineTable({
   },
   commands: {
     'fleet.put': { level: 1, version: 1, schema: definitionsBody, apply: applyDefinitions },
+    'fleet.putWithPage': {
+      level: appliedPageLevel,
+      version: 1,
+      schema: definitionsWithPageBody,
+      apply: applyDefinitions,
+    },
     'fleet.maintenance': { level: 1, version: 1, schema: maintenanceBody, apply: applyMaintenance },
     'targets.assign': { level: 1, version: 1, schema: targetAgentsBody, apply: applyTargetAgents },
     'targets.status': { level: 1, version: 1, schema: targetStatusesBody, apply: applyTargetStatuses },

@@ -95,6 +95,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'fleet.remove': [operators, { kind: 'targets', names: ['blog'], dryRun: true, by: '' }],
   'fleet.list': [operators, {}],
   'fleet.put': [operators, { definitions: [], prune: false, dryRun: true, by: '' }],
+  'fleet.statusPage': [ownNode, { node }],
   'fleet.work': [ownNode, { ...member, meta: {}, digest: '' }],
   'GET /v1/cron-jobs': [validTokens, forwarded()],
   'cron.ping': [anyone, cronReport('x')],

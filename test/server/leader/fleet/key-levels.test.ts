@@ -3,6 +3,7 @@
  * such keys.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { commandLevels } from '../../../../proto/version.ts';
 import { admit } from '../../../../agent/local/fleet/admit.ts';
 import {
   type FleetKind,
@@ -73,6 +74,6 @@ test('an agent that is too old for a check reports that, and does not run it wit
     return (await admit(parsed.definition, defaultFleetPolicy)).spec;
   };
   expect(await typeOf(udp)).toMatchObject({ type: 'udp' });
-  Object.assign(keyLevels, { 'check.udp': 3 });
+  Object.assign(keyLevels, { 'check.udp': commandLevels.supported + 1 });
   expect(await typeOf(udp)).toMatchObject({ type: 'refused', reason: expect.stringContaining('too old') });
 });

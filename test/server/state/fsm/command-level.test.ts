@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { commandLevels } from '../../../../proto/version.ts';
 import { levelOf } from '../../../../server/state/fsm/command.ts';
 import { encodeState, StateBuilder, viewState } from '../../../../server/state/fsm/snapshot.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
@@ -15,9 +16,12 @@ test('the command level never falls and is part of a snapshot', () => {
 
 test('a log entry or snapshot of a higher command level is rejected with advice to upgrade', () => {
   const harness = new FsmHarness();
-  const newer = { kind: 'level.raise', v: 1, level: 3 } as const;
-  expect(() => harness.commit(newer)).toThrow(/Raft log entry 1 needs command level 3.* upgrade it/);
-  const view = viewState({ ...harness.fsm.state, level: 3 });
+  const level = commandLevels.supported + 1;
+  const newer = { kind: 'level.raise', v: 1, level } as const;
+  expect(() => harness.commit(newer)).toThrow(
+    new RegExp(`Raft log entry 1 needs command level ${level}.* upgrade it`),
+  );
+  const view = viewState({ ...harness.fsm.state, level });
   const [piece] = encodeState(view);
-  expect(() => new StateBuilder().addPiece(piece!)).toThrow(/the snapshot needs command level 3/);
+  expect(() => new StateBuilder().addPiece(piece!)).toThrow(`the snapshot needs command level ${level}`);
 });

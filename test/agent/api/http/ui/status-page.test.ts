@@ -1,4 +1,6 @@
 import { once } from 'node:events';
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { allRoutes } from '../../../../../agent/api/http/routes.ts';
@@ -6,6 +8,7 @@ import type { StatusPage } from '../../../../../proto/schema/status-page.ts';
 import { until } from '../../../../e2e/agents.ts';
 import { freePort } from '../../../../ports.ts';
 import { AgentHarness } from '../../../agent-harness.ts';
+import { rollcall } from '../../../cli/harness.ts';
 
 const secret = '11111111-2222-3333-4444-555555555555';
 const harness = new AgentHarness(afterAll);
@@ -84,4 +87,61 @@ test.each([
   ['timezone: Berlin', /timezone.*must be a time zone/],
 ])('a status page with %s is rejected', async (keys, message) => {
   await expect(publish(`status_page: {${keys}}`)).rejects.toThrow(message);
+});
+
+async function run(...argv: string[]): Promise<string> {
+  const tokenFile = join(harness.folder, 'token');
+  writeFileSync(tokenFile, secret);
+  const { out, error } = await rollcall([...argv, '--http-addr', harness.url, '--token-file', tokenFile]);
+  return out + error;
+}
+
+function apply(text: string, ...flags: string[]): Promise<string> {
+  const file = join(harness.folder, 'applied.yml');
+  writeFileSync(file, text);
+  return run('apply', file, ...flags).finally(() => rmSync(file));
+}
+
+async function pageOn(port: number): Promise<unknown> {
+  const response = await fetch(`http://127.0.0.1:${port}/v1/status/page`);
+  return response.ok ? response.json() : response.status;
+}
+
+test('an applied page needs no reload, is served only on ports.status_page, and is exported and pruned', async () => {
+  await publish('');
+  const published = () => expect.poll(() => pageOn(statusPort), { timeout: 10_000 });
+  const page = 'status_page: {title: Applied, groups: [{name: Web, services: [{service: shop-v2}]}]}';
+  const note = (title: string) => `{title: ${title}, start: 2026-01-01T10:00:00Z}`;
+  expect(await apply(page.replace('v2', 'v3'), '--dry-run')).toMatch(
+    /^\+ status page title\n\+ status page groups\n.*no service "shop-v3": did you mean "shop-v2"/s,
+  );
+  expect(await run('export')).not.toContain('status_page');
+  await apply(`${page}\ncron_jobs: [{name: backup, every: 1d}]`);
+  await apply(`status_page: {incidents: [${note('Slow')}]}`);
+  await published().toMatchObject({
+    Title: 'Applied',
+    Groups: [{ Services: [{ Status: 'critical' }] }],
+    Incidents: [{ Title: 'Slow' }],
+  });
+  expect(await pageOn(readOnlyPort)).toBe(404);
+  for (const path of ['/status', '/v1/status/page'])
+    expect((await harness.request('GET', path)).status).toBe(404);
+  expect(await apply(await run('export'), '--prune')).toContain('No differences (4 unchanged)');
+
+  await publish(`status_page: {title: Own, incidents: [${note('Slow')}, ${note('Down')}]}`);
+  await published().toMatchObject({ Title: 'Applied', Incidents: [{ Title: 'Slow' }, { Title: 'Down' }] });
+  expect(await pageOn(readOnlyPort)).toMatchObject({ Title: 'Own', Groups: [] });
+
+  await publish('');
+  expect(await apply(page, '--prune')).toMatch(/^- status page incidents\nApplied/);
+  expect(await apply('targets: []', '--prune')).toContain('- status page groups');
+  await published().toBe(404);
+});
+
+test.each([
+  ['cron_reports: true', /yml:1:\d+.*status_page.cron_reports.*cannot be applied/],
+  ['titel: Shop', /yml:1:\d+.*did you mean "title"/],
+  [`title: "\${env:HOME}"`, /yml:1:1.*cannot refer to files or variables/],
+])('apply refuses a status page with %s', async (keys, message) => {
+  expect(await apply(`status_page: {${keys}}`)).toMatch(message);
 });

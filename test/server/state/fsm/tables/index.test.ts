@@ -143,13 +143,14 @@ function filled(): FsmHarness {
   harness.define({ targets: [{ name: 'blog', checks: [{ id: 'port', tcp: 'blog:80', interval: '5s' }] }] });
   harness.define({ cron_jobs: [{ name: 'backup', every: '24h' }] });
   harness.commit({
-    kind: 'fleet.put',
+    kind: 'fleet.putWithPage',
     v: 1,
     after: harness.fsm.state.fleetRevision,
     datacenter: 'dc1',
     put: [],
     remove: [],
     notify: JSON.stringify({ heartbeat: { url: 'https://example.com' } }),
+    statusPage: JSON.stringify({ title: 'Status' }),
     event: { Output: '', Evidence: null },
   });
   harness.commit({

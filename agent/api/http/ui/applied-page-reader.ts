@@ -1,0 +1,44 @@
+/** Reads the applied `status_page` from the servers, for the visitors of `ports.status_page`. */
+import { isExpected } from '../../../../proto/errors.ts';
+import type { RouteContext } from '../route.ts';
+
+/** How long all visitors share one answer, so that more visitors do not add load on the servers. */
+const sharedMs = 1_000;
+const timeoutMs = 3_000;
+
+export interface AppliedSource {
+  /** The JSON of the block, or '' if none is applied. */
+  readonly source: string;
+  /** True if no server has answered. `source` is then that of the last answer. */
+  readonly isStale: boolean;
+}
+
+export const nothingApplied: AppliedSource = { source: '', isStale: false };
+
+export class AppliedPageReader {
+  #last = nothingApplied;
+  #expiresMs = Number.NEGATIVE_INFINITY;
+  #reading: Promise<AppliedSource> | null = null;
+
+  async read(context: RouteContext): Promise<AppliedSource> {
+    if (context.clock.nowMs() < this.#expiresMs) return this.#last;
+    this.#reading ??= this.#ask(context).finally(() => {
+      this.#reading = null;
+      this.#expiresMs = context.clock.nowMs() + sharedMs;
+    });
+    return this.#reading;
+  }
+
+  async #ask({ rpc, config }: RouteContext): Promise<AppliedSource> {
+    try {
+      const { source } = await rpc.call('fleet.statusPage', { node: config().nodeName }, { timeoutMs });
+      this.#last = { source, isStale: false };
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+      // A server of release 1.1 lacks the method, and a remote agent may not call it.
+      const hasNone = error.code === 'PROTOCOL' || error.code === 'PERMISSION_DENIED';
+      this.#last = hasNone ? nothingApplied : { ...this.#last, isStale: true };
+    }
+    return this.#last;
+  }
+}

@@ -1,0 +1,71 @@
+/** Converts the block `status_page`. A running agent does that too, so this file must not load zod. */
+import type { AppliedPage, StatusPageSettings } from '../../proto/schema/status-page-settings.ts';
+import { localTimezone } from '../../proto/text/period.ts';
+
+export interface StatusPageConfig {
+  readonly title: string;
+  readonly timezone: string;
+  /** Whether `ports.status_page` also serves the URLs to which cron jobs report. */
+  readonly takesCronReports: boolean;
+  readonly groups: ReadonlyArray<{
+    readonly name: string;
+    /**
+     * The services and nodes of the group. `subject` is the name in the catalog, and `name` is the name shown
+     * on the page.
+     */
+    readonly services: ReadonlyArray<{
+      readonly kind: 'service' | 'node';
+      readonly subject: string;
+      readonly name: string;
+    }>;
+  }>;
+  /** Notes for visitors, newest first. Times are RFC 3339. `end` is '' if it is not known. */
+  readonly incidents: ReadonlyArray<Readonly<Record<'title' | 'text' | 'start' | 'end', string>>>;
+}
+
+export function statusPageOf({
+  title = 'Status',
+  timezone = localTimezone(),
+  groups = [],
+  incidents = [],
+  cron_reports: takesCronReports = false,
+}: StatusPageSettings): StatusPageConfig {
+  return {
+    title,
+    timezone,
+    takesCronReports,
+    groups: groups.map(({ name, services }) => ({
+      name,
+      services: services.map(({ service, node, name }) => {
+        const subject = service ?? node!;
+        return { kind: service === undefined ? 'node' : 'service', subject, name: name ?? subject };
+      }),
+    })),
+    incidents: incidents
+      .map(({ title, text = '', start, end = '' }) => ({ title, text, start, end }))
+      .sort(newestFirst),
+  };
+}
+
+/**
+ * Combines the page in an agent's files with the applied block, whose keys win. The notes of both are shown,
+ * because a file is the only way to post a note while the servers are down.
+ */
+export function withAppliedPage(inFiles: StatusPageConfig | null, block: AppliedPage): StatusPageConfig {
+  const applied = statusPageOf(block);
+  if (inFiles === null) return applied;
+  const ownNotes = inFiles.incidents.filter(
+    (own) => !applied.incidents.some(({ title, start }) => title === own.title && start === own.start),
+  );
+  return {
+    ...inFiles,
+    title: block.title ?? inFiles.title,
+    timezone: block.timezone ?? inFiles.timezone,
+    groups: block.groups === undefined ? inFiles.groups : applied.groups,
+    incidents: [...applied.incidents, ...ownNotes].sort(newestFirst),
+  };
+}
+
+function newestFirst(a: { start: string }, b: { start: string }): number {
+  return Date.parse(b.start) - Date.parse(a.start);
+}
