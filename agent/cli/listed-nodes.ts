@@ -6,7 +6,8 @@
 import { isMaintenanceId } from '../../proto/schema/built-in-checks.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
 import type { ListedNode } from '../../proto/schema/lists.ts';
-import { type NodeKind, nodeKindNames } from '../../proto/schema/node-kind.ts';
+import type { NodeKind } from '../../proto/schema/node-kind.ts';
+import { kindTitles } from '../api/text/report.ts';
 import { shutdownText } from '../../proto/text/shutdown-text.ts';
 import type { Api, Query } from './http-api.ts';
 import { unknownName, unlessFailed } from './names.ts';
@@ -24,6 +25,8 @@ async function readNodes(api: Api, query: Query): Promise<ListedNode[]> {
   }
 }
 
+const kindName = (kind: NodeKind) => kindTitles[kind].toLowerCase();
+
 /** Returns the kind of each target, cron job and site by its name. All other nodes are hosts. */
 export async function readKinds(api: Api): Promise<Map<string, NodeKind>> {
   const others = await Promise.all(['target', 'job', 'site'].map((kind) => readNodes(api, { kind })));
@@ -39,7 +42,7 @@ export async function kindColumn(api: Api, names: readonly string[]) {
   const isShown = names.some((name) => kinds.has(name));
   return {
     header: isShown ? ['Kind'] : [],
-    cells: (name: string) => (isShown ? [name && nodeKindNames[kinds.get(name) ?? 'host']] : []),
+    cells: (name: string) => (isShown ? [name && kindName(kinds.get(name) ?? 'host')] : []),
   };
 }
 
@@ -60,9 +63,9 @@ export async function notOfKind(api: Api, wanted: NodeKind, name: string): Promi
   );
   if (other === undefined) {
     const known = (await readNodes(api, { kind: wanted })).map(({ Name }) => Name);
-    return unknownName(nodeKindNames[wanted], name, known);
+    return unknownName(kindName(wanted), name, known);
   }
-  const text = `${name} is a ${nodeKindNames[other.Kind]}, not a ${nodeKindNames[wanted]}: run \`rollcall ${commandOfKind[other.Kind]} ${name}\``;
+  const text = `${name} is a ${kindName(other.Kind)}, not a ${kindName(wanted)}: run \`rollcall ${commandOfKind[other.Kind]} ${name}\``;
   return new Exit(exitFailed, stripControlChars(text));
 }
 

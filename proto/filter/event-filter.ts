@@ -157,7 +157,7 @@ export function kindsOf(pattern: string): string[] {
   if (known.length === 0) {
     throw new ExpectedError(
       'BAD_REQUEST',
-      `"${pattern.slice(0, 100)}" is not an event kind; valid kinds are ${eventKinds.join(', ')}. 'problem.*' selects every failure and its end`,
+      `"${pattern.slice(0, 100)}" is not an event kind; valid kinds are ${eventKinds.join(', ')}. 'problem.*' selects every problem and its end`,
     );
   }
   return known;

@@ -79,11 +79,11 @@ export function requireProblemEnds(filter: EventFilter): void {
     const end = kind.replace('opened', 'resolved');
     if (!kinds.includes(end) || !canMatch(expression, { Kind: [end] }))
       refuse(
-        `Invalid kind: with ${kind} but without ${end}, the subscriber would never hear that a failure is over. Select '${kind.replace('opened', '*')}'`,
+        `Invalid kind: with ${kind} but without ${end}, the subscriber would never hear that a problem is over. Select '${kind.replace('opened', '*')}'`,
       );
     if (changing !== undefined)
       refuse(
-        `Invalid filter: ${changing} differs between ${kind} and ${end}, so the subscriber could miss that a failure is over. Filter by names, To or Suppressed, or select other kinds, such as 'check.*'`,
+        `Invalid filter: ${changing} differs between ${kind} and ${end}, so the subscriber could miss that a problem is over. Filter by names, To or Suppressed, or select other kinds, such as 'check.*'`,
       );
   }
 }

@@ -53,7 +53,7 @@ const problemEvidence = z.strictObject({
   Since: z
     .string()
     .describe(
-      'When the failure began. This can be earlier than the event `problem.opened`, for example after a start period.',
+      'When the problem began. This can be earlier than the event `problem.opened`, for example after a start period.',
     ),
   Tags: z.array(z.string()).describe('For a check, the tags of its service.'),
   Labels: z.record(z.string(), z.string()).describe('For a check, its labels.'),
@@ -61,7 +61,7 @@ const problemEvidence = z.strictObject({
     .array(z.string())
     .exactOptional()
     .describe(
-      'Only in the alert of a host, or of a check of a host: the names of up to 100 services that lose an instance through this failure.',
+      'Only in the alert of a host, or of a check of a host: the names of up to 100 services that lose an instance through this problem.',
     ),
   Earlier: z
     .array(
@@ -146,7 +146,7 @@ export const healthEvent = z.strictObject({
     .string()
     .optional()
     .describe(
-      'Why no notification is sent for this failure: "maintenance: REASON", "silence: REASON (WHO)" or, for a problem whose dependency is down (an entry of `depends_on`, or the host of a check), "parent: REASON". The `problem.*` and `alert.*` events always have this key, with "" if nothing suppresses the problem. In other events it is missing when it does not apply.',
+      'Why no notification is sent for this problem: "maintenance: REASON", "silence: REASON (WHO)" or, for a problem whose dependency is down (an entry of `depends_on`, or the host of a check), "parent: REASON". The `problem.*` and `alert.*` events always have this key, with "" if nothing suppresses the problem. In other events it is missing when it does not apply.',
     ),
 });
 export type HealthEvent = z.infer<typeof healthEvent>;

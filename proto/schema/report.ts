@@ -18,9 +18,9 @@ export const figures = z.object({
   Incidents: z.int().describe('Those with down time in the period.'),
   MeanRecoverySeconds: seconds
     .nullable()
-    .describe('Mean down time of the incidents that recovered in the period; null if none did.'),
+    .describe('Mean length of the down times that ended with a recovery in the period; null if none did.'),
   LongestRecoverySeconds: seconds.nullable(),
-  Ongoing: z.boolean().describe('An incident was open at the end of the period.'),
+  Ongoing: z.boolean().describe('The service or node was still down at the end of the period.'),
   Estimated: z
     .boolean()
     .describe('The status changed too often to keep every change, and these figures would need them.'),

@@ -7,7 +7,7 @@ import { Calendar } from '../../../proto/text/period.ts';
 export const kindTitles: Readonly<Record<ReportKind, string>> = {
   service: 'Service',
   host: 'Host',
-  target: 'Target',
+  target: 'Website or device',
   job: 'Cron job',
   site: 'Site',
 };
@@ -19,7 +19,7 @@ export const kindTitles: Readonly<Record<ReportKind, string>> = {
 export const figureColumns: Readonly<Record<string, (figures: Figures) => string>> = {
   Uptime: ({ Uptime, Estimated }) => `${Estimated ? '~' : ''}${formatUptime(Uptime)}`,
   Down: ({ DownSeconds }) => formatSeconds(DownSeconds),
-  Incidents: ({ Incidents, Ongoing }) => `${Incidents}${Ongoing ? ' (open)' : ''}`,
+  'Times down': ({ Incidents, Ongoing }) => `${Incidents}${Ongoing ? ' (open)' : ''}`,
   Recovery: ({ MeanRecoverySeconds }) => formatSeconds(MeanRecoverySeconds),
   Longest: ({ LongestRecoverySeconds }) => formatSeconds(LongestRecoverySeconds),
   Degraded: ({ DegradedSeconds }) => formatSeconds(DegradedSeconds),

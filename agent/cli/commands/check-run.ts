@@ -16,7 +16,7 @@ import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
  */
 const noTimeout = 0;
 const otherNodesAdvice =
-  'Only the checks in `rollcall checks --local` can be run here. For another host, run the command there. For a target, `rollcall targets NAME` shows the newest results.';
+  'Only the checks in `rollcall checks --local` can be run here. For another host, run the command there. For a website or device, `rollcall targets NAME` shows the newest results.';
 
 export function command(io: Io): Command {
   return withAgent(new Command('run'))

@@ -129,7 +129,7 @@ export function command(io: Io): Command {
     )
     .addHelpText(
       'after',
-      "\nTo hear once of every failure and once of its end: rollcall events --follow --open --kind 'alert.*'\n'problem.*' also has warnings, silenced failures and whole services.\nThese events repeat others, so the text output has them only with --kind, --status, --filter or --exec.\nA failed command is retried after 1 s, 2 s, … up to 1 m; later events wait.\nWith --format json each record is one line.",
+      "\nTo hear once of every alert and once of its end: rollcall events --follow --open --kind 'alert.*'\n'problem.*' also has warnings, silenced problems and whole services.\nThese events repeat others, so the text output has them only with --kind, --status, --filter or --exec.\nA failed command is retried after 1 s, 2 s, … up to 1 m; later events wait.\nWith --format json each record is one line.",
     )
     .action((name: string | undefined, options: Options) => showEvents(name, options, io));
 }

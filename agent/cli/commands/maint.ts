@@ -30,7 +30,7 @@ export function command(io: Io): Command {
     .addOption(new Option('--enable', 'enable maintenance mode').conflicts('disable'))
     .option('--disable', 'disable maintenance mode')
     .option('--for <time>', 'end by itself after this time, such as 1h (default: no time limit)', durationMs)
-    .option('--node <name>', 'another node, a target or a cron job; without it the node of the agent')
+    .option('--node <name>', 'another host, or a website, device or cron job; default: this host')
     .option('--service <id>', 'id or name of a service; without it the whole node')
     .addOption(new Option('--reason <text>', 'reason, shown to other operators').conflicts('disable'))
     .action(async (options: Options) => {

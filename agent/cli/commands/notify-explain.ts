@@ -1,4 +1,4 @@
-/** `rollcall notify explain NODE[/CHECK]`: who would be notified of a failure, and when. */
+/** `rollcall notify explain NODE[/CHECK]`: who would be notified of a problem, and when. */
 import { Command } from 'commander';
 import type { Explanation } from '../../../proto/schema/api/notify.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
@@ -9,7 +9,7 @@ import { type Display, type Io, stripControlChars } from '../terminal.ts';
 
 export function explainCommand(io: Io): Command {
   return withAgent(new Command('explain'))
-    .description('Show who would be notified of a failure, and when.')
+    .description('Show who would be notified of a problem, and when.')
     .argument('<name>', 'NODE, NODE/CHECK or NODE/SERVICE')
     .action(async (name: string, options: SharedOptions) => {
       const api = apiOf(options, io);

@@ -10,7 +10,7 @@ import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
 export function skipEntryCommand(io: Io): Command {
   return new Command('skip-entry')
     .description('Let a stopped server start without the Raft log entry that it cannot apply.')
-    .argument('<index>', 'index of the entry, from the alarm or the log of the server')
+    .argument('<index>', 'index of the entry, from the notification or the log of the server')
     .requiredOption('--data-dir <folder>', 'data directory of the stopped server')
     .action((index: string, options: { dataDir: string }) => run(index, options.dataDir, io));
 }

@@ -18,7 +18,7 @@ interface Options extends SharedOptions {
 export function command(io: Io): Command {
   return withAgent(new Command())
     .addArgument(new Argument('<kind>', 'what to remove').choices(Object.keys(kinds)))
-    .argument('<name...>', 'names of targets or cron jobs, or ids of fleet checks')
+    .argument('<name...>', 'names of websites, devices or cron jobs, or ids of fleet checks')
     .option('--dry-run', 'only show what would be removed')
     .option('--by <name>', 'the author, for the event (default: your user name)')
     .addHelpText(

@@ -29,7 +29,7 @@ interface Options extends AgentOptions {
 
 export function command(io: Io): Command {
   return withConnection(new Command())
-    .argument('[names...]', 'only these services and nodes, with a list of their incidents')
+    .argument('[names...]', 'only these services and nodes, with each time that they were down')
     .addOption(
       new Option('--month <month>', 'a month such as 2026-11, or last').conflicts(['since', 'until']),
     )
@@ -37,7 +37,7 @@ export function command(io: Io): Command {
     .option('--until <time>', 'end, in the same form; a day means its start (default: now)')
     .option('--timezone <name>', 'of days and months, such as Europe/Berlin (default: that of this host)')
     .addOption(
-      new Option('--kind <kind>', 'only services, hosts, targets, cron jobs or sites').choices(reportKinds),
+      new Option('--kind <kind>', 'only one kind; `target` means websites and devices').choices(reportKinds),
     )
     .option('--daily', 'a row for each day')
     .addOption(
@@ -101,6 +101,6 @@ function tables({ Rows, Timezone }: Report, isDaily: boolean, { display }: Io): 
     ]),
   );
   if (incidents.length > 0)
-    parts.push(formatTable(['Incident of', 'Start', 'End', 'Down', 'Outcome'], incidents, { display }));
+    parts.push(formatTable(['Down time of', 'Start', 'End', 'Down', 'Outcome'], incidents, { display }));
   return `\n${parts.join('\n')}`;
 }

@@ -19,11 +19,13 @@ import { formatEntries, summaryOf } from './problems.ts';
 
 /** Maximum number of problems that the overview shows. */
 const shownMax = 5;
-const labelWidth = 10;
+const targetsLabel = 'Websites and devices';
+const labelWidth = targetsLabel.length + 2;
 
 const help = `
-Shows the servers and the leader, the numbers of hosts, sites, targets, cron jobs and services by status, the hosts
-that were shut down and are expected back, and the ${shownMax} worst open problems. \`rollcall problems\` lists all problems.
+Shows the servers and the leader, the numbers of hosts, sites, websites and devices, cron jobs and services by status,
+the hosts that were shut down and are expected back, and the ${shownMax} worst open problems.
+\`rollcall problems\` lists all problems.
 The exit code is 1 if the servers have no leader. Otherwise it is 0, also if there are problems.`;
 
 type Counts = Pick<ListPage<unknown>, 'Total' | 'Statuses'>;
@@ -67,7 +69,7 @@ async function show(options: SharedOptions, io: Io): Promise<void> {
   await print('Hosts', countsText(counts.Hosts));
   if (counts.RemoteHosts.Total > 0) await print('  remote', countsText(counts.RemoteHosts));
   if (counts.Sites.Total > 0) await print('Sites', countsText(counts.Sites));
-  await print('Targets', countsText(counts.Targets));
+  await print(targetsLabel, countsText(counts.Targets));
   await print('Cron jobs', countsText(counts.Jobs));
   await print('Services', countsText(counts.Services));
   await print('Problems', summaryOf(counts.ProblemCounts));

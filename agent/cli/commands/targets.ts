@@ -13,7 +13,7 @@ import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
 export function command(io: Io): Command {
   return withWatch(withAgent(new Command()))
-    .argument('[name]', 'one target, with the output that each agent got')
+    .argument('[name]', 'one website or device, with the output that each agent got')
     .action((name: string | undefined, options: SharedOptions & WatchOptions) =>
       watch(options, io, (screen) =>
         name === undefined ? list(options, screen) : show(name, options, screen),
@@ -25,7 +25,7 @@ async function list(options: SharedOptions, io: Io): Promise<void> {
   const api = apiOf(options, io);
   const targets = parseJson<ApiTarget[]>(await api.get('/v1/targets'), api.base);
   if (options.format === 'json') return printJson(io, targets);
-  if (targets.length === 0) return io.print('There are no targets. Define them with `rollcall apply`.\n');
+  if (targets.length === 0) return io.print('There are no websites or devices. Define them under `targets` in a file for `rollcall apply`.\n');
   const rows = targets.flatMap(({ Name, Checks }) =>
     Checks.map(({ CheckID, Status, Agents }) => {
       // List the agents that disagree with the majority first, because the column may be cut off.
@@ -36,7 +36,7 @@ async function list(options: SharedOptions, io: Io): Promise<void> {
       return [Name, CheckID, Status, [...differing, ...agreeing].join(', ') || '(none)'];
     }),
   );
-  await printTable(io, ['Target', 'Check', 'Status', 'Agents'], rows);
+  await printTable(io, ['Website or device', 'Check', 'Status', 'Agents'], rows);
 }
 
 async function show(name: string, options: SharedOptions, io: Io): Promise<void> {

@@ -98,7 +98,7 @@ async function missedEvents(
     };
   };
   const Output =
-    'Events are missing, and the servers no longer list this failure. If it still exists, it is opened again.';
+    'Events are missing, and the servers no longer list this problem. If it still exists, it is opened again.';
   const ends = [...known.values()]
     .filter((event) => !listed.has(identityOf(event)) && !followedUp.has(identityOf(event)))
     .map((event) => followUp(event, 'resolved', { To: 'passing', Output }));

@@ -50,7 +50,7 @@ const removeHost =
 const addHost =
   'To add a host, on a server: rollcall join-token create\nThen on the new host: rollcall enroll TOKEN';
 const define =
-  'Checks, targets and cron jobs are defined in a file: rollcall apply FILE\nTo print the present definitions: rollcall export';
+  'Checks, websites, devices and cron jobs are defined in a file: rollcall apply FILE\nTo print the present definitions: rollcall export';
 
 /**
  * Patterns for the words before the first option, and their answers. The first match wins. In an answer,

@@ -103,7 +103,7 @@ export const problemQuery = {
   ),
   grouped: flagParameter(
     'grouped',
-    'Combine related problems into one row: a failing service with its causes, or the same failure on four or more nodes.',
+    'Combine related problems into one row: a failing service with its causes, or the same problem on four or more nodes.',
   ),
   inGroup: textParameter(
     'in-group',
@@ -141,7 +141,7 @@ export const problemPage = z.object({
       NodeKind: nodeKind.describe('Of the node of the problem; `host` if it has none.'),
       Group: problemGroup
         .nullable()
-        .describe('The same failure on many nodes, or the many checks of a service.'),
+        .describe('The same problem on many nodes, or the many checks of a service.'),
       Related: z
         .array(problem)
         .describe(

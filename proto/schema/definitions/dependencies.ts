@@ -35,7 +35,7 @@ export const dependsOnKey = z
   .array(dependencyInput, { error: 'must be a list, such as [{ node: router-1 }]' })
   .optional()
   .describe(
-    'The nodes, services or checks that this definition depends on. While one of them is down, rollcall notifies only that failure, and not the failures that follow from it.',
+    'The nodes, services or checks that this definition depends on. While one of them is down, rollcall notifies only that problem, and not the problems that follow from it.',
   );
 
 /**

@@ -192,7 +192,7 @@ export function serverWarningsOf(
     warnings.push(`nobody is notified, because ${reason}`);
   }
   if (block.routes?.length === 0)
-    warnings.push('notify.routes: is empty, so no failure of a host or check is notified');
+    warnings.push('notify.routes: is empty, so no problem of a host or check is notified');
   if (current?.heartbeat && block.heartbeat === undefined)
     warnings.push('the heartbeat stops, because the applied rules have no notify.heartbeat');
   return warnings;

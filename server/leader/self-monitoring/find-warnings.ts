@@ -117,7 +117,7 @@ function deliveryWarning(
 function notifyWarning({ leader, notifyTask }: MonitorContext): WarningDraft | null {
   const { isOpen: _, ...draft } = draftOf(leader, 'notify', '', leader.id);
   if (notifyTask.stalledMs < notifyStuckMs) return null;
-  const output = `The leader ${draft.node} records failures but does not notify them. See its log, and run \`rollcall operator raft transfer-leader\`.`;
+  const output = `The leader ${draft.node} records problems but does not notify them. See its log, and run \`rollcall operator raft transfer-leader\`.`;
   return { ...draft, output };
 }
 

@@ -53,7 +53,7 @@ export async function sendHeartbeats(
       // A new leader needs a few seconds to find out that the cluster works.
       if (clock.nowMs() - dueMs > heldReportedMs)
         report(
-          'The leader sends no heartbeat, because the servers cannot record or notify failures: see `rollcall problems`.',
+          'The leader sends no heartbeat, because the servers cannot record or notify problems: see `rollcall problems`.',
         );
       await sleep(clock, heldMs, signal);
       continue;

@@ -174,10 +174,10 @@ test.each([
   ['events --kind node.down', 'node.failed'],
   ['checks wbe-1', 'did you mean "web-1"?'],
   ['report --month november', 'such as 2026-11'],
-  ['events --kind problem', "'problem.*' selects every failure"],
+  ['events --kind problem', "'problem.*' selects every problem"],
   ['events --status down', 'no event changes to "down"'],
   ['report wbe-1', 'did you mean "web-1"?'],
-  ['targets web-1', 'web-1 is a host, not a target: run `rollcall checks web-1`'],
+  ['targets web-1', 'web-1 is a host, not a website or device: run `rollcall checks web-1`'],
   ['cron-jobs web-1', 'web-1 is a host, not a cron job'],
   ['check run web-2/disk', 'For another host, run the command there'],
   ['nodes', 'did you mean "members"?'],
@@ -242,7 +242,7 @@ test('reload names the nodes, services and checks in routes that do not exist', 
 
 test('the commands for targets and cron jobs suggest a name, or the command for the other kind', async () => {
   await run('apply', folderWith(`${target('', 'tcp: "127.0.0.1:1"')}\n${job('every: 1d')}`));
-  expect((await run('targets', 'nsa')).error).toContain('unknown target "nsa": did you mean "nas"?');
+  expect((await run('targets', 'nsa')).error).toContain('unknown website or device "nsa": did you mean "nas"?');
   expect((await run('cron-jobs', 'bakcup')).error).toContain('did you mean "backup"?');
   expect((await run('targets', 'backup')).error).toContain('run `rollcall cron-jobs backup`');
   expect((await run('cron-jobs', 'nas')).error).toContain('run `rollcall targets nas`');

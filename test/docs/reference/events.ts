@@ -6,12 +6,12 @@ import { keysOf, keyTable, type Schema } from './schema-keys.ts';
 
 const kinds: Readonly<Record<EventKind, string>> = {
   'alert.opened':
-    'A failure has begun of which a receiver without routes is notified. See [Alerts](event-log.md#alerts).',
+    'A problem has begun of which a receiver without routes is notified. See [Alerts](event-log.md#alerts).',
   'alert.changed': 'The severity of an alert has changed. `Ref` is the offset of its `alert.opened`.',
   'alert.resolved':
     'An alert has ended. `To` is `passing`, and `Output` says whether the check has recovered, is only a warning now, or was removed. `Ref` is the offset of its `alert.opened`.',
   'problem.opened':
-    'A check, node, service or server has a new [problem](problems.md), which is a failure that needs attention. `To` is `warning` or `critical`. For a check that has never passed, the event is written only after its `start_period`.',
+    'A check, node, service or server has a new [problem](problems.md). `To` is `warning` or `critical`. For a check that has never passed, the event is written only after its `start_period`.',
   'problem.changed':
     'The severity of a problem has changed, or the reason why its notifications are suppressed (`Suppressed`). `Ref` is the offset of its `problem.opened` event.',
   'problem.resolved':
@@ -114,7 +114,7 @@ export function eventsPage(): string {
     '## Fields',
     keyTable(keysOf(event)),
     '## Evidence of a problem',
-    'A [problem](problems.md) is a failure that needs attention, such as a critical check. In the events `problem.*` and `alert.*`, the field `Evidence` identifies the problem with these keys:',
+    'A [problem](problems.md) is something that is wrong, such as a critical check. In the events `problem.*` and `alert.*`, the field `Evidence` identifies the problem with these keys:',
     keyTable(keysOf(ProblemEvidence)),
     '## Evidence of a failure',
     'In the events `node.failed` and `node.evidence`, the field `Evidence` says how the failure of the host was detected. The field always has these keys:',

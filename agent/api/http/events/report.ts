@@ -14,7 +14,7 @@ import { calendarOf, invalid, recordedDays, timeOf, timezoneOf } from './periods
 export const reportRoutes = defineRoutes(() => import('../../../../proto/schema/report.ts'), {
   'GET /v1/report': {
     summary:
-      'Returns an uptime report for a period: the uptime, the incidents (periods of down time) and the time to recovery. The report covers each service, host, cron job and target (a website or device without an agent).',
+      'Returns an uptime report for a period: the uptime, how often something was down, and the time to recovery. The report covers each service, host, cron job and target (a website or device without an agent).',
     access: { filtered: ['node:read', 'service:read'] },
     query: {
       month:
@@ -28,7 +28,7 @@ export const reportRoutes = defineRoutes(() => import('../../../../proto/schema/
       name: 'Only services and nodes with this name. May be repeated.',
       q: 'Only names that contain this text.',
       daily: 'Adds the figures of each day.',
-      incidents: 'Adds the list of incidents.',
+      incidents: 'Adds a list of the times that something was down.',
       offset: 'Number of rows to skip.',
       limit: 'Maximum number of rows; default: all.',
     },

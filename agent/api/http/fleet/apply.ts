@@ -115,7 +115,7 @@ async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRes
 
 /** The leader checks the level too, but a server of release 1.1 would ignore the page and report success. */
 async function requirePageLevel(rpc: RouteContext['rpc']): Promise<void> {
-  const { level, leaderName } = await rpc.call('status', {});
+  const { level = 1, leaderName } = await rpc.call('status', {});
   if (level >= appliedPageLevel) return;
   if (leaderName === '') throw new ExpectedError('NO_LEADER');
   throw new ExpectedError('BAD_REQUEST', notFinalizedText('applying status_page'));

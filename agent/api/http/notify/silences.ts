@@ -37,7 +37,7 @@ export const silenceRoutes = defineRoutes(schemas, {
   },
   'PUT /v1/silences': {
     summary:
-      'Creates a silence. While the silence lasts, nobody is notified of the failures that it matches.',
+      'Creates a silence. While the silence lasts, nobody is notified of the problems that it matches.',
     access: changeAccess,
     body: 'silenceBody',
     answer: 'addedSilence',
@@ -45,7 +45,7 @@ export const silenceRoutes = defineRoutes(schemas, {
   },
   'DELETE /v1/silences/{id}': {
     summary:
-      'Ends a silence, which is a rule that temporarily stops certain notifications. rollcall then sends notifications about the matching failures again.',
+      'Ends a silence, which is a rule that temporarily stops certain notifications. rollcall then sends notifications about the matching problems again.',
     access: changeAccess,
     handler: remove,
   },

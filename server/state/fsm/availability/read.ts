@@ -142,7 +142,7 @@ export function* readReport(
   return { rows, matching: found.length, untilWallMs, recordedSinceWallMs, forgottenUntilWallMs };
 }
 
-const tooMany = `The report would have more than ${detailsMax} days and incidents: choose fewer names or a shorter period`;
+const tooMany = `The report would have more than ${detailsMax} days and down times: choose fewer names or a shorter period`;
 
 /**
  * Returns the filter for the names that the query asks for. The servers' own `consul` service is included

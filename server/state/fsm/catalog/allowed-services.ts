@@ -37,5 +37,5 @@ export function refusalText(node: string, names: Iterable<string>): string {
   const list =
     sorted.length < refusedServicesMax ? joinNames(sorted) : `${sorted.slice(0, 5).join(', ')} and many more`;
   if (list === '') return '';
-  return `${node} may not register these services: ${list}. They are not in the catalog or in DNS, and their failures are not reported. Remove them from the host, or run \`rollcall allowed-services set ${node} SERVICE...\` on a server with all services of the host.`;
+  return `${node} may not register these services: ${list}. They are not in the catalog or in DNS, and their problems are not reported. Remove them from the host, or run \`rollcall allowed-services set ${node} SERVICE...\` on a server with all services of the host.`;
 }

@@ -258,7 +258,7 @@ export function sizeWarning(
     reached = `its limit of ${rowsMax} services and checks (limits.node_max_rows)`;
   else if (services >= servicesMax)
     reached = `its limit of ${servicesMax} services (limits.node_max_services)`;
-  return `${node} has reached ${reached}. New ones are not in the catalog, so their failures are not reported. Remove some, or raise the limit on all servers.`;
+  return `${node} has reached ${reached}. New ones are not in the catalog, so their problems are not reported. Remove some, or raise the limit on all servers.`;
 }
 
 /**

@@ -89,7 +89,7 @@ function endOf(known: HealthEvent, { subject, To, Output }: Announcement, lostOf
   // Subscribers may have got the end already, in an event that was lost. So the failure needs a new
   // beginning.
   return known.Offset <= lostOffset
-    ? 'The servers have lost events. This failure still exists, and the next event opens it again.'
+    ? 'The servers have lost events. This problem still exists, and the next event opens it again.'
     : null;
 }
 

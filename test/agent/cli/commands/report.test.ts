@@ -33,8 +33,8 @@ test('the table has a row and the incidents of each name', async () => {
   const { out, code } = await run(['report', 'blog', '--timezone', 'Asia/Kathmandu']);
   expect(code).toBe(0);
   expect(out).toMatch(/^From .* to .* \(Asia\/Kathmandu\)\nThe record begins at /);
-  expect(out).toMatch(/^Host +Uptime +Down +Incidents +Recovery .*\nblog +\d+\.\d{3} % +\S+ +1 /m);
-  expect(out).toMatch(/^Incident of .*\nblog .* recovered\n$/m);
+  expect(out).toMatch(/^Host +Uptime +Down +Times down +Recovery .*\nblog +\d+\.\d{3} % +\S+ +1 /m);
+  expect(out).toMatch(/^Down time of .*\nblog .* recovered\n$/m);
 });
 
 test('the report, the history and the status page have the same down time', async () => {

@@ -21,10 +21,10 @@ test('status counts hosts, targets, jobs and services, and has the summary and t
   const { code, out } = await run('status');
   expect(code).toBe(0);
   expect(out).toMatch(
-    /^Servers +1 of 1 alive: web-1 \(leader\)\nHosts +1: 1 critical\nTargets +none\nCron jobs 2: /m,
+    /^Servers +1 of 1 alive: web-1 \(leader\)\nHosts +1: 1 critical\nWebsites and devices +none\nCron jobs +2: /m,
   );
   expect(out).toMatch(/^critical +web-1\/backup, began [^,]*\n +too old$/m);
-  expect(out).toContain(`Problems  ${(await run('problems')).out.split('\n')[0]}\n`);
+  expect(out).toContain(`Problems              ${(await run('problems')).out.split('\n')[0]}\n`);
   expect(JSON.parse((await run('status', '--format', 'json')).out)).toMatchObject({
     Leader: 'web-1',
     Jobs: { Total: 2 },
@@ -52,7 +52,7 @@ const cluster = (Leader: string, ...states: string[]) => ({
 
 test('without a leader, status shows the servers and no counts, and fails', async () => {
   const { code, out, error } = await ask(cluster('', 'alive', 'failed', 'failed'), ['status']);
-  expect(out).toBe('Agent     s1 in dc1\nServers   1 of 3 alive, no leader: s1, s2 (failed), s3 (failed)\n');
+  expect(out).toBe('Agent                 s1 in dc1\nServers               1 of 3 alive, no leader: s1, s2 (failed), s3 (failed)\n');
   expect([code, error]).toEqual([1, expect.stringContaining('`sudo rollcall doctor` shows the cause')]);
 });
 
