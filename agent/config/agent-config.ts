@@ -6,9 +6,9 @@ import type { AddressChoice } from './address/choose-address.ts';
 import type { ValuesOf } from './setting.ts';
 import type { SettingInfo, settings } from './settings/index.ts';
 
-export type { StatusPageConfig } from './status-page-config.ts';
 export type { HttpsConfig, TlsConfig } from './settings/tls.ts';
 export type { WatchConfig, WatchHandler } from './settings/watches.ts';
+export type { StatusPageConfig } from './status-page-config.ts';
 
 /** The agent's configuration. It has one field for each setting in `settings/`, plus the fields below. */
 export interface AgentConfig extends ValuesOf<typeof settings> {

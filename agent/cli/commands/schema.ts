@@ -2,13 +2,13 @@
 
 import { Argument, Command } from 'commander';
 import { z } from 'zod';
-import { appliedPageSchema } from '../../../proto/schema/status-page-settings.ts';
 import { fleetInputs } from '../../../proto/schema/definitions/fleet.ts';
 import { checkInput, serviceInput } from '../../../proto/schema/definitions.ts';
 import { healthEvent, streamRecord } from '../../../proto/schema/event.ts';
 import { localEvent } from '../../../proto/schema/local-event.ts';
 import { useFiles } from '../../../proto/schema/notify/applied.ts';
 import { notifySchema } from '../../../proto/schema/notify/settings.ts';
+import { appliedPageSchema } from '../../../proto/schema/status-page-settings.ts';
 import { fileKeys } from '../../config/schema.ts';
 import { newNameOf, oldTlsKeys } from '../../config/settings/old-tls-keys.ts';
 import { printJson } from '../common-options.ts';

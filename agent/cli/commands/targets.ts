@@ -25,7 +25,10 @@ async function list(options: SharedOptions, io: Io): Promise<void> {
   const api = apiOf(options, io);
   const targets = parseJson<ApiTarget[]>(await api.get('/v1/targets'), api.base);
   if (options.format === 'json') return printJson(io, targets);
-  if (targets.length === 0) return io.print('There are no websites or devices. Define them under `targets` in a file for `rollcall apply`.\n');
+  if (targets.length === 0)
+    return io.print(
+      'There are no websites or devices. Define them under `targets` in a file for `rollcall apply`.\n',
+    );
   const rows = targets.flatMap(({ Name, Checks }) =>
     Checks.map(({ CheckID, Status, Agents }) => {
       // List the agents that disagree with the majority first, because the column may be cut off.

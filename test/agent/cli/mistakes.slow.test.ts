@@ -242,7 +242,9 @@ test('reload names the nodes, services and checks in routes that do not exist', 
 
 test('the commands for targets and cron jobs suggest a name, or the command for the other kind', async () => {
   await run('apply', folderWith(`${target('', 'tcp: "127.0.0.1:1"')}\n${job('every: 1d')}`));
-  expect((await run('targets', 'nsa')).error).toContain('unknown website or device "nsa": did you mean "nas"?');
+  expect((await run('targets', 'nsa')).error).toContain(
+    'unknown website or device "nsa": did you mean "nas"?',
+  );
   expect((await run('cron-jobs', 'bakcup')).error).toContain('did you mean "backup"?');
   expect((await run('targets', 'backup')).error).toContain('run `rollcall cron-jobs backup`');
   expect((await run('cron-jobs', 'nas')).error).toContain('run `rollcall targets nas`');

@@ -46,8 +46,7 @@ const introductions: Readonly<Record<string, string>> = {
   notify:
     'These endpoints show and control the [notifications](notifications.md) that the servers send about failures.',
   ping: 'A [cron job](cron-jobs.md) reports each of its runs at a secret URL, so that rollcall can notify you when the job fails or does not run.',
-  problems:
-    'A [problem](problems.md) is something that is wrong, such as a critical check or a failed host.',
+  problems: 'A [problem](problems.md) is something that is wrong, such as a critical check or a failed host.',
 };
 
 export function httpApiPage(): string {

@@ -16,8 +16,8 @@ import { builtInChecks, builtInRow, isReservedCheckId } from '../../../../proto/
 import { ownCheck } from '../../../../proto/schema/catalog.ts';
 import { fleetKinds } from '../../../../proto/schema/constants.ts';
 import { appliedNotifyMax } from '../../../../proto/schema/notify/applied.ts';
-import { appliedPageLengthMax } from '../../../../proto/schema/status-page-settings.ts';
 import { maintenanceDuration } from '../../../../proto/schema/rpc/agents.ts';
+import { appliedPageLengthMax } from '../../../../proto/schema/status-page-settings.ts';
 import { registerNode } from '../catalog/catalog-register.ts';
 import { checkInput, type EventMeta, putCheck, removeCheck } from '../catalog/checks.ts';
 import { type MaintenanceLimitsState, setTimeLimit } from '../catalog/maintenance-limits.ts';

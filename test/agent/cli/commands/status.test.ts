@@ -52,7 +52,9 @@ const cluster = (Leader: string, ...states: string[]) => ({
 
 test('without a leader, status shows the servers and no counts, and fails', async () => {
   const { code, out, error } = await ask(cluster('', 'alive', 'failed', 'failed'), ['status']);
-  expect(out).toBe('Agent                 s1 in dc1\nServers               1 of 3 alive, no leader: s1, s2 (failed), s3 (failed)\n');
+  expect(out).toBe(
+    'Agent                 s1 in dc1\nServers               1 of 3 alive, no leader: s1, s2 (failed), s3 (failed)\n',
+  );
   expect([code, error]).toEqual([1, expect.stringContaining('`sudo rollcall doctor` shows the cause')]);
 });
 

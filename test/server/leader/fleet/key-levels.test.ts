@@ -3,7 +3,6 @@
  * such keys.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { commandLevels } from '../../../../proto/version.ts';
 import { admit } from '../../../../agent/local/fleet/admit.ts';
 import {
   type FleetKind,
@@ -12,6 +11,7 @@ import {
 } from '../../../../proto/schema/definitions/fleet.ts';
 import { keyLevels } from '../../../../proto/schema/definitions/key-levels.ts';
 import { defaultFleetPolicy } from '../../../../proto/schema/fleet-rights.ts';
+import { commandLevels } from '../../../../proto/version.ts';
 import { effectsOf } from '../../../../server/leader/fleet/effects.ts';
 import { planApply } from '../../../../server/leader/fleet/plan.ts';
 import { FsmHarness, identityOf } from '../../fsm-harness.ts';
