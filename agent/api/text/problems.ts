@@ -30,7 +30,7 @@ export function headlineOf({
 }: ProblemCounts): string {
   if (Open > 0) return countText(Open, 'problem');
   if (ExpectedReasons?.start_period) return 'No open problems yet';
-  if (Nodes.Expected === 0) return 'No nodes are visible';
+  if (Nodes.Expected === 0) return 'No hosts are visible';
   const isComplete = Nodes.Alive === Nodes.Expected && UnhealthyInstances === 0;
   return Expected === 0 && isComplete ? 'Everything is passing' : 'No open problems';
 }

@@ -184,7 +184,8 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
       if (Node === '' && service === '') return [`${output.charAt(0).toUpperCase()}${output.slice(1)}.`];
       return ['The problem of ', subject, ` was ${output}.`];
     case 'definitions.applied':
-      return [`${output}.`];
+      // "Target" is a word of the files. The name alone is enough here.
+      return [`${output.replace(/ target (?=\S)/g, ' ')}.`];
     case 'session.ended':
       return [node, `: ${output}`];
     case 'journal.lost':

@@ -81,7 +81,7 @@ function History({
   const range = chosen ?? (isNew ? '3 hours' : '24 hours');
   const period = { fromWallMs: untilWallMs - ranges[range], toWallMs: untilWallMs };
   return (
-    <section>
+    <section class="panel">
       <div class="title">
         <h2>History</h2>
         <fieldset class="choice">

@@ -31,7 +31,7 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
   const isFailed = check?.NodeState === 'failed';
   return (
     <>
-      <h1 tabIndex={-1}>{check?.Name ?? id}</h1>
+      <h1 tabIndex={-1}>{check === undefined ? id : headingOf(check)}</h1>
       <p class="lead">
         {check === undefined ? (
           'There is no such check now. '
@@ -80,6 +80,12 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
       <CheckHistory node={node} check={id} version={`${check?.NodeSince} ${check?.Since}`} />
     </>
   );
+}
+
+/** A name such as "home" or "Cron job" says nothing without its website or job. */
+function headingOf({ Node, NodeKind, Name }: ListedCheck): string {
+  if (NodeKind === 'job') return Node;
+  return NodeKind === 'target' ? `${Node}: ${Name}` : Name;
 }
 
 /** Shows the newest result for people. The output as the check has printed it is one click away. */

@@ -22,7 +22,11 @@ import { BrokenReceivers } from './notifications.tsx';
  * outage.
  */
 const registrations = /^(problem\.|alert\.|check\.(added|removed)|service\.(?!changed)|node\.evidence)/;
-const shownKinds = eventKinds.filter((kind) => !registrations.test(kind));
+// A pattern selects `incident.released`, because a server of version 1.1 refuses that name.
+const shownKinds = [
+  ...eventKinds.filter((kind) => !registrations.test(kind) && !kind.startsWith('incident.')),
+  'incident.*',
+];
 
 /** The number of rows in each panel. The lists have the others. */
 const rowsMax = { target: 40, job: 20, site: 10, hostWithMap: 8, event: 6 };
@@ -75,10 +79,10 @@ function Panels({ map }: { map: FleetMap }) {
       {map.Targets > 0 && <NodePanel kind="target" limit={rowsMax.target} />}
       <NetworkCheckPanel />
       <div class="columns">
-        <div>
+        <div class="column">
           <NodePanel kind="host" limit={hasMap ? rowsMax.hostWithMap : listedHostsMax} />
         </div>
-        <div>
+        <div class="column">
           {map.Jobs > 0 && <NodePanel kind="job" limit={rowsMax.job} />}
           {Boolean(map.Sites) && <NodePanel kind="site" limit={rowsMax.site} />}
         </div>

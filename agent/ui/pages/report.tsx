@@ -64,7 +64,8 @@ export function Report() {
           )}
           {pager.buttons(report.Matching)}
           <p class="quiet">
-            Uptime leaves out maintenance and unknown time. Recovery is the mean down time of an incident.
+            Uptime leaves out maintenance and unknown time. Recovery is the mean time from going down to
+            working again.
           </p>
           <Download params={params} />
         </>

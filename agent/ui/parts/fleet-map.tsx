@@ -135,6 +135,7 @@ function Group({ metaKey, group, isFirst }: GroupProps) {
       )}
       <div class="tiles">
         {hosts.map(([host, status], at) => (
+          // biome-ignore lint/a11y/useAnchorContent: The label names the tile.
           <a
             key={host}
             class={toneOf(status)}

@@ -31,7 +31,9 @@ export function Panel({
     <section class="panel">
       <div class="title">
         <h2>
-          <a href={href(page)}>{title}</a>
+          <a class="panel-link" href={href(page)}>
+            {title}
+          </a>
         </h2>
         {statuses.length > 0 && <Legend statuses={statuses} />}
       </div>

@@ -62,7 +62,7 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
   return (
     <li class={toneOf(problem.Severity)}>
       <div class="what">
-        <Status status={problem.Status} />
+        <Status status={problem.Status} short={group === null && problem.Title !== undefined} />
         <Title row={row} />
         {group === null || isService ? (
           <Since ms={Date.parse(problem.Since)} exceptSeconds={problem.HealthySeconds} />
@@ -160,7 +160,9 @@ function cardOutput({ Problem: problem, Related, Group: group }: Row): string {
     const output = group === null ? outputBelowTitle(problem) : outputOf(problem);
     return group === null || output === '' ? output : `${problem.Node}: ${output}`;
   }
-  const [summary, ...causes] = outputOf(problem).split('\n');
+  const [summary, ...causes] = outputOf(problem)
+    .replace(/^The node /gm, 'The host ')
+    .split('\n');
   if (group !== null) return summary!;
   const isListed = (line: string) =>
     Related.some(({ CheckName, CheckID, Node }) => line.includes(`"${CheckName || CheckID}" on ${Node} `));

@@ -20,7 +20,7 @@ export function SearchBar({
       <input
         type="search"
         aria-label={`Search ${what}`}
-        placeholder={`Search ${what}`}
+        placeholder="Search"
         value={query('q')}
         onInput={(event) => setQuery('q', event.currentTarget.value)}
       />

@@ -33,7 +33,7 @@ test.each([
     '1 problem',
     { Problems: [problem({ ID: 'a', Expected: true }), problem({ Kind: 'service', Causes: ['a'] })] },
   ],
-  ['a token that reads no node', 'No nodes are visible', { Nodes: { Alive: 0, Expected: 0 } }],
+  ['a token that reads no node', 'No hosts are visible', { Nodes: { Alive: 0, Expected: 0 } }],
 ])('with %s the headline is "%s"', (_, headline, fields) => {
   expect(headlineOf(countProblems({ ...noProblems, ...fields }))).toBe(headline);
 });

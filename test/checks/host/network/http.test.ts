@@ -241,7 +241,9 @@ test('certificates are verified for the host of the URL and returned', async () 
   const answer = await get(`https://localhost:${good}/`, { tls: trustTestCa });
   expect(answer.certificate).toMatchObject({ subject: 'localhost' });
   expect(answer.certificate!.validToWallMs).toBeGreaterThan(Date.parse('2100-01-01'));
-  expect((await get(`https://127.0.0.1:${good}/`, { tls: trustTestCa })).status).toBe(200);
+  expect(
+    await get(`https://127.0.0.1:${good}/`, { tls: trustTestCa, needsCertificate: false }),
+  ).toMatchObject({ status: 200, certificate: { validToWallMs: answer.certificate!.validToWallMs } });
   expect(
     (await get(`https://127.0.0.1:${good}/`, { tls: { ...trustTestCa, serverName: 'good.test' } })).status,
   ).toBe(200);
