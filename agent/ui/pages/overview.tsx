@@ -9,7 +9,7 @@ import { isStale } from '../data/live.ts';
 import { EventList } from '../history/event-list.tsx';
 import { pageEvents, useEvents } from '../history/recorded-events.tsx';
 import { FleetCounts } from '../parts/fleet-counts.tsx';
-import { FleetMapSection, listedHostsMax, MapSummary, useFleetMap } from '../parts/fleet-map.tsx';
+import { FleetMapSection, hostsWithoutMapMax, MapSummary, useFleetMap } from '../parts/fleet-map.tsx';
 import { LastFailures } from '../parts/last-failures.tsx';
 import { usePager } from '../parts/pager.tsx';
 import { NetworkCheckPanel, NodePanel, Panel, ServicePanel } from '../parts/panels.tsx';
@@ -28,8 +28,7 @@ const shownKinds = [
   'incident.*',
 ];
 
-/** The number of rows in each panel. The lists have the others. */
-const rowsMax = { target: 40, job: 20, site: 10, hostWithMap: 8, event: 6 };
+const eventLinesMax = 6;
 
 export function Overview() {
   const pager = usePager(problemsPerPage);
@@ -65,30 +64,34 @@ export function Overview() {
       {map !== undefined && <Panels map={map} />}
       {events !== undefined && (
         <Panel title="Latest events" page="events">
-          <EventList events={events.Events} linesMax={rowsMax.event} />
+          <EventList events={events.Events} linesMax={eventLinesMax} />
         </Panel>
       )}
     </>
   );
 }
 
+/** A panel shows all rows of a short list. Of a long list it shows only the worst, to leave room for others. */
+function limitFor(count: number): number {
+  return count <= 50 ? 50 : 10;
+}
+
 function Panels({ map }: { map: FleetMap }) {
-  const hasMap = map.Total > listedHostsMax;
   return (
     <>
-      {map.Targets > 0 && <NodePanel kind="target" limit={rowsMax.target} />}
+      {map.Targets > 0 && <NodePanel kind="target" limit={limitFor(map.Targets)} />}
       <NetworkCheckPanel />
       <div class="columns">
         <div class="column">
-          <NodePanel kind="host" limit={hasMap ? rowsMax.hostWithMap : listedHostsMax} />
+          <NodePanel kind="host" limit={limitFor(map.Total)} />
         </div>
         <div class="column">
-          {map.Jobs > 0 && <NodePanel kind="job" limit={rowsMax.job} />}
-          {Boolean(map.Sites) && <NodePanel kind="site" limit={rowsMax.site} />}
+          {map.Jobs > 0 && <NodePanel kind="job" limit={limitFor(map.Jobs)} />}
+          {Boolean(map.Sites) && <NodePanel kind="site" limit={limitFor(map.Sites ?? 0)} />}
         </div>
       </div>
       <ServicePanel />
-      {hasMap && <FleetMapSection map={map} />}
+      {map.Total > hostsWithoutMapMax && <FleetMapSection map={map} />}
     </>
   );
 }

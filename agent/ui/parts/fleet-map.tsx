@@ -9,8 +9,8 @@ import { listText } from '../text/names.ts';
 import { Legend, labelOf, symbolOf, toneOf } from './status.tsx';
 
 const storageKey = `rollcall-map-group${root}`;
-/** The overview lists every host of a fleet up to this size. A larger fleet gets the map. */
-export const listedHostsMax = 24;
+/** Up to this size, the list of the hosts is enough. */
+export const hostsWithoutMapMax = 24;
 /** Larger fleets get the smallest tiles. */
 const mediumHostsMax = 500;
 const namedGroupsMax = 3;
@@ -50,7 +50,7 @@ function shareOf(group: FleetMapGroup): string {
  */
 export function MapSummary({ map }: { map: FleetMap }) {
   const failing = map.Groups.filter((group) => shareOf(group) !== '');
-  if (failing.length === 0 || map.Groups.length < 2 || map.Total <= listedHostsMax) return null;
+  if (failing.length === 0 || map.Groups.length < 2 || map.Total <= hostsWithoutMapMax) return null;
   const first = failing
     .slice(0, namedGroupsMax)
     .map((group) => `${nameOf(map.Key, group)} (${shareOf(group)})`);

@@ -24,6 +24,7 @@ export const job = z.object({
         ExitCode: z.number().nullable().describe('Of a failed run that reported one.'),
       }),
     )
+    .readonly()
     .describe('The last 10, newest first.'),
 });
 export type ApiCronJob = JsonOf<typeof job>;
