@@ -3,7 +3,6 @@
  * ended.
  */
 import type { ComponentChild } from 'preact';
-import { jobChange, targetChange } from '../text/change-words.ts';
 import { useState } from 'preact/hooks';
 import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
@@ -13,6 +12,7 @@ import { Output } from '../parts/output.tsx';
 import { When } from '../parts/since.tsx';
 import { Status, toneOf } from '../parts/status.tsx';
 import { checkHref, nodeHref, serviceHref } from '../route.ts';
+import { jobChange, targetChange } from '../text/change-words.ts';
 import { type EventLine, type FoundEvent, isReturn, linesOf, timeOf } from '../text/event-lines.ts';
 import { serviceTitle } from '../text/names.ts';
 import { formatAge } from '../text/time.ts';

@@ -14,8 +14,8 @@ test('the recovery of a site says what has happened to each agent', async () => 
   cluster.host('lisbon-1').start();
   cluster.host('lisbon-2').resume();
   await run(30_000);
-  expect(observer.message('resolved lisbon').text).toContain(
-    '\nOn 1 host, the agent crashed or was killed. On 1 host, the agent was paused.',
+  expect(observer.message('resolved lisbon').text).toMatch(
+    /^On 1 host, the agent crashed or was killed. On 1 host, the agent was paused./,
   );
 });
 

@@ -105,7 +105,8 @@ test('without a token the list is an error, not "Everything is passing"', async 
 
 test('the command, the metrics and the status page show the same failure', async () => {
   const [summary, ...blocks] = (await run('problems')).split('\n\n');
-  const [, open, expected = 0] = /^(\d) problems?;(?: (\d) silenced)?/.exec(summary!) ?? [];
+  const [, open, expected = 0] =
+    /^(\d) problems?;(?: (\d) (?:failing during the start period|not counted yet);)?/.exec(summary!) ?? [];
   expect(Number(open) + Number(expected)).toBe(blocks.length);
   expect(await run('problems')).toMatch(/cause +web-1\/http .*service shop.*\n +refused\n +Notified ops/);
   expect(await run('problems')).toMatch(/critical +shop is down.*\n.*0 of 1.*\n.*on web-1 is critical/);
