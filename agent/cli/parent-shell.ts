@@ -6,14 +6,23 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
+import { outliveSignals } from '../../checks/host/process/script-shell.ts';
 
 /**
- * With `trap`, the shell outlives the signals for its process group, which the command may handle. The
- * shell's own standard error is discarded, because it would print words such as "Terminated". Without `exit`,
- * the shell could replace itself with the command.
+ * Shell code that exits with a plain message if the program `$1` is missing or not executable. The shell's own
+ * message would have a line number and the word "exec".
  */
-const script =
-  'trap : HUP INT QUIT ABRT USR1 USR2 ALRM TERM; exec 9>&2 2>/dev/null; (exec "$@" 2>&9 9>&-); exit $?';
+export const requireProgram = [
+  `refuse() { printf 'rollcall: %s: %s\\n' "$1" "$2" >&2; exit "$3"; }`,
+  `case $1 in */*) [ -e "$1" ] ;; *) command -v -- "$1" >/dev/null ;; esac || refuse "$1" 'command not found' 127`,
+  `case $1 in */*) [ -f "$1" ] && [ -x "$1" ] ;; esac || refuse "$1" 'Permission denied' 126`,
+].join('; ');
+
+/**
+ * The shell's own standard error is discarded, because it would print words such as "Terminated". Without
+ * `exit`, the shell could replace itself with the command.
+ */
+const script = `${requireProgram}; ${outliveSignals}; exec 9>&2 2>/dev/null; (exec "$@" 2>&9 9>&-); exit $?`;
 
 /**
  * Returns the arguments with which `/bin/sh` runs `argv`. If the program cannot be started, the shell says

@@ -64,7 +64,7 @@ test('lines for the same file keep their order, and a background process can wri
 });
 
 test.each([
-  ['$run -- no-such-program', 127, '127', 'not found'],
+  ['$run -- no-such-program', 127, '127', 'rollcall: no-such-program: command not found'],
   ['$run -- /etc/passwd', 126, '126', 'Permission denied'],
   ['$run -- yes | head -1; exit $PIPESTATUS', 141, '141', 'killed by SIGPIPE'],
   ['$run -- echo dump >/dev/full', 1, '1', 'No space left on device'],

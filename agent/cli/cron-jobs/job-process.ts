@@ -8,7 +8,7 @@
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { hasOtherGroup } from '../lock/process-table.ts';
-import { exitStatusOf, parentShellArgs, statusOfSignal } from '../parent-shell.ts';
+import { exitStatusOf, parentShellArgs, requireProgram, statusOfSignal } from '../parent-shell.ts';
 
 /** The environment for small programs of the system. The PATH of a crontab may lack their folders. */
 export const helperEnv = { PATH: `/usr/bin:/bin:${process.env.PATH ?? '/usr/local/bin'}` };
@@ -40,7 +40,7 @@ kill -s KILL "$job"
  * Writes its pid to descriptor 3, and replaces itself with the job. Node.js knows only the pid of the job's
  * parent shell.
  */
-const tellPid = ['/bin/sh', '-c', 'echo $$ >&3; exec "$@" 3>&-', 'rollcall'];
+const tellPid = ['/bin/sh', '-c', `echo $$ >&3; ${requireProgram}; exec "$@" 3>&-`, 'rollcall'];
 
 export interface JobEnd {
   /**

@@ -5,9 +5,10 @@
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { type EventEmitter, once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import os from 'node:os';
 import { posix } from 'node:path';
-import type { Readable } from 'node:stream';
+import type { Duplex, Readable } from 'node:stream';
 import type { Spawner, SpawnLimits, SpawnRequest, SpawnResult, Timer } from '../../../proto/runtime/host.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import { lazyImport } from '../../../proto/runtime/lazy-import.ts';
@@ -17,6 +18,7 @@ import { OutputBuffer, textOf } from '../../output-buffer.ts';
 import { defaultPath, interpreterOf } from '../../script/verify-program.ts';
 import { orNullAfter } from '../../types/timeout.ts';
 import { firstLine, isDirectlyAccessible } from '../path-access.ts';
+import { resultOfScript, scriptShell, shellKeeps } from './script-shell.ts';
 import { type Started, startProcess } from './start-process.ts';
 
 /** Loads execa when the first script runs, to save memory in agents without script checks. */
@@ -39,6 +41,7 @@ const killAfterAbortMsMax = 1_000;
  */
 const windowMs = 16;
 const windowBytesMax = 1_048_576;
+const shellOutputBytesMax = 64;
 
 const clock = hostClock({ keepAlive: true });
 
@@ -53,7 +56,10 @@ async function run(request: SpawnRequest): Promise<SpawnResult> {
   const mayHang = request.mayHang ?? (await startMayHang(request).catch(() => true));
   const startedAtMs = performance.now();
   const output = new OutputBuffer(request.outputBytesMax);
-  const [program, ...args] = commandOf(request, mayHang);
+  // System tools run on every host and use no real-time signals, so they do without the extra process.
+  const hasParentShell = !request.isSystemTool && shellKeeps(request.env);
+  const shellOutput = hasParentShell ? new OutputBuffer(shellOutputBytesMax) : null;
+  const [program, ...args] = commandOf(request, mayHang, hasParentShell);
   const options = {
     ...(request.cwd === undefined || mayHang ? {} : { cwd: request.cwd }),
     ...(request.uid === undefined ? {} : { uid: request.uid }),
@@ -66,7 +72,7 @@ async function run(request: SpawnRequest): Promise<SpawnResult> {
 
   const group = new ProcessGroup(child.pid);
   if (request.nice !== undefined && request.nice !== 0) group.setPriority(request.nice);
-  const pipes = [child.stdout, child.stderr].map((stream) => new OutputPipe(stream, output));
+  const pipes = [new OutputPipe(child.stdout, output), new OutputPipe(child.stderr, shellOutput ?? output)];
   const { stopAtOutput } = request;
   if (stopAtOutput !== undefined) {
     child.stdout.on('data', () => {
@@ -77,6 +83,8 @@ async function run(request: SpawnRequest): Promise<SpawnResult> {
     child.once('exit', (exitCode, signal) => resolve({ exitCode, signal }));
   });
   const limit = limitTime(request, group);
+  // The shell waits for this line before it starts the script.
+  if (hasParentShell) (child.stderr as Duplex).write('\n');
   const exit = await Promise.race([exited, limit.killFailed]);
   limit.stop();
   const durationMs = performance.now() - startedAtMs;
@@ -94,7 +102,7 @@ async function run(request: SpawnRequest): Promise<SpawnResult> {
   // The child process and its pipes refer to the buffer, and often stay in the heap until a full garbage
   // collection, which an idle agent runs only every few hours.
   output.clear();
-  return result;
+  return shellOutput === null ? result : resultOfScript(result, shellOutput.totalBytes > 0);
 }
 
 type Child = Pick<ChildProcessByStdio<null, Readable, Readable>, 'stdout' | 'stderr'> &
@@ -162,6 +170,20 @@ class ProcessGroup {
       // EPERM: the group exists, but belongs to another user.
       return (error as NodeJS.ErrnoException).code === 'EPERM';
     }
+  }
+
+  /**
+   * Like `signal`, but also reaches a script that has left the group of its parent shell for its own, as
+   * `timeout` does. Call it only while the first process runs.
+   */
+  signalWithChildren(signal: NodeJS.Signals): void {
+    try {
+      const children = readFileSync(`/proc/${this.#id}/task/${this.#id}/children`, 'latin1');
+      for (const pid of children.match(/\d+/g) ?? []) new ProcessGroup(Number(pid)).signal(signal);
+    } catch {
+      // Only Linux lists the children of a process.
+    }
+    this.signal(signal);
   }
 
   /**
@@ -246,16 +268,16 @@ function limitTime(request: SpawnRequest, group: ProcessGroup): TimeLimit {
     onKillFailed = resolve;
   });
   const kill = () => {
-    group.signal('SIGKILL');
+    group.signalWithChildren('SIGKILL');
     timer = afterRunning(clock, killTimeoutMs, () => onKillFailed({ exitCode: null, signal: 'SIGKILL' }));
   };
   const terminate = (why: 'timeout' | 'abort', killAfterMs: number) => {
     if (reason !== null) return;
     reason = why;
     timer?.cancel();
-    group.signal('SIGTERM');
+    group.signalWithChildren('SIGTERM');
     // A suspended process cannot handle SIGTERM until it is resumed.
-    group.signal('SIGCONT');
+    group.signalWithChildren('SIGCONT');
     timer = afterRunning(clock, killAfterMs, kill);
   };
   const onAbort = () => terminate('abort', Math.min(request.killAfterMs, killAfterAbortMsMax));
@@ -293,16 +315,22 @@ async function startMayHang({ argv, cwd = '.', env }: SpawnRequest): Promise<boo
 
 /**
  * Wraps the command in a shell where that is needed: to set resource limits, which Node.js cannot do itself,
- * or so that the shell and not the agent waits for a file system that may hang. The shell then replaces
- * itself with the program.
+ * or so that the shell and not the agent waits for a file system that may hang. Without `hasParentShell`, the
+ * shell then replaces itself with the program.
  */
-function commandOf({ argv, cwd = '.', limits }: SpawnRequest, mayHang: boolean): readonly string[] {
+function commandOf(
+  { argv, cwd = '.', limits, env }: SpawnRequest,
+  mayHang: boolean,
+  hasParentShell: boolean,
+): readonly string[] {
   const commands = limits === undefined ? [] : ulimitCommands(limits);
   // A failed `cd` ends with 126, "cannot execute". In some shells its own exit code is 1, which would be a
   // warning.
   if (mayHang) commands.push('{ cd -P -- "$1" || exit 126; }', 'shift');
-  if (commands.length === 0) return argv;
-  return ['/bin/sh', '-c', `${commands.join(' && ')} && exec "$@"`, 'sh', ...(mayHang ? [cwd] : []), ...argv];
+  if (commands.length === 0 && !hasParentShell) return argv;
+  const start = [...commands, 'exec "$@"'].join(' && ');
+  const shell = hasParentShell ? scriptShell(start, env) : ['/bin/sh', '-c', start, 'sh'];
+  return [...shell, ...(mayHang ? [cwd] : []), ...argv];
 }
 
 /** `ulimit` counts memory in KiB and the size of files in blocks of 512 bytes. */

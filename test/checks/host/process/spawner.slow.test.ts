@@ -75,6 +75,32 @@ test('the result has the signal that killed the program', async () => {
   expect(await sh('kill -9 $$')).toMatchObject({ exitCode: null, signal: 'SIGKILL', timedOut: false });
 });
 
+test.each([
+  ['kill -34 $$', null, 'signal 34'],
+  ['kill -64 $$', null, 'signal 64'],
+  ['kill -40 0', null, 'signal 40'],
+  ['kill -PIPE $$', null, 'SIGPIPE'],
+  ['exit 137', 137, null],
+  ['exit 127', 127, null],
+])('%s has the exit code %s and the signal %s', async (script, exitCode, signal) => {
+  expect(await sh(script)).toMatchObject({ exitCode, signal, outputBytes: 0 });
+});
+
+test('the program gets a variable whose name a shell does not accept', async () => {
+  const result = await sh('', { argv: ['/usr/bin/env'], env: { 'app.mode': '1' } });
+  expect(textOf(result.output)).toBe('app.mode=1\n');
+});
+
+test.each(['env', 'setsid'])('a script under %s has time to clean up after SIGTERM', async (wrapper) => {
+  const abort = new AbortController();
+  const sleep = sleepDuration();
+  const argv = [wrapper, 'sh', '-c', `trap 'sleep 0.05; exit 7' TERM; sleep ${sleep} & wait`];
+  const running = sh('', { argv, signal: abort.signal, killAfterMs: 60_000 });
+  await until(() => pidsWith(sleep).length === 1);
+  abort.abort();
+  expect(await running).toMatchObject({ exitCode: 7 });
+});
+
 test('a timeout ends the whole process group and keeps the output', async () => {
   const sleep = sleepDuration();
   const result = await sh(`echo begin; sleep ${sleep} & sleep ${sleep}`, { timeoutMs: 1_000 });
@@ -135,8 +161,7 @@ test('the program has the configured resource limits', async () => {
 });
 
 test('the program has the configured priority', async () => {
-  // The priority is set just after the start.
-  const result = await sh('until [ "$(nice)" = 5 ]; do sleep 0.01; done; nice', { nice: 5 });
+  const result = await sh('nice', { nice: 5 });
   expect(textOf(result.output)).toBe('5\n');
 });
 
