@@ -292,8 +292,11 @@ const expectedNames: Readonly<Record<string, string>> = {
 
 function messageOfIssue(issue: z.core.$ZodIssue, value: unknown): string {
   switch (issue.code) {
-    case 'invalid_type':
-      return `must be ${expectedNames[issue.expected] ?? issue.expected}, not ${describe(value)}`;
+    case 'invalid_type': {
+      const needsQuotes = issue.expected === 'string' && ['number', 'boolean'].includes(typeof value);
+      const advice = needsQuotes ? ' (put it in quotes)' : '';
+      return `must be ${expectedNames[issue.expected] ?? issue.expected}, not ${describe(value)}${advice}`;
+    }
     case 'invalid_value':
       return `must be one of ${issue.values.join(', ')}, not ${describe(value)}`;
     case 'too_small':

@@ -123,7 +123,7 @@ test('all errors are reported at once, with suggestions for misspelled keys', ()
     errors({ name: 5, http: 'http://x/', Intervall: '10s', timeout: '10', header: { a: 1 }, status: 'fine' }),
   ).toEqual([
     'Intervall: is not a known key → interval',
-    'name: must be a string, not 5',
+    'name: must be a string, not 5 (put it in quotes)',
     'status: must be one of passing, warning, critical, not "fine"',
     'timeout: must be a duration such as "30s", "1h30m" or "7d" (time: missing unit in duration "10")',
     'header.a: must be a list of strings',
@@ -464,7 +464,7 @@ test('an invalid value does not hide other errors and is not reported as missing
   expect(errors({ nmae: 'a', tcp: 5, status: 'fine' })).toEqual([
     'nmae: is not a known key → name',
     expect.stringMatching(/^status: /),
-    'tcp: must be a string, not 5',
+    'tcp: must be a string, not 5 (put it in quotes)',
   ]);
   const service = {
     nam: 'web',

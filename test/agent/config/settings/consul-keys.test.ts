@@ -176,3 +176,11 @@ test('a file with the keys of Consul 1.22 to 2.1 loads', async () => {
   expect(config).not.toBeNull();
   expect(messages.filter((text) => !text.includes('it has no effect'))).toEqual([]);
 });
+
+test.each([{ tokens: { config_file_service_registration: 'example' } }, { disabled_ttl: '30s' }])(
+  'acl: %j causes only a warning',
+  async (acl) => {
+    const { messages } = await load({ 'a.json': { acl } });
+    expect(messages).toEqual([expect.stringMatching(/warning: acl\..* is a key of Consul/)]);
+  },
+);
