@@ -5,7 +5,7 @@
 import type { NameQuery } from '../../proto/rpc/rpc.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
 import { shownCheckId, storedCheckId } from '../../proto/text/plain-words.ts';
-import { suggest } from '../../proto/text/suggest.ts';
+import { suggestName } from '../../proto/text/suggest.ts';
 import type { ApiCheck, ApiMember, ApiNode } from '../api/http/consul/row-schemas.ts';
 import { remoteViewNote } from '../api/text/problems.ts';
 import { type Api, parseJson, type Query } from './http-api.ts';
@@ -113,13 +113,28 @@ export async function checksOfNode(api: Api, node: string): Promise<CheckNames[]
  */
 export async function findTargets(api: Api, text: string): Promise<CheckNames[]> {
   const [, Node = '', name] = /^([^/]*)(?:\/(.*))?$/s.exec(text)!;
-  await requireNode(api, Node);
+  await requireNode(api, Node).catch(async (error: unknown) => {
+    throw (name === undefined && (await missingNodeError(api, Node))) || error;
+  });
   if (name === undefined || storedCheckId(name) === serfHealth) return [{ Node, CheckID: '' }];
   const checks = await checksOfNode(api, Node);
   if (checks.length === 0) return [{ Node, CheckID: name }];
   const named = checksNamed(checks, name);
   if (named.length === 0) throw unknownName('check or service', name, checks.flatMap(namesOf));
   return named;
+}
+
+/** Returns an error with a suggestion if `name` resembles a check or service, and no node. */
+async function missingNodeError(api: Api, name: string): Promise<Exit | undefined> {
+  const [near] = (await similarNames(api, ['Node', ...checkNameFields], name)) ?? [];
+  if (near === undefined || (await isKnownName(api, ['Node'], near))) return undefined;
+  const filter = anyEquals(checkNameFields, near);
+  const [check] = (await list<CheckNames>(api, '/v1/health/state/any', { stale: '', filter })) ?? [];
+  if (check === undefined) return undefined;
+  return new Exit(
+    exitFailed,
+    stripControlChars(`unknown node "${name}": did you mean "${check.Node}/${near}"?`),
+  );
 }
 
 /** Splits NODE/CHECK at the first slash. Check ids may contain slashes, but node names cannot. */
@@ -166,7 +181,7 @@ export async function unlessFailed<Value>(request: Promise<Value>): Promise<Valu
 
 /** Builds an error such as `unknown node "wbe-1": did you mean "web-1"?`. */
 export function unknownName(what: string, name: string, known: Iterable<string>): Exit {
-  const near = suggest(name, known);
+  const near = suggestName(name, [...known]);
   const hint = near === undefined ? '' : `: did you mean "${near}"?`;
   return new Exit(exitFailed, stripControlChars(`unknown ${what} "${name}"${hint}`));
 }

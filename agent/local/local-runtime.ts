@@ -209,6 +209,8 @@ export class LocalRuntime {
       ({ file }) => `${file} was damaged and is not used.${adviceByFile[basename(file)] ?? ''}`,
     );
     if (losses.length > 0) this.services.agentChecks.report('data', losses.join('\n'), 'warning');
+    // Warn only once the servers answer. An earlier warning could end, or be dropped, before they see it.
+    this.journal.onLossDelivered = ({ count }) => this.#warnOfLostChanges(count);
     // Save that the TTL checks run again, and which grace times have begun, in case the agent crashes soon.
     if (this.#states.read()?.some(({ ttl }) => ttl !== undefined)) this.#saveSoon();
     void every({ clock: this.#clock, signal: this.#stopping.signal, intervalMs: saveMs }, () => this.#save());
@@ -223,11 +225,19 @@ export class LocalRuntime {
 
   async stop(): Promise<void> {
     this.#stopping.abort();
+    this.journal.onLossDelivered = null;
     await this.services.stop();
     this.#extraSave?.cancel();
     this.#save();
     await this.journal.close();
     await this.store.close();
+  }
+
+  #warnOfLostChanges(count: number): void {
+    const cause = this.journal.damage === null ? 'overflowed' : 'was damaged or overflowed';
+    const changes = count === 1 ? '1 change was' : `${count} changes were`;
+    const text = `${changes} lost, because the agent's journal of unsent changes ${cause}. Checks may have failed and recovered without a notification.`;
+    this.services.agentChecks.report('data', text, 'warning');
   }
 
   #saveSoon(): void {

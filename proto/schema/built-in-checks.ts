@@ -71,7 +71,7 @@ export const builtInChecks = {
     id: '_agent_data',
     name: 'Agent data',
     notes:
-      'Warning for an hour after the agent found a damaged file in data_dir, or the servers refused one of its changes.',
+      'Warning for an hour after the agent found a damaged file in data_dir, its journal overflowed, or the servers refused one of its changes.',
     type: '',
     writers: ['agent'],
   },

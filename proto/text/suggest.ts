@@ -21,6 +21,16 @@ export function suggest(word: string, known: Iterable<string>): string | undefin
 }
 
 /**
+ * Like `suggest`, for names that users have chosen, of which they often remember only a part. If no name is
+ * similar, returns the shortest one that contains the word, such as `webshop` for `shop`.
+ */
+export function suggestName(word: string, known: readonly string[]): string | undefined {
+  const part = normalizeKey(word);
+  const longer = part.length < 2 ? [] : known.filter((name) => normalizeKey(name).includes(part));
+  return suggest(word, known) ?? longer.sort((a, b) => a.length - b.length)[0];
+}
+
+/**
  * Returns the end of a message about an unknown name: `did you mean "web-1"?`, or general advice if no name
  * is similar.
  */

@@ -234,6 +234,7 @@ export function explain(
     Node: node,
     Check: check,
     Configured: (config?.receivers.length ?? 0) > 0,
+    ...(config?.hasDefaultRoutes && { DefaultRoutes: true }),
     Suppressed: suppression === null ? '' : `${suppression.kind}: ${suppression.reason}`,
     StartPeriodMs: row === undefined ? 0 : startPeriodOf(row),
     Receivers: receivers,

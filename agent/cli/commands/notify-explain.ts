@@ -22,15 +22,25 @@ export function explainCommand(io: Io): Command {
 }
 
 function formatExplanation(found: Explanation, display: Display): string {
-  const { Node, Check, Receivers } = found;
+  const { Node, Check, Receivers, DefaultRoutes, Suppressed } = found;
   const rows = Receivers.map((each) => [
     each.Severity,
     each.Receiver,
-    `routes[${each.Route}]`,
+    DefaultRoutes ? 'default' : `routes[${each.Route}]`,
     each.RepeatMs === null ? 'never' : formatDuration(each.RepeatMs),
     whenText(each),
   ]);
-  const heading = stripControlChars(`If ${Check === '' ? `node ${Node}` : `${Node}/${Check}`} fails:`);
+  const condition = `If ${Check === '' ? `node ${Node}` : `${Node}/${Check}`} fails`;
+  const lines =
+    Suppressed === ''
+      ? [`${condition}:`]
+      : [
+          `${condition} now, nobody is notified.`,
+          `Held back now: ${Suppressed}`,
+          '',
+          'After that has ended:',
+        ];
+  const heading = lines.map((line) => stripControlChars(line)).join('\n');
   // Ignore the terminal's width, so that the last column is never cut off.
   const options = { display: { ...display, columns: Number.POSITIVE_INFINITY } };
   const table =
@@ -56,13 +66,14 @@ function notesOf({
   Configured,
   Receivers,
   ServiceReceivers,
-  Suppressed,
+  DefaultRoutes,
   StartPeriodMs,
 }: Explanation): string[] {
   if (!Configured) return ['Nobody is notified: write `notify` into a file, and run `rollcall apply FILE`.'];
+  const reason = DefaultRoutes ? 'that needs a route in `notify.routes`' : 'no route matches now';
   const notes = (Check === '' ? ['critical'] : ['critical', 'warning'])
     .filter((severity) => !Receivers.some(({ Severity, Active }) => Severity === severity && Active))
-    .map((severity) => `Nobody is notified of the status ${severity}: no route matches now.`);
+    .map((severity) => `Nobody is notified of the status ${severity}: ${reason}.`);
   const others = ServiceReceivers.filter(
     (name) =>
       !Receivers.some(
@@ -70,7 +81,6 @@ function notesOf({
       ),
   );
   if (others.length > 0) notes.push(`Notified if a service then has too few instances: ${others.join(', ')}`);
-  if (Suppressed !== '') notes.push(`Held back now: ${Suppressed}`);
   if (StartPeriodMs > 0)
     notes.push(
       `After a registration or reboot, it has ${formatDuration(StartPeriodMs)} to pass (start_period).`,

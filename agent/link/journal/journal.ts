@@ -51,6 +51,8 @@ export interface JournalOptions {
 export class Journal {
   /** Called when the disk has failed and the journal continues in memory. */
   onFault: ((error: ExpectedError) => void) | null = null;
+  /** Called when the servers have acknowledged that records were lost, in a full or a corrupt journal. */
+  onLossDelivered: ((lost: DroppedRecords) => void) | null = null;
   /**
    * The newest index that the leader has sent to this agent; null before the first. The agent sends it back,
    * so that the leader notices if the servers have lost entries. It is saved with each acknowledgement.
@@ -200,8 +202,10 @@ export class Journal {
       return;
     }
     if (revision <= this.#state.head.acknowledged) return;
+    const [oldest] = this.pending(1);
     void this.#write([encodeAck(revision, this.seenIndex)]);
     this.#trim();
+    if (oldest?.kind === 'lost' && oldest.revision <= revision) this.onLossDelivered?.(oldest);
   }
 
   /**

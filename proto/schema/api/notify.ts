@@ -60,6 +60,7 @@ export const explanation = z.object({
   Node: text,
   Check: text,
   Configured: z.boolean(),
+  DefaultRoutes: z.boolean().optional().describe('True if no routes are configured.'),
   Suppressed: text.describe("What would hold back a notification now, or ''."),
   ServiceReceivers: z.array(text).describe('Told if the failure leaves a service with too few instances.'),
   StartPeriodMs: count,

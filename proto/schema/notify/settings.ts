@@ -64,10 +64,11 @@ export interface NotifyConfig {
   readonly receivers: readonly ReceiverConfig[];
   /**
    * The routes. If none are configured, default routes send all critical problems, and the warnings of
-   * `_agent_sync`, `_agent_name_conflict`, `_agent_disagreement` and `_agent_service_refused`, to all
-   * receivers.
+   * the built-in checks that mean incomplete monitoring, to all receivers.
    */
   readonly routes: readonly RouteConfig[];
+  /** Set if no routes are configured. */
+  readonly hasDefaultRoutes?: true;
   readonly templates: { readonly title?: string; readonly text?: string };
   readonly outage: OutageConfig;
   readonly heartbeat: { readonly url: string; readonly intervalMs: number } | null;
@@ -214,7 +215,7 @@ export const notifySchema = z
     routes: z
       .array(route)
       .describe(
-        'The rules that say which receivers are notified of which problems. If several matching routes name the same receiver, the first of them applies. Without routes, every receiver is notified of all critical problems, and of warnings of the built-in checks `_agent_sync`, `_agent_name_conflict`, `_agent_disagreement` and `_agent_service_refused`.',
+        'The rules that say which receivers are notified of which problems. If several matching routes name the same receiver, the first of them applies. Without routes, every receiver is notified of all critical problems, and of the warnings of built-in checks that mean incomplete monitoring, such as `_agent_sync`.',
       ),
     templates: z
       .strictObject({
@@ -269,6 +270,7 @@ export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
     pageUrl: (settings.page_url ?? '').replace(/\/+$/, ''),
     receivers,
     routes: settings.routes?.map(routeOf) ?? [...defaultRoutesTo(all), claimedNamesRouteTo(all)],
+    ...(settings.routes === undefined && { hasDefaultRoutes: true }),
     templates: definedOnly(settings.templates ?? {}),
     outage: {
       share: Number.parseInt(outage.share ?? '30%', 10) / 100,
@@ -283,6 +285,22 @@ export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
 
 /** Returns the routes that apply to these receivers if no routes are configured. */
 export function defaultRoutesTo(all: string[]): RouteConfig[] {
+  // These warnings mean that failures were lost, are not stored, or arrive late.
+  const check = [builtInChecks.data.id, builtInChecks.sizeLimit.id, builtInChecks.rateLimit.id];
+  return [...originalRoutesTo(all), routeOf({ receiver: all, match: { check }, group: 'check' })];
+}
+
+/**
+ * Returns the routes by which servers compare their configurations. Those of release 1.1 stand for the default
+ * routes, so that equal files do not count as different during an upgrade.
+ */
+export function comparedRoutesOf(config: NotifyConfig): readonly RouteConfig[] {
+  const all = config.receivers.map(({ name }) => name);
+  return config.hasDefaultRoutes ? [...originalRoutesTo(all), claimedNamesRouteTo(all)] : config.routes;
+}
+
+/** Returns the default routes of release 1.1. Add new ones to `defaultRoutesTo`. */
+function originalRoutesTo(all: string[]): RouteConfig[] {
   return [
     { receiver: all, match: { severity: 'critical' as const } },
     // `_agent_sync` is only a warning, but while an agent cannot sync, the servers do not learn of its

@@ -11,7 +11,7 @@ import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import { shownCheckId, shownCheckName } from '../../../proto/text/plain-words.ts';
-import { suggest } from '../../../proto/text/suggest.ts';
+import { suggestName } from '../../../proto/text/suggest.ts';
 import {
   type Host,
   instanceStatus,
@@ -206,7 +206,7 @@ export function* listNames(
 function* nearest(word: string, names: readonly string[]): Work<string[]> {
   let best: string[] = [];
   for (let at = 0; at < names.length; at += namesPerStep) {
-    const found = suggest(word, [...best, ...names.slice(at, at + namesPerStep)]);
+    const found = suggestName(word, [...best, ...names.slice(at, at + namesPerStep)]);
     best = found === undefined ? [] : [found];
     yield;
   }

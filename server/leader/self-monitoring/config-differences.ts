@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { ServerId } from '../../../proto/raft/raft.ts';
-import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
+import { comparedRoutesOf, type NotifyConfig } from '../../../proto/schema/notify/settings.ts';
 import type { NotifyDigests } from '../../../proto/schema/rpc/self-monitoring.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 
@@ -14,8 +14,9 @@ const receiverPrefix = 'receiver ';
 
 export function digestsOf(config: NotifyConfig | null): NotifyDigests {
   if (config === null || (config.receivers.length === 0 && config.heartbeat === null)) return {};
-  const { receivers, pageUrl, onQuorumLoss, ...others } = config;
+  const { receivers, pageUrl, onQuorumLoss, hasDefaultRoutes: _, ...others } = config;
   const parts: Record<string, unknown> = { ...others, page_url: pageUrl, on_quorum_loss: onQuorumLoss };
+  parts.routes = comparedRoutesOf(config);
   for (const receiver of receivers) {
     const shared = Object.entries(receiver).filter(([key]) => !hostKeys.has(key));
     parts[`${receiverPrefix}${receiver.name}`] = Object.fromEntries(shared);

@@ -130,3 +130,13 @@ test('the name of a check does not hide the failures of its items', async () => 
     'disk:/var',
   );
 });
+
+test.each([
+  ['web', 'web-1'],
+  ['wbe-1', 'web-1'],
+  ['shop', 'web-1/shop'],
+  ['dsik', 'web-1/disk'],
+  ['web-1/dsik', 'disk'],
+])('notify explain %s suggests %s', async (name, meant) => {
+  expect((await run(`notify explain ${name}`)).error).toContain(`did you mean "${meant}"?`);
+});

@@ -290,3 +290,19 @@ test.each([4, 19])(
     expect(await ttlStatusAfter('30s', `report, 1${loop}`)).toBe('critical');
   },
 );
+
+test('an overflow of the journal causes a warning for an hour after the servers answer again', async () => {
+  const host = new Host();
+  await host.start([define({ id: 'job', ttl: '24h' })]);
+  for (let round = 0; round < 1_100; round++)
+    host.runtime.services.updateTtl('job', round % 2 ? 'passing' : 'critical', '');
+  await host.clock.settleFor(2 * 3_600_000);
+  await host.acknowledge();
+  expect(host.row('_agent_data')).toMatchObject({
+    status: 'warning',
+    output: expect.stringMatching(/^1\d\d changes were lost, .* overflowed/),
+  });
+  await host.clock.settleFor(3_600_000);
+  await host.acknowledge();
+  expect(host.row('_agent_data')!.status).toBe('passing');
+});

@@ -16,8 +16,14 @@ test('without routes, the only warnings that are notified are those about hosts 
   };
   const isNotified = (check: string) =>
     recipientsOf(routes, { ...node, check, checkName: '' }, 'warning').length > 0;
-  expect(['disk', '_agent_sync', '_agent_name_conflict'].filter(isNotified)).toEqual([
-    '_agent_sync',
-    '_agent_name_conflict',
-  ]);
+  expect(
+    [
+      'disk',
+      '_agent_data',
+      '_agent_size_limit',
+      '_agent_rate_limit',
+      '_agent_sync',
+      '_agent_name_conflict',
+    ].filter(isNotified),
+  ).toEqual(['_agent_data', '_agent_size_limit', '_agent_rate_limit', '_agent_sync', '_agent_name_conflict']);
 });

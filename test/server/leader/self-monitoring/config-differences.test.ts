@@ -60,3 +60,18 @@ test('a follower that differs is shown at once, and notified only if that lasts'
   expect(await warningsWith(usual)).toEqual([]);
   expect(told()).toEqual(['ops firing 1: s3/_server_config', 'ops resolved 2: s3/_server_config']);
 });
+
+test('a configuration without routes has the digests that release 1.1.0 computes', () => {
+  const config = notifyConfigOf({
+    receivers: [{ name: 'ops', type: 'webhook', url: 'https://example.com' }],
+  });
+  expect(digestsOf(config)).toEqual({
+    routes: '1fcf099c',
+    templates: '44136fa3',
+    outage: '777cf082',
+    heartbeat: '74234e98',
+    page_url: '12ae32cb',
+    on_quorum_loss: '5b381c45',
+    'receiver ops': 'd4afac90',
+  });
+});
