@@ -35,7 +35,8 @@ export function scriptShell(start: string, env: Readonly<Record<string, string>>
 
 /**
  * Converts the result of the shell to that of its script. A shell exits with 137 both after `exit 137` and
- * after SIGKILL, but only after a signal does it write a message, which `hasMessage` tells.
+ * after SIGKILL, but only after a signal does it write a message, which `hasMessage` tells. bash writes none
+ * for a signal that it traps, so there the failure keeps its exit code.
  */
 export function resultOfScript(shell: SpawnResult, hasMessage: boolean): SpawnResult {
   const startError = startErrorOf(shell);
