@@ -1,4 +1,5 @@
 /** Input and output of the commands, and their exit codes. */
+import { fstatSync } from 'node:fs';
 import { replaceControlChars } from '../../proto/text/control-chars.ts';
 import { printable } from './output/own-sequences.ts';
 import { ProgressLine, type ProgressText, withoutProgress } from './output/progress.ts';
@@ -7,6 +8,8 @@ export interface Io {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** The current size and color support of standard output. */
   readonly display: Display;
+  /** Whether standard output is a pipe to another program. */
+  readonly isPiped?: boolean;
   /** An AbortSignal that cancels the HTTP requests of the command. */
   readonly signal?: AbortSignal;
   /**
@@ -85,6 +88,7 @@ export function processIo(): Io {
   return {
     progress: hasProgress ? (text, work) => line.during(text, work) : withoutProgress,
     env: process.env,
+    isPiped: fstatSync(process.stdout.fd).isFIFO(),
     get display() {
       return displayOf(process.stdout);
     },
@@ -127,6 +131,7 @@ function write(stream: NodeJS.WriteStream, text: string | Buffer): Promise<void>
 export function withPrintableOutput(io: Io): Io {
   return {
     env: io.env,
+    isPiped: io.isPiped,
     get display() {
       return io.display;
     },

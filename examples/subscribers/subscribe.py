@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Prints every failure and its end, and stores the last offset in a file. It resumes there after a lost connection, at another agent, and
 after a restart. After a crash the last event may be printed again.
+Put your own work where the event is printed. A pipe into another program loses events when that program stops.
 
     subscribe.py STATE_FILE AGENT_URL...
 

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Prints every failure and its end as a line of JSON, and stores the last offset in a file. It resumes there after a lost connection, at another
 # agent, and after a restart. After a crash the last event may be printed again.
+# Put your own work where the event is printed. A pipe into another program loses events when that program stops.
 #
 #     subscribe.sh STATE_FILE AGENT_URL...
 #
@@ -30,7 +31,7 @@ while :; do
       while IFS= read -r line; do
         case $line in
           '{"Schema":1,"Offset":'*'}')
-            printf '%s\n' "$line"
+            printf '%s\n' "$line" || break
             offset=${line#'{"Schema":1,"Offset":'}
             write_position "${offset%%,*}"
             ;;

@@ -1,6 +1,7 @@
 /**
  * Prints every failure and its end, and stores the last offset in a file. It resumes there after a lost connection, at another agent, and after a
  * restart. After a crash the last event may be printed again.
+ * Put your own work where the event is printed. A pipe into another program loses events when that program stops.
  *
  *     node dist/examples/subscribers/subscribe.js STATE_FILE AGENT_URL…
  *
@@ -25,12 +26,19 @@ for await (const record of client.records({ ...readPosition(stateFile), kinds: k
     const { Offset, Time, Kind, Node, Check, From, To, Output } = record;
     // The output of these events is a sentence for a person.
     const reason = /^(problem|node)\./.test(Kind) && Output !== '' ? [Output] : [];
-    console.log(Offset, Time, Kind, Node, Check, `${From}>${To}`, ...reason);
+    await print([Offset, Time, Kind, Node, Check, `${From}>${To}`, ...reason].join(' '));
     writePosition(stateFile, Offset);
   } else if ('Gap' in record) {
     console.error(`events are missing, read /v1/events/problems: ${record.Gap.Reason}`);
     writePosition(stateFile, record.Gap.To);
   } else writePosition(stateFile, record.Position);
+}
+
+/** Rejects if the line cannot be written. After `console.log`, the offset would be saved even then. */
+function print(line: string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    process.stdout.write(`${line}\n`, (error) => (error ? reject(error) : resolve()));
+  });
 }
 
 /**

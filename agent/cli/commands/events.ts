@@ -7,13 +7,14 @@ import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalRecord } from '../../../proto/schema/local-event.ts';
 import { parseWarnAfter } from '../../../proto/schema/warn-after.ts';
 import { storedCheckId } from '../../../proto/text/plain-words.ts';
-import type { GapRecord, PositionRecord } from '../../api/client/index.ts';
+import type { Client, GapRecord, PositionRecord } from '../../api/client/index.ts';
 import { quoted } from '../../link/enrollment/advice.ts';
 import { apiOf, collect, durationMs, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
 import {
   makeClient,
   makeFollowingClient,
   readLocal,
+  readLogId,
   type SelectionOptions,
   searchLog,
   selectionOf,
@@ -44,6 +45,7 @@ interface Options extends SharedOptions, SelectionOptions, Period {
   readonly local?: boolean;
   readonly open?: boolean;
   readonly after?: number;
+  readonly log?: string;
   readonly cursor?: string;
   readonly warnAfter?: string;
   readonly last?: number;
@@ -74,7 +76,7 @@ export function command(io: Io): Command {
     .addOption(
       new Option(
         '--cursor <name>',
-        'with --follow: resume from this cursor, and acknowledge each event after --exec succeeded',
+        'with --follow: resume from this cursor, which moves when --exec has succeeded; a pipe can lose events',
       ).conflicts(['after', 'last', 'since']),
     )
     .option(
@@ -88,6 +90,10 @@ export function command(io: Io): Command {
       ).conflicts(['after', 'last', 'local', 'since', 'until']),
     )
     .option('--after <offset>', 'events after this offset; 0: from the oldest', wholeNumber)
+    .option(
+      '--log <id>',
+      'with --after: the event log of that offset; a new log is read from its start, after a gap',
+    )
     .option('--since <time>', 'start: a duration such as 1h or 7d, a day or a time', pointInTime)
     .addOption(
       new Option('--until <time>', 'end, in the same form').argParser(pointInTime).conflicts('follow'),
@@ -129,7 +135,7 @@ export function command(io: Io): Command {
     )
     .addHelpText(
       'after',
-      "\nTo hear once of every failure and once of its end: rollcall events --follow --open --kind 'alert.*'\n'problem.*' also has warnings, silenced failures and whole services.\nThese events repeat others, so the text output has them only with --kind, --status, --filter or --exec.\nA failed command is retried after 1 s, 2 s, … up to 1 m; later events wait.\nWith --format json each record is one line.",
+      "\nTo hear once of every failure and once of its end: rollcall events --follow --open --kind 'alert.*'\n'problem.*' also has warnings, silenced failures and whole services.\nThese events repeat others, so the text output has them only with --kind, --status, --filter or --exec.\nThe command of --exec gets ROLLCALL_KIND, ROLLCALL_OFFSET and ROLLCALL_LOG (the id for --log).\nA failed command is retried after 1 s, 2 s, … up to 1 m; later events wait.\nWith --format json each record is one line.",
     )
     .action((name: string | undefined, options: Options) => showEvents(name, options, io));
 }
@@ -147,15 +153,21 @@ async function showEvents(name: string | undefined, given: Options, io: Io): Pro
   const warning = await periodWarning(api, options);
   if (warning !== '') await io.printError(`rollcall: ${warning}\n`);
   await warnOfItems(api, options, io);
+  await warnOfPipe(options, io);
+  const client = follow ? makeFollowingClient(api, io) : makeClient(api);
+  // Open problems and the results of a search arrive before `client` knows the event log.
+  const logAtStart = command === null || options.local ? '' : await readLogId(api);
   let isEmpty = true;
-  const records = options.local ? fromGossip(api, options, signal, io) : fromLog(api, options, signal, io);
+  const records = options.local
+    ? fromGossip(api, client, options, signal)
+    : fromLog(api, client, options, signal, io);
   for await (const record of withExitErrors(api, records)) {
     if ('Kind' in record && hasPeriod(options) && !isInPeriod(record.Time, options)) continue;
     isEmpty = false;
     await print(record, options, io);
     // If the `--exec` command was interrupted, leave the loop. The event then stays unacknowledged, so a
     // cursor delivers it again.
-    if (command !== null && 'Kind' in record && !(await command.run(record))) break;
+    if (command !== null && 'Kind' in record && !(await command.run(record, client.log || logAtStart))) break;
   }
   // Report unknown node or service names only if no event was found, because a node that was removed from the
   // catalog may still have events.
@@ -247,6 +259,14 @@ async function warnOfItems(api: Api, { check = [], node, local, cursor }: Option
   await io.printError(`rollcall: ${stripControlChars(text)}\n`);
 }
 
+/** A cursor promises that no event is missed, but a pipe does not tell which lines its reader has handled. */
+async function warnOfPipe({ cursor, exec }: Options, io: Io): Promise<void> {
+  if (cursor === undefined || exec !== undefined || !io.isPiped) return;
+  await io.printError(
+    'rollcall: warning: the cursor moves as soon as an event is in the pipe, so events are lost if the reading program fails or stops. Use --exec COMMAND instead.\n',
+  );
+}
+
 async function explainNoEvents(api: Api, options: Options, io: Io): Promise<void> {
   await warnIfHidden(api, io);
   for (const name of options.node ?? []) await requireNode(api, name);
@@ -281,24 +301,30 @@ function commandOf(options: Options, signal: AbortSignal, io: Io): EventCommand 
   return new EventCommand({ command, timeoutMs, attempts, signal }, io);
 }
 
-async function* fromLog(api: Api, options: Options, signal: AbortSignal, io: Io): AsyncGenerator<Shown> {
-  const { last = lastDefault, follow } = options;
+async function* fromLog(
+  api: Api,
+  client: Client,
+  options: Options,
+  signal: AbortSignal,
+  io: Io,
+): AsyncGenerator<Shown> {
+  const { last = lastDefault, follow, log } = options;
   const after = options.after ?? (await startOffset(api, options, signal));
   const selection = selectionOf(options);
   const start = {
     ...selection,
-    ...(after === undefined ? {} : { after }),
+    ...(after === undefined ? {} : { after, log }),
     signal,
   };
-  if (options.open && follow) yield* followOpenProblems(api, start, cursorOptionsOf(options), io);
-  else if (options.open) yield* (await makeClient(api).openProblems(start)).events;
+  if (options.open && follow) yield* followOpenProblems(api, client, start, cursorOptionsOf(options), io);
+  else if (options.open) yield* (await client.openProblems(start)).events;
   else if (follow) {
     // Make one plain request first, so that the command fails at once if the agent is unreachable. The client
     // for `--follow` would keep reconnecting instead.
     await api.get('/v1/events', { limit: '1' });
-    yield* makeFollowingClient(api, io).records({ ...start, ...cursorOptionsOf(options) });
-  } else if (after !== undefined) yield* makeClient(api).read(start);
-  else if (Object.keys(selection).length === 0) yield* makeClient(api).read({ ...start, last });
+    yield* client.records({ ...start, ...cursorOptionsOf(options) });
+  } else if (after !== undefined) yield* client.read(start);
+  else if (Object.keys(selection).length === 0) yield* client.read({ ...start, last });
   else if (last > 0) yield* await newestMatching(api, { ...options, last }, signal);
 }
 
@@ -346,8 +372,13 @@ async function newestMatching(
   return [...events, ...gaps.filter(({ Gap }) => Gap.From > first)].sort((a, b) => offsetOf(a) - offsetOf(b));
 }
 
-async function* fromGossip(api: Api, options: Options, signal: AbortSignal, io: Io): AsyncGenerator<Shown> {
-  if (options.follow) yield* makeFollowingClient(api, io).localEvents({ ...selectionOf(options), signal });
+async function* fromGossip(
+  api: Api,
+  client: Client,
+  options: Options,
+  signal: AbortSignal,
+): AsyncGenerator<Shown> {
+  if (options.follow) yield* client.localEvents({ ...selectionOf(options), signal });
   else yield* await readLocal(api, options, options.last ?? lastDefault);
 }
 

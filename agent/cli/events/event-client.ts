@@ -67,6 +67,13 @@ export function makeFollowingClient(api: Api, io: Io): Client {
   });
 }
 
+/** Returns the id of the servers' event log. */
+export async function readLogId(api: Api): Promise<string> {
+  const client = makeClient(api);
+  await withExitErrors(api, client.read({ last: 1 })).next();
+  return client.log;
+}
+
 /** Yields the same items and converts errors of the client to `Exit`. */
 export async function* withExitErrors<Item>({ base }: Api, items: AsyncIterable<Item>): AsyncGenerator<Item> {
   try {

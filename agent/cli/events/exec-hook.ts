@@ -24,12 +24,13 @@ export type ExecResult =
 /**
  * Runs the command once for an event. The command gets its own process group, so that its children are killed
  * too when it times out or when this process exits. If this process gets SIGKILL, it cannot clean up, and the
- * command keeps running.
+ * command keeps running. `log` is the id of the event log, which an event from gossip does not have.
  */
 export async function runEventCommand(
   command: string,
   event: HealthEvent | LocalEvent,
   timeoutMs: number,
+  log = '',
 ): Promise<ExecResult> {
   const offset = 'Offset' in event ? String(event.Offset) : '';
   const loaded = await Promise.resolve(loadExeca()).catch((error: Error) => error);
@@ -40,7 +41,7 @@ export async function runEventCommand(
       input: `${escapeControlChars(JSON.stringify(event))}\n`,
       stdout: 'inherit',
       stderr: 'inherit',
-      env: { ROLLCALL_OFFSET: offset, ROLLCALL_KIND: event.Kind },
+      env: { ROLLCALL_OFFSET: offset, ROLLCALL_LOG: log, ROLLCALL_KIND: event.Kind },
       detached: true,
       timeout: timeoutMs,
       killSignal: 'SIGKILL',

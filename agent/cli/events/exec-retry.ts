@@ -42,16 +42,17 @@ export class EventCommand {
 
   /**
    * Runs the command for one event, retrying until it succeeds or the event is skipped. Returns false if
-   * `signal` stopped the retries, in which case the event must not be acknowledged.
+   * `signal` stopped the retries, in which case the event must not be acknowledged. `log` is the id of the
+   * event log.
    */
-  async run(event: HealthEvent | LocalEvent): Promise<boolean> {
+  async run(event: HealthEvent | LocalEvent, log = ''): Promise<boolean> {
     const { command, timeoutMs, attempts, signal, retryMs = retryMsMin } = this.#options;
     const name =
       'Offset' in event ? `event ${event.Offset}` : `${event.Kind} of ${stripControlChars(event.Node)}`;
     let failures = 0;
     const backoff = new Backoff({ firstMs: retryMs, maxMs: retryMsMax });
     while (!signal.aborted) {
-      const result = await runEventCommand(command, event, timeoutMs);
+      const result = await runEventCommand(command, event, timeoutMs, log);
       if (result.kind === 'ok') return true;
       if (result.kind === 'failed') failures += 1;
       if (attempts > 0 && failures >= attempts) {

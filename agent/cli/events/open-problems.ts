@@ -1,11 +1,12 @@
 /** The events of `rollcall events --open --follow`: the open problems, and then all later events. */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { Client } from '../../api/client/client.ts';
 import type { EventSelection } from '../../api/client/query.ts';
 import type { LogRecord } from '../../api/client/records.ts';
 import type { Api } from '../http-api.ts';
 import type { Io } from '../terminal.ts';
 import { withClosedGaps } from './close-gaps.ts';
-import { makeClient, makeFollowingClient } from './event-client.ts';
+import { makeClient } from './event-client.ts';
 import { readCursor, withProgressReports } from './new-cursor.ts';
 import { keepInFile, ReceivedProblems } from './received-problems.ts';
 
@@ -15,6 +16,7 @@ import { keepInFile, ReceivedProblems } from './received-problems.ts';
  */
 export async function* followOpenProblems(
   api: Api,
+  following: Client,
   selection: EventSelection & { readonly signal: AbortSignal },
   cursorOptions: { readonly cursor?: string; readonly warnAfter?: string },
   io: Io,
@@ -61,7 +63,7 @@ export async function* followOpenProblems(
         received.add(event);
       }
     }
-    const records = makeFollowingClient(api, io).records({ ...selection, ...start });
+    const records = following.records({ ...selection, ...start });
     yield* withClosedGaps(records, received, selection, connect);
   } finally {
     await save?.();

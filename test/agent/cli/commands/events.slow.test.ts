@@ -138,6 +138,47 @@ test('--exec without --follow skips an event whose command fails, and has exit c
   expect(error).toBe('rollcall: error: skipped event 1: the command exited with code 1\n');
 });
 
+test('--log reads a new event log from its start, after a gap', async () => {
+  const { events } = await log(3);
+  const read = async (after: string, id: string) =>
+    offsets((await events('--after', after, '--log', id, ...json)).out);
+  expect(await read('2', 'log-1')).toEqual([3]);
+  expect(await read('2', 'old')).toEqual(['0-0', 1, 2, 3]);
+  expect(await read('77', 'old')).toEqual(['0-0', 1, 2, 3]);
+  expect(await events('--log', 'old')).toMatchObject({
+    code: 2,
+    error: expect.stringContaining('--log needs --after'),
+  });
+});
+
+test.each(['--last 2', '--node web-1', '--after 1 --log old'])(
+  '--exec gets the id of the log with %s',
+  async (options) => {
+    const { events } = await log(2);
+    const { code, out } = await events(
+      ...options.split(' '),
+      '--exec',
+      'test "$ROLLCALL_LOG" = log-1',
+      ...json,
+    );
+    expect([code, offsets(out).at(-1)]).toEqual([0, 2]);
+  },
+);
+
+test.each([
+  ['--cursor a', true, true],
+  ['--cursor a', false, false],
+  ['--cursor a --exec true', true, false],
+  ['--after 0', true, false],
+])('--follow %s, into a pipe: %s, warns of lost events: %s', async (options, isPiped, warns) => {
+  const { at } = await log(2);
+  const terminal = Object.assign(new Terminal(), { isPiped });
+  terminal.stop.abort();
+  const { run } = await import('../../../../agent/cli/program.ts');
+  expect(await run(['events', '--follow', ...options.split(' '), ...at], terminal)).toBe(0);
+  expect(terminal.error.includes('events are lost')).toBe(warns);
+});
+
 test('--cursor resumes after the acknowledged offset, and acknowledges what was printed', async () => {
   const { on, at } = await log(5);
   on.server.cursors.set('a/b', {
