@@ -133,7 +133,11 @@ function Form({ texts, badge, count, canRelease, load }: FormProps) {
   );
   return (
     <div class="actions notified">
-      {badge !== '' && <div class="outcome"><strong class="acknowledged">{badge}</strong></div>}
+      {badge !== '' && (
+        <div class="outcome">
+          <strong class="acknowledged">{badge}</strong>
+        </div>
+      )}
       <div class="where">
         {texts.map((text) => (
           <div key={text}>{text}</div>

@@ -43,7 +43,11 @@ export async function readLink(
   );
   return {
     problems: [...members.values()].slice(0, listedMax).map(({ alert, flapping }) => ({
-      title: summaryOf({ kind: flapping === 'yes' ? 'flapping' : 'firing', alerts: [{ ...alert, ...nodeFactsOf(state.catalog, alert) }], total: 1 }),
+      title: summaryOf({
+        kind: flapping === 'yes' ? 'flapping' : 'firing',
+        alerts: [{ ...alert, ...nodeFactsOf(state.catalog, alert) }],
+        total: 1,
+      }),
       path: pathOf([alert]),
     })),
     total: members.size,
