@@ -108,7 +108,7 @@ test('the command, the metrics and the status page show the same failure', async
   const [, open, expected = 0] = /^(\d) problems?;(?: (\d) silenced)?/.exec(summary!) ?? [];
   expect(Number(open) + Number(expected)).toBe(blocks.length);
   expect(await run('problems')).toMatch(/cause +web-1\/http .*service shop.*\n +refused\n +Notified ops/);
-  expect(await run('problems')).toMatch(/critical +service shop.*\n.*0 of 1.*\n.*on web-1 is critical/);
+  expect(await run('problems')).toMatch(/critical +shop is down.*\n.*0 of 1.*\n.*on web-1 is critical/);
   expect((await request('GET', '/metrics')).text).toContain(
     'rollcall_problem{kind="check",node="web-1",check="http",service="shop",status="critical"} 1\n',
   );
@@ -147,6 +147,26 @@ test('a check and a service are acknowledged by the names in the list', async ()
   await run('ack shop --by Cy');
   const shop = (await list()).filter(({ ServiceName }) => ServiceName === 'shop');
   expect(shop.map(({ AcknowledgedBy }) => AcknowledgedBy)).toEqual(['Cy', 'Cy']);
+  expect(await run('events --kind incident.acknowledged')).toMatch(/search.*acknowledged by Bob$/m);
+});
+
+test('a check and its service are released together, whichever is named', async () => {
+  const shop = async () => (await list()).filter(({ ServiceName }) => ServiceName === 'shop');
+  const { ID } = (await shop()).find(({ Kind }) => Kind === 'service')!;
+  for (const name of ['web-1/http', 'shop', ID]) {
+    await run('ack shop --by Cy');
+    expect(await run(`ack --release ${name}`)).toContain('is released');
+    expect((await shop()).map(({ AcknowledgedBy }) => AcknowledgedBy)).toEqual(['', '']);
+  }
+  expect(await run('ack --release shop')).toBe('shop was not acknowledged.\n');
+});
+
+test('the name comes from a personal token, and not from one that rollcall has described', async () => {
+  const { SecretID } = JSON.parse(await run('acl token create --on-call --description Grace --format json'));
+  const body = { Node: 'web-1', Check: 'http' };
+  const answer = await harness.request('PUT', '/v1/notify/ack', body, { 'X-Consul-Token': SecretID });
+  expect(answer.json()).toMatchObject({ By: 'Grace' });
+  expect((await request('PUT', '/v1/notify/ack', body)).text).toMatch(/^Missing By/);
 });
 
 test.each([
