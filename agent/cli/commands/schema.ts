@@ -8,6 +8,7 @@ import { healthEvent, streamRecord } from '../../../proto/schema/event.ts';
 import { localEvent } from '../../../proto/schema/local-event.ts';
 import { useFiles } from '../../../proto/schema/notify/applied.ts';
 import { notifySchema } from '../../../proto/schema/notify/settings.ts';
+import { appliedPageSchema } from '../../../proto/schema/status-page-settings.ts';
 import { fileKeys } from '../../config/schema.ts';
 import { newNameOf, oldTlsKeys } from '../../config/settings/old-tls-keys.ts';
 import { printJson } from '../common-options.ts';
@@ -63,6 +64,7 @@ const applyFile = fileKeys
   .pick({ defaults: true, templates: true })
   .extend({
     notify: z.union([notifySchema, z.literal(useFiles)]).optional(),
+    status_page: appliedPageSchema.optional(),
     fleet_checks: z.array(fleetInputs.fleet_checks.extend(inFiles)).optional(),
     targets: z
       .array(fleetInputs.targets.extend({ for_each: inFiles.for_each, checks: z.array(checkInFile) }))

@@ -11,6 +11,7 @@ import {
 } from '../../../../proto/schema/definitions/fleet.ts';
 import { keyLevels } from '../../../../proto/schema/definitions/key-levels.ts';
 import { defaultFleetPolicy } from '../../../../proto/schema/fleet-rights.ts';
+import { commandLevels } from '../../../../proto/version.ts';
 import { effectsOf } from '../../../../server/leader/fleet/effects.ts';
 import { planApply } from '../../../../server/leader/fleet/plan.ts';
 import { FsmHarness, identityOf } from '../../fsm-harness.ts';
@@ -73,6 +74,6 @@ test('an agent that is too old for a check reports that, and does not run it wit
     return (await admit(parsed.definition, defaultFleetPolicy)).spec;
   };
   expect(await typeOf(udp)).toMatchObject({ type: 'udp' });
-  Object.assign(keyLevels, { 'check.udp': 3 });
+  Object.assign(keyLevels, { 'check.udp': commandLevels.supported + 1 });
   expect(await typeOf(udp)).toMatchObject({ type: 'refused', reason: expect.stringContaining('too old') });
 });
