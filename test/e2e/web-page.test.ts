@@ -276,7 +276,12 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
         Node: `host-${n}`,
         Address: '192.0.2.1',
         NodeMeta: { zone: 'b', rack: `r${n % 3}` },
-        Check: { CheckID: 'disk', Status: 'critical', Output: 'x'.repeat(4_000), Definition: { StartPeriodMs: 0 } },
+        Check: {
+          CheckID: 'disk',
+          Status: 'critical',
+          Output: 'x'.repeat(4_000),
+          Definition: { StartPeriodMs: 0 },
+        },
       });
     await fleet.until(
       'the agent leads',

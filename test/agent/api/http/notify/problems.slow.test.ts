@@ -141,7 +141,9 @@ test.each([
 
 test('a check and a service are acknowledged by the names in the list', async () => {
   await run('ack web-1/http --by Ada');
-  await run(`ack ${/search has too few healthy instances \((.*)\)/.exec(await run('problems'))![1]} --by Bob`);
+  await run(
+    `ack ${/search has too few healthy instances \((.*)\)/.exec(await run('problems'))![1]} --by Bob`,
+  );
   expect((await list()).map(({ AcknowledgedBy }) => AcknowledgedBy)).toEqual(
     expect.arrayContaining(['Ada', 'Bob']),
   );
