@@ -3,6 +3,7 @@
  * because programs read it. Only wording depends on this file, and an output of unknown form stays as it is.
  */
 import { bodyExcerpt } from './body-excerpt.ts';
+import { endOf } from './shorten.ts';
 
 export interface ReadableOutput {
   /** One line, such as `502 Bad Gateway` or `connection refused`. */
@@ -29,6 +30,7 @@ const agentsLine = /\n(\d+ of \d+ agents?: .*)$/;
 const introduction = /^(?:Before: |Aliased check ".*?" failing: |The agents disagree .*\n)/;
 /** The failed assertions and the results that say that the answer itself was right. */
 const rightAnswer = /^(?:the response took |response after |the certificate .*is valid for )/;
+const logLengthMax = 200;
 
 /**
  * Returns the short cause, such as `502 Bad Gateway`. The output has no response time, so pass `responseMs`
@@ -118,7 +120,14 @@ function readNetworkResult(text: string): ReadableOutput | null {
     .replace(/^lookup (\S+?)(?: on \S+)?: no such host/, 'the name $1 was not found')
     .replace(/^(?:i\/o timeout|context deadline exceeded \(.*headers\))/, 'no response before the timeout')
     .replace(/^tls: failed to verify certificate: /, '')
-    .replace(/^EOF \((.*)\)$/, '$1')
+    .replace(/; if the root CA is installed locally, .*--use-system-ca/, '')
+    .replace(
+      /^Hostname\/IP does not match certificate's altnames: (?:Host|IP): (\S+?)\.? is not /,
+      'the certificate is not for $1\n$1 is not ',
+    )
+    .replace(/^lookup \S+ on (\S+): /, 'name server $1: ')
+    .replace(/^http: server gave HTTP response .*/, 'the port has no TLS: use http://')
+    .replace(/^EOF \((.*?): (if .*)\)$/, '$1 ($2)')
     .replace(/^Success$/, 'connected');
   const isValue = /^SNMP/.test(address) ? !cause.startsWith('no response') : /^DNS.*; missing: /.test(text);
   const isCertificate = address.startsWith('TLS') && /certificate/.test(result);
@@ -135,7 +144,7 @@ function readOther(output: string): ReadableOutput {
   // A script or a cron job that calls curl may print a whole page.
   const pages = /<(?:!doctype html|html|head|body|h1)[\s>].*?(?:<\/html>\s*|$)/gis;
   const page = text.match(pages);
-  const [first = '', ...details] = text
+  const [first = '', ...lines] = text
     .replace(pages, '')
     .replace(/^TTL expired \(last output before timeout follows\): /, 'TTL expired\nLast report: ')
     .trim()
@@ -145,10 +154,25 @@ function readOther(output: string): ReadableOutput {
     .replace(/Instances of \S+ in service discovery: (\d+) of (\d+)/, 'Healthy instances: $1 of $2')
     // The performance data of a Nagios plugin.
     .replace(/(?<=\S) ?\| ?(?:'[^'|]+'|[^\s=|]+)=-?[\d.].*/, '');
+  const details = isFailedRun(cause) ? endOfLog(lines) : lines;
   if (page === null) return { cause, details };
   return {
     cause: cause || 'The check printed a web page',
     details,
     body: bodyExcerpt(page[0]),
   };
+}
+
+/** Whether this is the output of a cron job's failed run, in which the job's log follows the first line. */
+export function isFailedRun(output: string): boolean {
+  return output.startsWith('The job failed');
+}
+
+/** Returns the last lines of a log, up to 200 characters, because a job usually prints its error last. */
+function endOfLog(lines: readonly string[]): readonly string[] {
+  const log = lines.join('\n');
+  if (log.length <= logLengthMax) return lines;
+  const end = endOf(log, logLengthMax - 2);
+  // The first line is cut. A long one stays, because it may be the error.
+  return `… ${end.replace(/^.{0,40}\n/, '')}`.split('\n');
 }

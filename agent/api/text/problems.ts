@@ -2,7 +2,7 @@
 
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import type { ListedNode, ProblemCounts } from '../../../proto/schema/lists.ts';
-import { outputText } from '../../../proto/text/check-output.ts';
+import { isFailedRun, outputText } from '../../../proto/text/check-output.ts';
 
 /**
  * Formats a whole number such as `5,000`. The first call of `toLocaleString` would take a tenth of a
@@ -74,9 +74,13 @@ export function outputOf({ Kind, Paused, Output }: ApiProblem): string {
     : `${pauseTexts[Paused]}.${text && ` Last output: ${text}`}`;
 }
 
-/** Like `outputOf`, without the cause if the title of the problem already has it. */
+/**
+ * Like `outputOf`, without the cause if the title of the problem already has it. Lists have room for few
+ * lines, so only the last two lines of a cron job's log remain.
+ */
 export function outputBelowTitle(problem: ApiProblem): string {
   const lines = outputOf(problem).split('\n');
+  if (isFailedRun(lines[0]!)) lines.splice(1, lines.length - 3);
   return lines.slice(problem.Title?.endsWith(`: ${lines[0]}`) ? 1 : 0).join('\n');
 }
 

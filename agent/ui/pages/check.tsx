@@ -28,10 +28,11 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
   useKindInNavigation(found?.Rows[0]?.NodeKind);
   if (found === undefined) return <h1 tabIndex={-1}>Loading …</h1>;
   const [check] = found.Rows;
+  const title = problems?.Rows.find(({ Problem }) => Problem.CheckID === id)?.Problem.Title;
   const isFailed = check?.NodeState === 'failed';
   return (
     <>
-      <h1 tabIndex={-1}>{check === undefined ? id : headingOf(check)}</h1>
+      <h1 tabIndex={-1}>{check === undefined ? id : (title ?? headingOf(check))}</h1>
       <p class="lead">
         {check === undefined ? (
           'There is no such check now. '

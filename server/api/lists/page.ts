@@ -2,11 +2,14 @@
  * Searches, groups and counts a list in one pass, and returns one page of it. The rows with the worst status
  * come first.
  */
+
 import { compileSearch } from '../../../proto/filter/word-search.ts';
 import type { ListQuery } from '../../../proto/rpc/rpc.ts';
 import { forEachSliced, mapSliced, sortSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { ListPage } from '../../../proto/schema/lists.ts';
+import { isFailedRun } from '../../../proto/text/check-output.ts';
+import { withoutMiddle } from '../../../proto/text/shorten.ts';
 
 /**
  * Describes how to read the items of a list. All functions except `statusOf` are called only if the query
@@ -152,8 +155,12 @@ export function byName(a: string, b: string): number {
   return collator.compare(a, b);
 }
 
-/** Cuts a text to `lengthMax` characters, and marks it with "… (cut)" if it was longer. */
+/**
+ * Cuts a text to `lengthMax` characters, and marks it with "… (cut)" if it was longer. The log of a failed
+ * cron job loses its middle instead, if there is room for both ends, because the error is usually last.
+ */
 export function cutText(text: string, lengthMax: number): string {
   if (text.length <= lengthMax) return text;
+  if (isFailedRun(text) && lengthMax >= 200) return withoutMiddle(text, lengthMax);
   return lengthMax === 0 ? '' : `${text.slice(0, lengthMax).replace(/[\ud800-\udbff]$/, '')} … (cut)`;
 }

@@ -44,6 +44,11 @@ interface Entry {
 
 /** Minimum number of nodes with the same problem for it to be shown as a group. */
 const groupMin = 4;
+/**
+ * The same minimum for targets and cron jobs. Their checks share names such as "home" even if they fail for
+ * unrelated reasons, and a group shows only one reason.
+ */
+const unrelatedGroupMin = 10;
 /** Maximum time between two node failures for them to be shown in the same group. */
 const pauseMsMax = 5 * 60_000;
 const servicesMax = 8;
@@ -154,7 +159,9 @@ function* group(problems: readonly Counted[], nodeOf: NodeLookup): Work<Entry[]>
   yield* forEachSliced(equal, ([key, outages]) => {
     for (const [at, outage] of outages.entries()) {
       const members = outage.map(({ problem }) => problem);
-      if (countNodes(members) < groupMin) {
+      const { kind, node } = members[0]!;
+      const mayBeUnrelated = kind === 'check' && nodeOf(node).kind !== 'host';
+      if (countNodes(members) < (mayBeUnrelated ? unrelatedGroupMin : groupMin)) {
         for (const entry of outage) entries.push(entry);
         continue;
       }

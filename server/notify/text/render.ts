@@ -59,10 +59,13 @@ export function notificationOf(
 
 /**
  * Returns the path of the web page to link to: the page of the node, service or check if there is exactly one
- * alert, and otherwise the list of events.
+ * alert. Several alerts link to the overview, where they can be acknowledged, or to the list of events if all
+ * have ended.
  */
-export function pathOf([first, ...more]: readonly Alert[]): string {
-  if (first === undefined || more.length > 0) return '/ui/events';
+export function pathOf(alerts: readonly Alert[]): string {
+  const [first] = alerts;
+  if (first === undefined || alerts.length > 1)
+    return alerts.some(({ resolvedWallMs }) => resolvedWallMs === null) ? '/ui' : '/ui/events';
   if (first.node === '') return `/ui/services/${encodeURIComponent(first.service)}`;
   const node = `/ui/nodes/${encodeURIComponent(first.node)}`;
   return first.check === '' ? node : `${node}/checks/${encodeURIComponent(first.check)}`;

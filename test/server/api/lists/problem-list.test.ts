@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ListedProblem, ProblemQuery } from '../../../../proto/rpc/rpc.ts';
 import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
+import type { NodeKind } from '../../../../proto/schema/node-kind.ts';
 import { problemPage } from '../../../../server/api/lists/problem-list.ts';
 import { problemQuery } from './queries.ts';
 
@@ -19,9 +20,9 @@ function problem(node: string, fields: Partial<ListedProblem> = {}): ListedProbl
   } as ListedProblem;
 }
 
-function pageOf(problems: readonly ListedProblem[], query: Partial<ProblemQuery>) {
+function pageOf(problems: readonly ListedProblem[], query: Partial<ProblemQuery>, kind: NodeKind = 'host') {
   const nodeOf = (node: string) => ({
-    kind: 'host' as const,
+    kind,
     meta: { zone: 'b', host: node },
     services: [`on-${node}`],
   });
@@ -115,4 +116,19 @@ test('a service with more failing checks than it has causes is one entry, whose 
   const page = pageOf(problems, { grouped: true });
   expect(page).toMatchObject({ counts: { Open: 1 }, entries: [{ group: { Count: 3_000 }, related: [{}] }] });
   expect(pageOf(problems, { inGroup: page.entries[0]!.group!.Key }).matching).toBe(3_000);
+});
+
+test.each(['target', 'job'] as const)(
+  'nine problems of the kind %s are shown one by one, and ten as a group',
+  (kind) => {
+    const problems = Array.from({ length: 10 }, (_, at) => problem(`shop-${at}`, { checkName: 'home' }));
+    expect(pageOf(problems.slice(1), { grouped: true }, kind).matching).toBe(9);
+    expect(pageOf(problems, { grouped: true }, kind).matching).toBe(1);
+  },
+);
+
+test('the shortened output of a failed cron job keeps its last line', () => {
+  const output = `The job failed.\n${'copying\n'.repeat(200)}disk full`;
+  const { entries } = pageOf([problem('backup', { output })], { outputMax: 300 }, 'job');
+  expect(entries[0]!.problem.output).toMatch(/^The job failed.{200,277}disk full$/s);
 });

@@ -112,7 +112,7 @@ test("the error at the end of a job's log reaches the message about that job, an
   const run = new Scenario({ receiver: 'ops' });
   run.disk('critical', 40, log);
   const { text, alerts } = run.render(run.sent[0]!);
-  expect(text).toMatch(/The job failed with exit code 2.*\(truncated\).*FATAL: no space left$/s);
+  expect(text).toMatch(/The job failed with exit code 2.*\n… (copying a file\n){11}FATAL: no space left$/s);
   const job = { ...alerts[0]!, check: 'run', output: shortOutput(alerts[0]!.output, 'group') };
   expect(memberLines({ ...run.render(run.sent[0]!), alerts: [job, job], total: 2 }, 0)).toContain(
     'The job failed with exit code 2. … FATAL: no space left',

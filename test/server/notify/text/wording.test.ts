@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest';
+import { outputBelowTitle } from '../../../../agent/api/text/problems.ts';
+import type { ApiProblem } from '../../../../proto/schema/api/problem.ts';
 import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
 import { causeLine, causeOf } from '../../../../proto/text/check-output.ts';
 import type { Alert } from '../../../../server/notify/notification.ts';
 import { shortOutput } from '../../../../server/notify/reconcile/content.ts';
 import type { Notice } from '../../../../server/notify/records.ts';
-import { notificationOf } from '../../../../server/notify/text/render.ts';
+import { notificationOf, pathOf } from '../../../../server/notify/text/render.ts';
 import type { Catalog } from '../../../../server/state/catalog/catalog.ts';
 
 const sinceWallMs = Date.parse('2026-10-25T00:50:00Z');
@@ -114,4 +116,39 @@ test('the status stays when an output is shortened for a group or an event', () 
   const output = `body lacks "${'x'.repeat(150)}"\n${response('502 Bad Gateway', page.repeat(20))}`;
   expect(causeOf(shortOutput(output, 'group'))).toBe('502 Bad Gateway');
   expect(causeOf(causeLine(output), 54.2)).toBe('502 Bad Gateway in 54 ms');
+});
+
+test.each([
+  [
+    'tls: failed to verify certificate: self-signed certificate; if the root CA is installed locally, try running Node.js with --use-system-ca (set tls_ca_file to the certificate of its CA)',
+    'self-signed certificate',
+  ],
+  [
+    "tls: failed to verify certificate: Hostname/IP does not match certificate's altnames: Host: a.test. is not in the cert's altnames: DNS:b.test",
+    'the certificate is not for a.test',
+  ],
+  [
+    'EOF (the server closed the connection without a response: if the port has TLS, use https://)',
+    'the server closed the connection without a response',
+  ],
+  [
+    'http: server gave HTTP response to HTTPS client (the port has no TLS: use http://)',
+    'the port has no TLS: use http://',
+  ],
+  ['dial tcp: lookup a.test on [::1]:53: connection refused', 'name server [::1]:53: connection refused'],
+])('the error %j has a short title', (error, cause) => {
+  expect(message({ output: `Get "https://a.test/": ${error}` }).title).toBe(`shop is down: ${cause}`);
+});
+
+test("a list of problems shows the end of a job's log", () => {
+  const Output = `The job failed.\n${'copying\n'.repeat(90)}disk full`;
+  expect(outputBelowTitle({ Kind: 'check', Paused: '', Output } as ApiProblem)).toBe(
+    'The job failed.\ncopying\ndisk full',
+  );
+});
+
+test('a group links to the overview while one of its problems is open', () => {
+  const open = message({}).alerts[0]!;
+  const ended = { ...open, resolvedWallMs: sinceWallMs };
+  expect([pathOf([ended, open]), pathOf([ended, ended])]).toEqual(['/ui', '/ui/events']);
 });
