@@ -3,7 +3,9 @@
  * code 0. The script writes all its output to standard output, so that standard error belongs to the shell.
  */
 import { constants } from 'node:os';
-import type { SpawnResult } from '../../../proto/runtime/host.ts';
+import type { SpawnRequest, SpawnResult } from '../../../proto/runtime/host.ts';
+
+export type Command = Pick<SpawnRequest, 'argv' | 'env'>;
 
 const lastSignal = 64;
 const realTimeSignals = Array.from({ length: 31 }, (_, index) => lastSignal - index);
@@ -23,14 +25,22 @@ export function shellKeeps(env: Readonly<Record<string, string>>): boolean {
 }
 
 /**
- * Returns the beginning of a command that runs the shell code `start` in a child of the shell. The shell first
- * waits for a line on its standard error, which is a socket, so that the caller can set the priority that the
- * child inherits.
+ * Returns a command that runs the shell code `start`, with `argv` as its arguments, in a child of the shell.
+ * The shell first waits for a line on its standard error, which is a socket, so that the caller can set the
+ * priority that the child inherits.
  */
-export function scriptShell(start: string, env: Readonly<Record<string, string>>): string[] {
-  const cleanUp = 'PWD' in env ? '' : 'unset PWD; ';
-  const code = `read -r _ <&2; ${cleanUp}${outliveSignals}; (exec 2>&1; ${start}); exit $?`;
-  return ['/bin/sh', '-c', code, shellName];
+export function scriptShell(start: string, { argv, env }: Command): Command {
+  const code = [
+    'read -r _ <&2',
+    `unset ROLLCALL_SH${'PWD' in env ? '' : ' PWD'}`,
+    `set -- ${argv.map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(' ')}`,
+    outliveSignals,
+    `(exec 2>&1; ${start})`,
+    'exit $?',
+  ].join('; ');
+  // The arguments must not be in the shell's command line. A check such as `pgrep -f worker` would find the
+  // shell, and always pass.
+  return { argv: ['/bin/sh', '-c', 'eval "$ROLLCALL_SH"', shellName], env: { ...env, ROLLCALL_SH: code } };
 }
 
 /**

@@ -18,7 +18,7 @@ import { OutputBuffer, textOf } from '../../output-buffer.ts';
 import { defaultPath, interpreterOf } from '../../script/verify-program.ts';
 import { orNullAfter } from '../../types/timeout.ts';
 import { firstLine, isDirectlyAccessible } from '../path-access.ts';
-import { resultOfScript, scriptShell, shellKeeps } from './script-shell.ts';
+import { type Command, resultOfScript, scriptShell, shellKeeps } from './script-shell.ts';
 import { type Started, startProcess } from './start-process.ts';
 
 /** Loads execa when the first script runs, to save memory in agents without script checks. */
@@ -59,12 +59,13 @@ async function run(request: SpawnRequest): Promise<SpawnResult> {
   // System tools run on every host and use no real-time signals, so they do without the extra process.
   const hasParentShell = !request.isSystemTool && shellKeeps(request.env);
   const shellOutput = hasParentShell ? new OutputBuffer(shellOutputBytesMax) : null;
-  const [program, ...args] = commandOf(request, mayHang, hasParentShell);
+  const { argv, env } = commandOf(request, mayHang, hasParentShell);
+  const [program, ...args] = argv;
   const options = {
     ...(request.cwd === undefined || mayHang ? {} : { cwd: request.cwd }),
     ...(request.uid === undefined ? {} : { uid: request.uid }),
     ...(request.gid === undefined ? {} : { gid: request.gid }),
-    env: request.env,
+    env,
     detached: true,
   };
   const { child, error } = await start(program!, args, options, request.input);
@@ -322,15 +323,16 @@ function commandOf(
   { argv, cwd = '.', limits, env }: SpawnRequest,
   mayHang: boolean,
   hasParentShell: boolean,
-): readonly string[] {
+): Command {
   const commands = limits === undefined ? [] : ulimitCommands(limits);
   // A failed `cd` ends with 126, "cannot execute". In some shells its own exit code is 1, which would be a
   // warning.
   if (mayHang) commands.push('{ cd -P -- "$1" || exit 126; }', 'shift');
-  if (commands.length === 0 && !hasParentShell) return argv;
+  if (commands.length === 0 && !hasParentShell) return { argv, env };
   const start = [...commands, 'exec "$@"'].join(' && ');
-  const shell = hasParentShell ? scriptShell(start, env) : ['/bin/sh', '-c', start, 'sh'];
-  return [...shell, ...(mayHang ? [cwd] : []), ...argv];
+  const args = mayHang ? [cwd, ...argv] : argv;
+  if (hasParentShell) return scriptShell(start, { argv: args, env });
+  return { argv: ['/bin/sh', '-c', start, 'sh', ...args], env };
 }
 
 /** `ulimit` counts memory in KiB and the size of files in blocks of 512 bytes. */

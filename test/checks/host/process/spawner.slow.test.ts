@@ -86,6 +86,16 @@ test.each([
   expect(await sh(script)).toMatchObject({ exitCode, signal, outputBytes: 0 });
 });
 
+test('a search for a missing process does not find the parent shell', async () => {
+  expect(await sh('', { argv: ['pgrep', '-f', `worker-${sleepDuration()}`] })).toMatchObject({ exitCode: 1 });
+});
+
+test('the parent shell passes on every argument as it is', async () => {
+  const words = ['', "it's", "'; echo no; '", '$(echo no) `echo no` "$HOME"', 'a\nb\\', '*', 'ü'];
+  const result = await sh('', { argv: ['printf', '%s|', ...words] });
+  expect(textOf(result.output)).toBe(`${words.join('|')}|`);
+});
+
 test('the program gets a variable whose name a shell does not accept', async () => {
   const result = await sh('', { argv: ['/usr/bin/env'], env: { 'app.mode': '1' } });
   expect(textOf(result.output)).toBe('app.mode=1\n');
