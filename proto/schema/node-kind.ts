@@ -16,14 +16,6 @@ export type NodeKind = (typeof nodeKinds)[number];
 export const reportKinds = ['service', ...nodeKinds] as const;
 export type ReportKind = (typeof reportKinds)[number];
 
-/** The word for each kind in a sentence. */
-export const nodeKindNames: Readonly<Record<NodeKind, string>> = {
-  host: 'host',
-  target: 'target',
-  job: 'cron job',
-  site: 'site',
-};
-
 /**
  * Returns the kind of a catalog row. A node without a row is a host, because only a host is expected back
  * after its row is gone.

@@ -26,7 +26,8 @@ const networkResult =
 /** The line that the servers add to the output of a target. */
 const agentsLine = /\n(\d+ of \d+ agents?: .*)$/;
 /** Sentences of rollcall after which the output of a check follows. */
-const introduction = /^(?:Before: |Aliased check ".*?" failing: |The agents disagree .*\n)/;
+const introduction =
+  /^(?:Before: |Aliased check ".*?" failing: |The agents disagree .*\n)+/;
 /** The failed assertions and the results that say that the answer itself was right. */
 const rightAnswer = /^(?:the response took |response after |the certificate .*is valid for )/;
 
@@ -55,8 +56,8 @@ export function causeLength(output: string): number {
 /** Returns the first line of an output as it is, or the line with the status if a response is an error. */
 export function causeLine(output: string): string {
   const lines = output.trim().split('\n');
-  const response = readResponse(output);
-  const isError = response?.meansDown && /^[45]/.test(response.cause) && !output.startsWith('status is ');
+  const response = readOutput(output);
+  const isError = response.meansDown && /^[45]/.test(response.cause) && !output.startsWith('status is ');
   return (isError && lines.find((line) => statusLine.test(line))) || lines[0]!;
 }
 
@@ -79,6 +80,9 @@ function readResponse(text: string): ReadableOutput | null {
   const failures = text.slice(0, found.index).split('\n');
   // The line may begin with other text, such as `Last output: `.
   const start = `${failures.pop()}${status}`;
+  const isSuccess = code.startsWith('2');
+  // A flapping check can have the output of a run that passed.
+  if (isSuccess && failures.length === 0) return { cause: start, details: [request] };
   const body = bodyExcerpt(text.slice(found.index + line.length), [status, reason]);
   const expected = /^status is \d+(, expected .*)/.exec(failures[0] ?? '')?.[1];
   // An error page fails the other assertions too, which tells nothing new.
@@ -89,7 +93,6 @@ function readResponse(text: string): ReadableOutput | null {
   const [first, ...others] = failures.map(withoutQuotedHtml);
   const meansDown = !failures.every((failure) => rightAnswer.test(failure));
   const isQuoted = failures.some((failure) => failure.includes(', expected '));
-  const isSuccess = code.startsWith('2');
   return {
     cause: isSuccess && !meansDown ? first! : `${start}, ${isSuccess ? 'but' : 'and'} ${first}`,
     details: [...others, request],

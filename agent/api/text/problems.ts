@@ -2,7 +2,9 @@
 
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import type { ListedNode, ProblemCounts } from '../../../proto/schema/lists.ts';
+import type { NodeKind } from '../../../proto/schema/node-kind.ts';
 import { outputText } from '../../../proto/text/check-output.ts';
+import { kindTitles } from './report.ts';
 
 /**
  * Formats a whole number such as `5,000`. The first call of `toLocaleString` would take a tenth of a
@@ -15,6 +17,12 @@ function withCommas(count: number): string {
 /** Returns a text such as `1 host` or `5,000 hosts`. */
 export function countText(count: number, noun: string): string {
   return `${withCommas(count)} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** Returns a text such as `1 host` or `4 websites and devices`. */
+export function kindCount(count: number, kind: NodeKind): string {
+  if (kind === 'target' && count !== 1) return `${withCommas(count)} websites and devices`;
+  return countText(count, kindTitles[kind].toLowerCase());
 }
 
 /**

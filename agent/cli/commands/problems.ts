@@ -3,13 +3,13 @@ import { Command, Option } from 'commander';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { ProblemCounts } from '../../../proto/schema/lists.ts';
-import { type NodeKind, nodeKindNames, nodeKinds } from '../../../proto/schema/node-kind.ts';
+import { type NodeKind, nodeKinds } from '../../../proto/schema/node-kind.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { combineProblems, countProblems, notifiedText } from '../../../proto/text/problem-summary.ts';
 import {
-  countText,
   expectedText,
   headlineOf,
+  kindCount,
   nodesText,
   outputBelowTitle,
   remoteViewNote,
@@ -147,7 +147,7 @@ function behindLinkLines(problems: readonly ApiProblem[], kinds?: ReadonlyMap<st
     const ofKind = problems.filter(({ Node }) => (kinds?.get(Node) ?? 'host') === kind);
     const names = [...new Set(ofKind.map(({ Node }) => Node))].sort();
     if (names.length === 0) return [];
-    return `${countText(names.length, nodeKindNames[kind])} (${ofKind[0]!.Status}): ${joinNames(names)}`;
+    return `${kindCount(names.length, kind)} (${ofKind[0]!.Status}): ${joinNames(names)}`;
   });
 }
 

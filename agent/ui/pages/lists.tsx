@@ -1,7 +1,8 @@
 /** The lists of all services, hosts, websites, cron jobs and checks. */
 import type { ListedCheck, ListedNode, ListedService } from '../../../proto/schema/lists.ts';
 import { type NodeKind, nodeKinds } from '../../../proto/schema/node-kind.ts';
-import { countText } from '../../api/text/problems.ts';
+import { countText, kindCount } from '../../api/text/problems.ts';
+import { kindTitles } from '../../api/text/report.ts';
 import { FilteredList } from '../parts/filtered-list.tsx';
 import { NodeTable } from '../parts/node-tables.tsx';
 import { NetworkCheckPanel, NodePanel, Panel } from '../parts/panels.tsx';
@@ -9,7 +10,7 @@ import { Since } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { type Columns, Table } from '../parts/table.tsx';
 import { checkHref, serviceHref } from '../route.ts';
-import { kindCount, kindLabels, kindLists, listText, serviceTitle } from '../text/names.ts';
+import { kindLists, listText, serviceTitle } from '../text/names.ts';
 
 const sitesMax = 10;
 /** The key in the files of `rollcall apply` that defines each kind. */
@@ -90,7 +91,7 @@ const checkColumns: Columns<ListedCheck> = {
   Status: (check) => <Status status={check.NodeState === 'alive' ? check.Status : check.NodeState} />,
   Check: ({ Node, ID, Name }) => <a href={checkHref(Node, ID)}>{Name}</a>,
   'Belongs to': ({ Node }) => Node,
-  Kind: ({ NodeKind }) => kindLabels[NodeKind],
+  Kind: ({ NodeKind }) => kindTitles[NodeKind],
   Service: ({ ServiceName }) => ServiceName,
   For: (check) => (
     <Since ms={Date.parse(check.NodeState === 'alive' ? check.Since : check.NodeSince)} word="" />

@@ -1,5 +1,6 @@
 import type { ListedNode } from '../../../proto/schema/lists.ts';
 import { shutdownText } from '../../../proto/text/shutdown-text.ts';
+import { kindTitles } from '../../api/text/report.ts';
 import { useList } from '../data/lists.ts';
 import { FailureStorySection } from '../history/failure.tsx';
 import { AvailabilityHistory } from '../history/history.tsx';
@@ -19,7 +20,7 @@ import { Since, When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { TargetAgents } from '../parts/target-agents.tsx';
 import { serviceHref } from '../route.ts';
-import { kindLabels, serviceTitle } from '../text/names.ts';
+import { serviceTitle } from '../text/names.ts';
 import { resourceRank } from '../text/resources.ts';
 
 const checksPerPage = 20;
@@ -83,7 +84,7 @@ function Summary({ node }: { node: ListedNode }) {
       <p class="lead">
         <Status status={node.Status} /> {State !== 'alive' && <Since ms={Date.parse(node.Since)} />}
         <span class="quiet">
-          {kindLabels[node.Kind]}
+          {kindTitles[node.Kind]}
           {Address && ` · ${Address}`}
           {Object.entries(Meta).map(([key, value]) => value && ` · ${key}=${value}`)}
         </span>

@@ -3,14 +3,13 @@ import { useState } from 'preact/hooks';
 import { reportKinds } from '../../../proto/schema/node-kind.ts';
 import type { Report as ApiReport } from '../../../proto/schema/report.ts';
 import { Calendar, localTimezone } from '../../../proto/text/period.ts';
-import { figureColumns, notesOf, periodText, reportCsv } from '../../api/text/report.ts';
+import { figureColumns, kindTitles, notesOf, periodText, reportCsv } from '../../api/text/report.ts';
 import { type Params, request, withParams } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
 import { usePager } from '../parts/pager.tsx';
 import { Choice } from '../parts/search.tsx';
 import { type Columns, Table } from '../parts/table.tsx';
 import { nodeHref, query, serviceHref, setQuery } from '../route.ts';
-import { kindLabels } from '../text/names.ts';
 
 const everyMs = 60_000;
 const rowsPerPage = 100;
@@ -18,7 +17,7 @@ const rowsPerPage = 100;
 const monthsOffered = 14;
 
 const columns: Columns<ApiReport['Rows'][number]> = {
-  Kind: ({ Kind }) => kindLabels[Kind],
+  Kind: ({ Kind }) => kindTitles[Kind],
   Name: ({ Kind, Name, Removed }) => (
     <>
       <a href={Kind === 'service' ? serviceHref(Name) : nodeHref(Name)}>{Name}</a>
@@ -50,7 +49,7 @@ export function Report() {
         />
         <Choice name="month" label="Month" none="Last 30 days" options={months()} />
         <Choice name="timezone" label="Time zone" none="Local time" options={zones} />
-        <Choice name="kind" label="Kind" none="Any kind" options={reportKinds} titles={kindLabels} />
+        <Choice name="kind" label="Kind" none="Any kind" options={reportKinds} titles={kindTitles} />
       </search>
       {report === undefined && <p class="quiet">Loading the report …</p>}
       {typeof report === 'string' && <p role="alert">The report cannot be loaded: {report}</p>}

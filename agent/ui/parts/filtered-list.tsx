@@ -3,11 +3,11 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ListPage } from '../../../proto/schema/lists.ts';
 import { nodeKinds } from '../../../proto/schema/node-kind.ts';
+import { kindTitles } from '../../api/text/report.ts';
 import { type Params, withParams } from '../data/api.ts';
 import { type Rows, useList } from '../data/lists.ts';
 import { usePolled } from '../data/polled.ts';
 import { query } from '../route.ts';
-import { kindLabels } from '../text/names.ts';
 import { usePager } from './pager.tsx';
 import { Choice, SearchBar, searchParams } from './search.tsx';
 import { Status } from './status.tsx';
@@ -65,7 +65,7 @@ export function FilteredList<Name extends keyof Rows>({
       <h1 tabIndex={-1}>{title}</h1>
       <SearchBar what={title.toLowerCase()} statuses={found?.Statuses.map((each) => each.Status) ?? []}>
         {props.list !== 'services' && !fixed.kind && (
-          <Choice name="kind" label="Kind" none="Any kind" options={nodeKinds} titles={kindLabels} />
+          <Choice name="kind" label="Kind" none="Any kind" options={nodeKinds} titles={kindTitles} />
         )}
         <Choice name="tag" label="Tag" none="Any tag" options={Tags?.Values ?? []} count={Tags?.Count} />
         <Choice

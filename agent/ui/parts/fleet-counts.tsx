@@ -1,8 +1,7 @@
 import type { FleetMap } from '../../../proto/schema/lists.ts';
-import { nodesText } from '../../api/text/problems.ts';
+import { kindCount, nodesText } from '../../api/text/problems.ts';
 import { problemCounts } from '../data/lists.ts';
 import { status } from '../data/status.ts';
-import { kindCount } from '../text/names.ts';
 
 /**
  * Counts the hosts, sites, targets and cron jobs, such as

@@ -4,11 +4,12 @@ import { useState } from 'preact/hooks';
 import type { ApiProblemPage } from '../../../proto/schema/api/lists.ts';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import { ownerOf, partOf } from '../../../proto/text/problem-sentence.ts';
-import { countText, outputBelowTitle, outputOf } from '../../api/text/problems.ts';
+import { countText, kindCount, outputBelowTitle, outputOf } from '../../api/text/problems.ts';
+import { kindTitles } from '../../api/text/report.ts';
 import type { Params } from '../data/api.ts';
 import { useProblems } from '../data/lists.ts';
 import { checkHref, href, nodeHref, serviceHref } from '../route.ts';
-import { kindCount, kindLabels, listText, serviceTitle } from '../text/names.ts';
+import { listText, serviceTitle } from '../text/names.ts';
 import { Acknowledge, AcknowledgeGroup } from './acknowledge.tsx';
 import { Output } from './output.tsx';
 import { usePager } from './pager.tsx';
@@ -144,7 +145,7 @@ function Title({ row: { Problem: problem, NodeKind, Group: group } }: { row: Row
         {ownerOf(names) || 'Servers'}
       </a>
       {showsKind && (
-        <span class="where">{Kind === 'service' ? 'service' : kindLabels[NodeKind].toLowerCase()}</span>
+        <span class="where">{Kind === 'service' ? 'service' : kindTitles[NodeKind].toLowerCase()}</span>
       )}
       {hasCheck && <a href={hrefOf(problem)}>{partOf(names)}</a>}
     </>

@@ -1,6 +1,4 @@
 import { consulServiceName } from '../../../proto/schema/constants.ts';
-import type { NodeKind } from '../../../proto/schema/node-kind.ts';
-import { kindTitles } from '../../api/text/report.ts';
 
 /** Joins the first names of a list that has `count` names in total, such as `a, b and 7 more`. */
 export function listText(first: readonly string[], count: number): string {
@@ -24,12 +22,3 @@ export const kindLists = {
   job: { page: 'cron-jobs', title: 'Cron jobs' },
   site: { page: 'sites', title: 'Sites' },
 } as const;
-
-/** The page says "website or device" where the API, the files and the commands say "target". */
-export const kindLabels = { ...kindTitles, target: 'Website or device' };
-
-/** Returns a text such as `1 host` or `4 websites and devices`. */
-export function kindCount(count: number, kind: NodeKind): string {
-  const noun = count === 1 ? kindLabels[kind] : kindLists[kind].title;
-  return `${count.toLocaleString('en')} ${noun.toLowerCase()}`;
-}

@@ -95,6 +95,15 @@ test('a failure shows the cause, the time, and up to 200 characters of the page'
   expect(message({ output: response('500 Oops', 'x'.repeat(900)) }).text).toMatch(/^Response: x{198} …$/m);
 });
 
+test('an event about a tie says that the agents disagree, and not what one of them saw', () => {
+  const tie = 'The agents disagree about the check http, so it keeps its status: a critical, b passing.';
+  expect(causeLine(`${tie}\n${response('502 Bad Gateway')}`)).toBe(tie);
+});
+
+test('a flapping check shows no body of a run that passed', () => {
+  expect(message({ output: response('200 OK') }, { kind: 'flapping' }).text).not.toContain('Tea');
+});
+
 test('a recovery shows no body, and both zones if the clocks were changed', () => {
   const ended = { status: 'passing', output: response('200 OK'), resolvedWallMs: sinceWallMs + 1_200_000 };
   expect(message(ended, { kind: 'resolved', timezone: 'Europe/Berlin' })).toMatchObject({
