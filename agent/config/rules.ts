@@ -3,6 +3,7 @@
  * works on the merged tree of all files, which keeps the source of each value, so each error names the file
  * that set the value.
  */
+
 import { isIPv6 } from 'node:net';
 import { isLoopback, isUnspecified } from '../../proto/text/address.ts';
 import { defaultPlace } from './defaults.ts';
@@ -11,6 +12,7 @@ import { checkRemote } from './remote-rules.ts';
 import { checkAcl } from './settings/acl.ts';
 import { checkEnrollment } from './settings/enrollment.ts';
 import { checkGossipTiming } from './settings/gossip-timing.ts';
+import { defaultRemoteHost } from './settings/listeners.ts';
 import { checkNotify } from './settings/notify.ts';
 import { checkHttps, checkTls } from './settings/tls.ts';
 import { checkWatches } from './settings/watches.ts';
@@ -160,7 +162,7 @@ function checkHost(tree: SourceObject, problems: Problems): void {
   const client = (listener: string) =>
     String(
       plainAt(tree, ['addresses', listener]) ??
-        plainAt(tree, [listener === 'remote' ? 'bind_addr' : 'client_addr']),
+        (listener === 'remote' ? defaultRemoteHost(bind[0]!) : plainAt(tree, ['client_addr'])),
     ).split(/\s+/);
   const listeners = [
     { key: 'serf_lan', hosts: bind, open: true },

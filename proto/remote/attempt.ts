@@ -40,6 +40,7 @@ export class Attempt implements DialAttempt {
   readonly #route: Route;
   readonly #socket = new net.Socket().on('error', () => {});
   #step: DialStep = 'dns';
+  #stepStartedMs = 0;
   #reject: (error: Error) => void = () => {};
 
   /** Starts the attempt. */
@@ -79,7 +80,8 @@ export class Attempt implements DialAttempt {
       return this;
     } catch (error) {
       if (error instanceof RemoteDialError) throw error;
-      throw new RemoteDialError(this.#url, failureOfError(this.#step, error, this.#route));
+      const waitedMs = performance.now() - this.#stepStartedMs;
+      throw new RemoteDialError(this.#url, failureOfError(this.#step, error, this.#route, waitedMs));
     }
   }
 
@@ -91,6 +93,7 @@ export class Attempt implements DialAttempt {
 
   #do<T>(step: DialStep, work: Promise<T>): Promise<T> {
     this.#step = step;
+    this.#stepStartedMs = performance.now();
     return Promise.race([this.cancelled, work]);
   }
 
@@ -132,10 +135,16 @@ export class Attempt implements DialAttempt {
       webSocket.once('unexpected-response', (_, answer: IncomingMessage) => {
         // A Squid that inspects TLS accepts every CONNECT, and reports its failure here.
         this.isHeldByProxy = answer.statusCode! >= 500 && 'x-squid-error' in answer.headers;
-        reject(new RemoteDialError(this.#url, failureOfUpgrade(answer, this.#route)));
+        const issuer = this.#route.url.protocol === 'https:' ? issuerOf(socket as tls.TLSSocket) : '';
+        reject(new RemoteDialError(this.#url, failureOfUpgrade(answer, this.#route, issuer)));
       });
     });
   }
+}
+
+function issuerOf(socket: tls.TLSSocket): string {
+  const { O, CN } = socket.getPeerCertificate()?.issuer ?? {};
+  return [...new Set([O, CN].flat())].filter(Boolean).join(', ');
 }
 
 async function secure(socket: net.Socket, url: URL, rejectUnauthorized: boolean): Promise<tls.TLSSocket> {

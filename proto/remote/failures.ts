@@ -1,6 +1,7 @@
 /** Says for each failed step of a connection who answered, and what to change. */
 import type { IncomingMessage } from 'node:http';
 import { messageOf } from '../errors.ts';
+import { isIPv6Address } from '../text/address.ts';
 import { replaceControlChars } from '../text/control-chars.ts';
 import type { DialFailure, DialStep } from './network.ts';
 import { type Refusal, refusalHeader } from './upgrade.ts';
@@ -21,6 +22,8 @@ const errorTexts: Readonly<Record<string, string>> = {
   EPIPE: 'the connection was closed',
   EHOSTUNREACH: 'no route to host',
   ENETUNREACH: 'no route to host',
+  EADDRNOTAVAIL: 'this host has no address to connect from',
+  EAFNOSUPPORT: 'this host has no IPv6',
   ENOTFOUND: 'the name is unknown',
   EAI_AGAIN: 'no name server answered',
   ERR_SSL_WRONG_VERSION_NUMBER: 'the answer is not TLS',
@@ -33,46 +36,88 @@ const checkTheUrl = `check ${urlLeadsToPort}`;
 const passUpgrades =
   'let the proxy pass WebSockets: nginx needs `proxy_http_version 1.1` and `proxy_set_header` for Upgrade and Connection, and a Squid that inspects TLS needs `http_upgrade_request_protocols websocket allow all`';
 const timeoutCodes = ['ABORT_ERR', 'ETIMEDOUT'];
+const closedCodes = ['ECONNRESET', 'EPIPE'];
+const noRouteCodes = ['ENETUNREACH', 'EADDRNOTAVAIL', 'EAFNOSUPPORT'];
+/** A step that ends after this long has stalled, whether the server, a proxy or this host gives up first. */
+const stalledMs = 4_000;
 /**
  * The packets that open a TCP connection are small. Those of a TLS handshake are the first that have the full
  * size.
  */
 const checkMtu =
-  'if so, the link may lose large packets because its MTU is too small (as with a VPN or PPPoE): try a lower MTU on this host (`ip link set dev INTERFACE mtu 1280`), or turn on MSS clamping on the router';
+  'the link may lose large packets because its MTU is too small (as with a VPN or PPPoE): try a lower MTU on this host (`ip link set dev INTERFACE mtu 1280`), or turn on MSS clamping on the router';
 const proxyPassword =
   'put the right user and password into the address of the proxy (`remote.proxy`, or `--proxy` of `rollcall enroll`)';
 
-/** Describes a step that ended without an HTTP answer. */
-export function failureOfError(step: DialStep, error: unknown, { url, proxy }: Route): DialFailure {
-  const { code = '' } = error as { code?: string };
+interface SocketError {
+  readonly code?: string;
+  readonly address?: string;
+  /** The error for each address, if the name has several. */
+  readonly errors?: readonly SocketError[];
+}
+
+/** Prefers the error of an address that this host could try, because many hosts lack IPv4 or IPv6. */
+function mainError(error: SocketError): SocketError {
+  return error.errors?.find(({ code = '' }) => !noRouteCodes.includes(code)) ?? error;
+}
+
+/** Describes a step that ended without an HTTP answer, `waitedMs` after the step began. */
+export function failureOfError(
+  step: DialStep,
+  error: unknown,
+  { url, proxy }: Route,
+  waitedMs = 0,
+): DialFailure {
+  const { code = '', address = '' } = mainError(error as SocketError);
   const text = errorTexts[code] ?? printable(messageOf(error));
   const nextHop = proxy === null ? url.host : `the proxy ${proxy.host}`;
   const server = proxy === null ? url.host : `${url.host} through ${nextHop}`;
-  const failure = (who: string, advice: string) => ({
+  const failure = (who: string, advice: string, what = text) => ({
     step,
     answeredBy: null,
-    detail: `${who}: ${text}`,
+    detail: `${who}: ${what}`,
     advice,
+    lacksRoute: noRouteCodes.includes(code),
   });
   const proxyAddress = 'check the address of the proxy, and that the proxy runs';
   if (step === 'dns')
     return failure((proxy ?? url).hostname, 'check the name, and the DNS servers of this host');
   if (step === 'proxy') return failure(nextHop, `${proxyAddress} and can reach ${url.host}`);
   if (step === 'tcp' && proxy !== null) return failure(nextHop, proxyAddress);
-  if (step === 'tcp' && code === 'ECONNREFUSED')
-    return failure(server, `check that the server or its reverse proxy runs, and ${urlLeadsToPort}`);
+  if (step === 'tcp' && code === 'ECONNREFUSED') {
+    const onIPv6 = isIPv6Address(address) ? ' and listens on IPv6 (on a server, see `addresses.remote`)' : '';
+    return failure(server, `check that the server or its reverse proxy runs${onIPv6}, and ${urlLeadsToPort}`);
+  }
   if (step === 'tcp')
     return failure(
       server,
       'check the link and the firewalls; if only a proxy leads out of this network, set `remote.proxy`, or `--proxy` of `rollcall enroll`',
     );
+  const mayBeBlocked = `if so, ${filterOf(proxy)} may block ${url.host}`;
   if (code.startsWith('ERR_SSL') && step === 'https')
     return failure(
       server,
-      'check that this port speaks HTTPS, and that its reverse proxy has a certificate for this name',
+      `check that this port speaks HTTPS, and that its reverse proxy has a certificate for this name; ${mayBeBlocked}`,
     );
-  const checkServers = `check that the servers run, and ${urlLeadsToPort}`;
-  return failure(server, timeoutCodes.includes(code) ? `${checkServers}; ${checkMtu}` : checkServers);
+  const isTimeout = timeoutCodes.includes(code);
+  if (waitedMs >= stalledMs && (isTimeout || closedCodes.includes(code)))
+    return failure(
+      server,
+      `${checkMtu}; otherwise check whether the server, or a proxy or tunnel on the way, hangs or is overloaded`,
+      `the connection opened, and then carried no answer for ${Math.round(waitedMs / 1_000)} s`,
+    );
+  const otherwise = isTimeout ? `if so, ${checkMtu}` : mayBeBlocked;
+  return failure(server, `check that the servers run, and ${urlLeadsToPort}; ${otherwise}`);
+}
+
+/** Names what can answer in place of the servers, or close the connection, in the network of this host. */
+function filterOf(proxy: URL | null): string {
+  return proxy === null ? "a firewall in this host's network" : `the proxy ${proxy.host}`;
+}
+
+function passInspection({ host, protocol }: URL): string {
+  const https = protocol === 'https:' ? '' : 'an https:// URL and ';
+  return `give ${host} ${https}a certificate that the proxy trusts, or exempt that name from the inspection`;
 }
 
 /**
@@ -86,19 +131,24 @@ export function failureOfConnect(answer: HttpAnswer, url: URL, proxy: URL): Dial
   const advice = () => {
     if (statusCode === 401 || statusCode === 407) return proxyPassword;
     if (statusCode >= 500)
-      return `check that the proxy can resolve and reach ${url.host}, and that the server runs`;
+      return `check that the proxy can resolve and reach ${url.host}, and that the server runs; if the proxy inspects TLS, ${passInspection(url)}`;
     return `let the proxy allow CONNECT to ${url.host}${port}`;
   };
   return { step: 'proxy', answeredBy: `the proxy ${proxy.host}`, detail: describe(answer), advice: advice() };
 }
 
-/** Describes an answer other than 101 to the request for a WebSocket. */
-export function failureOfUpgrade(answer: HttpAnswer, { url, proxy }: Route): DialFailure {
+/**
+ * Describes an answer other than 101 to the request for a WebSocket. `issuer` has signed the certificate of
+ * the HTTPS connection. The agent cannot tell the operator's reverse proxy from a proxy that inspects TLS,
+ * but a person who reads the issuer can.
+ */
+export function failureOfUpgrade(answer: HttpAnswer, { url, proxy }: Route, issuer = ''): DialFailure {
   const { statusCode = 0, headers } = answer;
   const refusal = headers[refusalHeader];
   if (typeof refusal === 'string') return failureOfRefusal(refusal as Refusal, answer, url);
   const program = headers.server === undefined ? 'a web server or proxy' : printable(String(headers.server));
-  const failure = (advice: string, answeredBy = `${program} at ${url.host}`): DialFailure => ({
+  const certificate = issuer === '' ? '' : ` (certificate issued by "${printable(issuer)}")`;
+  const failure = (advice: string, answeredBy = `${program} at ${url.host}${certificate}`): DialFailure => ({
     step: 'websocket',
     answeredBy,
     detail: describe(answer),
@@ -109,16 +159,21 @@ export function failureOfUpgrade(answer: HttpAnswer, { url, proxy }: Route): Dia
   if (statusCode === 407) return failure(proxyPassword, outgoingProxy);
   if (squidError !== undefined) {
     const advice = squidError.includes('ERR_SECURE_CONNECT_FAIL')
-      ? `the proxy inspects TLS: give ${url.host} a certificate that the proxy trusts, or exempt that name from the inspection`
+      ? `the proxy inspects TLS: ${passInspection(url)}`
       : `let the proxy reach ${url.host}, and check that the server runs`;
     return failure(advice, outgoingProxy);
   }
-  if (statusCode >= 500 && statusCode !== 511) {
-    const advice =
+  if (statusCode === 511)
+    return failure("this host's network demands a login: log in, or exempt this host from it");
+  const ifForeign = 'if the answer is not from your reverse proxy';
+  if (statusCode >= 500) {
+    const reverse =
       'check that the reverse proxy reaches `ports.remote` of a server that has a leader, and its limit on connections';
+    const inspected = `${ifForeign}, ${outgoingProxy} inspects ${url.protocol === 'https:' ? 'TLS' : 'the connection'}: ${passInspection(url)}`;
+    const advice = proxy === null ? `${reverse}; ${inspected}` : `${inspected}; otherwise ${reverse}`;
     return { ...failure(advice), isRetryableAtOnce: statusCode === 502 };
   }
-  const noLogin = 'if a login is demanded, exempt this URL or this host from it';
+  const noLogin = `if a login is demanded, exempt this URL or this host from it; ${ifForeign}, ${filterOf(proxy)} may block ${url.host}`;
   if (statusCode >= 300 && statusCode < 400)
     return failure(`agents follow no redirect: use the final URL as \`remote.advertise_url\`; ${noLogin}`);
   if (statusCode === 429) return failure('raise the rate limit of the reverse proxy for this URL');

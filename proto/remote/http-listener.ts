@@ -2,6 +2,7 @@
  * HTTP and HTTPS on the remote port, up to the request for a WebSocket. No answer names the program or the
  * server.
  */
+
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import tls from 'node:tls';
@@ -10,6 +11,7 @@ import type { OnSocket } from '../rpc/tcp.ts';
 import { tlsHandshakeByte } from '../rpc/tls.ts';
 import type { BudgetedConnection } from '../runtime/listeners/connection-budget.ts';
 import { nodeHttp } from '../runtime/network/node-http.ts';
+import { peerOf } from '../runtime/network/sockets.ts';
 import { type Deadline, startDeadline } from './deadline.ts';
 import { handshakeOf, portContext } from './inner-tls.ts';
 import type { RemotePortEvents } from './network.ts';
@@ -47,7 +49,7 @@ export function acceptHttp(
     const { socket, headers, url = '' } = request;
     if (headers['sec-websocket-key'] !== undefined) {
       const refusal = headers.upgrade === undefined ? 'missing-upgrade' : 'missing-connection';
-      const remote = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
+      const remote = peerOf(socket);
       onRejected(remote, new HandshakeError('invalid', 'PROTOCOL', refusals[refusal][1]));
       refuseUpgrade(socket, refusal);
     } else if (url.split('?')[0]!.endsWith(healthPath)) respond(socket, hasLeader() ? 200 : 503);

@@ -65,6 +65,8 @@ export interface DialFailure {
    * Default: false.
    */
   readonly isRetryableAtOnce?: boolean;
+  /** Whether this host could not even try the address, as without IPv6. Default: false. */
+  readonly lacksRoute?: boolean;
 }
 
 /** A failed attempt to reach a remote port. The message has all fields, and never the password of a proxy. */
@@ -74,8 +76,12 @@ export class RemoteDialError extends ExpectedError implements DialFailure {
   readonly detail: string;
   readonly advice: string;
   readonly isRetryableAtOnce: boolean;
+  readonly lacksRoute: boolean;
 
-  constructor(url: string, { step, answeredBy, detail, advice, isRetryableAtOnce = false }: DialFailure) {
+  constructor(
+    url: string,
+    { step, answeredBy, detail, advice, isRetryableAtOnce = false, lacksRoute = false }: DialFailure,
+  ) {
     const what = answeredBy === null ? detail : `${answeredBy} answered ${detail}`;
     super('CONNECTION_LOST', `cannot connect to ${url}: ${dialSteps[step]} failed: ${what}; ${advice}`);
     this.step = step;
@@ -83,5 +89,6 @@ export class RemoteDialError extends ExpectedError implements DialFailure {
     this.detail = detail;
     this.advice = advice;
     this.isRetryableAtOnce = isRetryableAtOnce;
+    this.lacksRoute = lacksRoute;
   }
 }

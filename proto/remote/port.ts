@@ -8,6 +8,7 @@
  * A budget tells callers apart by their address, and behind a reverse proxy all have the same. With a budget
  * of their own, the agents do not compete with a flood that comes through the same proxy.
  */
+
 import { X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
@@ -20,6 +21,7 @@ import { listenTcp, type OnSocket } from '../rpc/tcp.ts';
 import type { Endpoint } from '../runtime/host.ts';
 import { type BudgetedConnection, ConnectionBudget } from '../runtime/listeners/connection-budget.ts';
 import { connectionLimit } from '../runtime/listeners/connection-limit.ts';
+import { peerOf } from '../runtime/network/sockets.ts';
 import { startDeadline } from './deadline.ts';
 import { acceptHttp, refuseUpgrade } from './http-listener.ts';
 import { type Acceptor, acceptTls, innerTlsVersion, portContext } from './inner-tls.ts';
@@ -103,7 +105,7 @@ class RemotePort {
 
   upgrade(request: IncomingMessage, head: Buffer, asStranger: BudgetedConnection): void {
     const { socket } = request;
-    const remote = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
+    const remote = peerOf(socket);
     const subprotocol = request.headers['sec-websocket-protocol'];
     const purpose = this.#purposes.get(subprotocol ?? '');
     if (purpose === undefined) {

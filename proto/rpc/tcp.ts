@@ -4,7 +4,7 @@ import { ExpectedError } from '../errors.ts';
 import type { Endpoint } from '../runtime/host.ts';
 import { type BudgetedConnection, ConnectionBudget } from '../runtime/listeners/connection-budget.ts';
 import { connectionLimit } from '../runtime/listeners/connection-limit.ts';
-import { connectTo } from '../runtime/network/sockets.ts';
+import { connectTo, listenOptions, peerOf } from '../runtime/network/sockets.ts';
 import type {
   ByteStream,
   ByteStreamEvents,
@@ -72,7 +72,7 @@ export function listenTcp(at: Endpoint, onSocket: OnSocket, onRejected: OnReject
   return new Promise((resolve, reject) => {
     const server = net.createServer({ noDelay: true }, (socket) => onSocket(socket, budget.add(socket)));
     server.once('error', reject);
-    server.listen({ host: at.host, port: at.port }, () => {
+    server.listen(listenOptions(at), () => {
       server.off('error', reject);
       // A failed accept needs no action: the caller retries.
       server.on('error', () => {});
@@ -116,7 +116,7 @@ export class SocketStream implements ByteStream {
     this.certificate = certificate;
     this.mayBeServer = mayBeServer;
     this.#socket = socket;
-    this.remote = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
+    this.remote = peerOf(socket);
     socket.pause();
     socket.on('data', (chunk: Buffer) => this.#events?.onData(chunk));
     socket.on('drain', () => this.#events?.onDrain());

@@ -5,11 +5,13 @@
  * are read for each new connection. A reload leaves existing connections open, except those to servers that
  * the new settings would not accept as servers.
  */
+
 import { X509Certificate } from 'node:crypto';
 import type net from 'node:net';
 import tls from 'node:tls';
 import { backdateMs, enrollmentByte } from '../enrollment/exchange.ts';
 import { type BudgetedConnection, connectionKey } from '../runtime/listeners/connection-budget.ts';
+import { peerOf } from '../runtime/network/sockets.ts';
 import type { ByteStream, OnRejected, PeerCertificate, StreamNetwork } from './byte-stream.ts';
 import { HandshakeError } from './handshake/handshake-error.ts';
 import { dialTcp, listenTcp, type OnSocket, SocketStream, whenConnected } from './tcp.ts';
@@ -256,7 +258,7 @@ class TlsListener {
 
   accept(socket: net.Socket, budgeted: BudgetedConnection, rules: TlsMaterial): void {
     // Read the addresses now, because they are unavailable once the socket is closed.
-    const remote = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
+    const remote = peerOf(socket);
     const key = connectionKey(socket);
     let whenClosed = closedWithoutData;
     const reject = (failure: Failure) => {

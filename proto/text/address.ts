@@ -90,6 +90,11 @@ export function isUnspecified(host: string): boolean {
   return host === '0.0.0.0' || (isIPv6Address(host) && /^[0:]+$/.test(host));
 }
 
+/** Removes the prefix `::ffff:` that dual-stack sockets put before an IPv4 address. */
+export function unmapIPv4(host: string): string {
+  return host.startsWith('::ffff:') && host.includes('.') ? host.slice(7) : host;
+}
+
 /** A loopback address or `localhost`. */
 export function isLoopback(host: string): boolean {
   if (host === 'localhost') return true;

@@ -180,7 +180,7 @@ async function writeServer(files: HostFiles, plan: EnrollmentPlan, request: NewH
 function clientsOf({ backup, saved: { state } }: NewHostRestore): InvitationList['clients'] {
   const members = new Map(backup.members.map((member) => [member.name, member]));
   return [...state.enrolledNodes.values()].flatMap(({ node: name, role }) => {
-    if (role === 'server') return [];
+    if (role !== 'client') return [];
     const host = state.catalog.node(name)?.address;
     return members.get(name) ?? (host === undefined ? [] : { name, host, port: defaultGossipPort });
   });
@@ -188,12 +188,14 @@ function clientsOf({ backup, saved: { state } }: NewHostRestore): InvitationList
 
 function summaryOf({ backup, saved: { state } }: NewHostRestore, OutsideWrites: readonly string[]) {
   const LostServers = serverNamesOf(state);
+  const RemoteHosts = [...state.enrolledNodes.values()].filter(({ role }) => role === 'remote').length;
   const Created = `${new Date(backup.createdWallMs).toISOString().slice(0, 19)}Z`;
   return {
     Created,
     CreatedBy: backup.node,
     LostServers,
-    Clients: state.enrolledNodes.size - LostServers.length,
+    Clients: state.enrolledNodes.size - LostServers.length - RemoteHosts,
+    RemoteHosts,
     Silences: restoredSilences(state, Date.now()),
     OutsideWrites,
   };
@@ -209,7 +211,7 @@ function printDryRun({ backup, format }: NewHostRestore, summary: Summary, io: I
   const Files = backup.files.flatMap(({ path, content }) => (content === null ? [] : path));
   if (format === 'json') return printJson(io, { ...summary, Restored: false, Files });
   return io.print(
-    `This host would become the only server of the cluster, in place of ${summary.LostServers.join(', ')}, from ${backupText(summary)}.\nThe file is complete, but rollcall cannot tell who wrote or changed it.\nClient agents: ${summary.Clients}. Files:\n\n${Files.map((path) => `  ${path}\n`).join('')}\n${outsideWritesText(summary.OutsideWrites)}${remainingStepsText(summary)}${silencesText(summary.Silences)}Nothing was changed.\n`,
+    `This host would become the only server of the cluster, in place of ${summary.LostServers.join(', ')}, from ${backupText(summary)}.\nThe file is complete, but rollcall cannot tell who wrote or changed it.\nClient agents: ${summary.Clients}. Remote hosts: ${summary.RemoteHosts}. Files:\n\n${Files.map((path) => `  ${path}\n`).join('')}\n${outsideWritesText(summary.OutsideWrites)}${remainingStepsText(summary)}${silencesText(summary.Silences)}Nothing was changed.\n`,
   );
 }
 
@@ -233,20 +235,38 @@ async function printResult(
       Restored: true,
       Node: config.nodeName,
       Address: config.advertise.host,
+      RemoteURL: config.remoteAdvertiseUrl,
       OperatorTokenFile: files.adminTokenPath('server'),
       Files: restored.written,
       Notes: notes,
     });
   }
+  const clients =
+    summary.Clients === 0
+      ? ''
+      : `The client agents (${summary.Clients} in the backup) then return by themselves. `;
   const paragraphs = [
     `${config.nodeName} is now the only server of the cluster, restored from ${backupText(summary)}.\nThe old servers were removed: ${summary.LostServers.join(', ')}. Do not start them again with their old data.\n`,
     `Restored files:\n\n${restored.written.map((path) => `  ${path}\n`).join('')}`,
     ...(notes.length === 0 ? [] : [`${notes.join('\n')}\n`]),
     addressAdvice(config, 'set advertise_addr in enrollment.yaml before you start the agent'),
+    ...(summary.RemoteHosts === 0 ? [] : [remoteHostsAdvice(summary.RemoteHosts, config)]),
     await startAdvice(files, true),
-    `${remainingStepsText(summary)}The client agents (${summary.Clients} in the backup) then return by themselves. A host that does not is reported as failed after about a minute.\nFor more servers, run \`rollcall join-token create --role server\` here, and \`rollcall enroll TOKEN\` there.\n`,
+    `${remainingStepsText(summary)}${clients}A host that does not return is reported as failed after about a minute.\nFor more servers, run \`rollcall join-token create --role server\` here, and \`rollcall enroll TOKEN\` there.\n`,
     'Changes after the backup are lost. If you have deleted a token, removed a host or rotated the gossip key since, do that again.\nThe operator tokens of the old servers stay valid until you delete them with `rollcall acl token delete`.\n',
     silencesText(summary.Silences) + tokens,
   ];
   await io.print(paragraphs.join('\n'));
+}
+
+/** The server cannot tell remote hosts its new address, because they only connect out. */
+function remoteHostsAdvice(
+  count: number,
+  { remoteAdvertiseUrl: url, ports }: EnrollmentPlan['config'],
+): string {
+  const port =
+    ports.remote === -1
+      ? 'set ports.remote and remote.advertise_url, which this configuration lacks'
+      : `allow TCP port ${ports.remote} in the firewall`;
+  return `The remote hosts (${count} in the backup) return only when ${url ?? 'a URL in their remote.urls'} leads to this host.\nBefore you start the agent, point the name of that URL or its reverse proxy to this host, and ${port}.\nIf the URL has an IP address that this host cannot take over, change remote.advertise_url here, and remote.urls on each remote host.\n`;
 }

@@ -1,4 +1,5 @@
 /** Decides through which HTTP proxy a remote host enrolls, and later connects. */
+import { readNoProxy } from '../../../checks/host/network/http-proxy.ts';
 import { parseProxy, proxyProblem } from '../../../proto/remote/url.ts';
 import { Exit, exitUsage, type Io } from '../terminal.ts';
 
@@ -26,21 +27,13 @@ export function chooseProxy(
   }
   if (option !== undefined) return option === 'none' ? null : valid('--proxy', option);
   const variable = env.HTTPS_PROXY || env.https_proxy;
-  const excluded = (env.NO_PROXY || env.no_proxy || '').toLowerCase().split(/[\s,]+/);
-  return variable && !urls.every((url) => isExcluded(url, excluded)) ? valid('HTTPS_PROXY', variable) : saved;
+  const isDirect = readNoProxy(env);
+  return variable && !urls.every((url) => isDirect(new URL(url))) ? valid('HTTPS_PROXY', variable) : saved;
 }
 
 /** Returns the address of a proxy without its user and password. */
 export function proxyText(proxy: string): string {
   return parseProxy(proxy).host;
-}
-
-/** As in curl, an entry of `NO_PROXY` is `*`, or a name that also covers its subdomains. */
-function isExcluded(url: string, entries: readonly string[]): boolean {
-  const host = `.${new URL(url).hostname}`;
-  return entries.some(
-    (entry) => entry === '*' || (entry !== '' && host.endsWith(`.${entry.replace(/^\./, '')}`)),
-  );
 }
 
 function valid(source: string, proxy: string): string {

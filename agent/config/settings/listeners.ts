@@ -92,6 +92,11 @@ const bindAddress = value({
   devDefault: '127.0.0.1',
 });
 
+/** Remote hosts may have only IPv4 or only IPv6, whichever of the two the servers use among themselves. */
+export function defaultRemoteHost(bindHost: string): string {
+  return isUnspecified(bindHost) ? '::' : bindHost;
+}
+
 /** Defines the setting for one listener's addresses, which default to `common`. The list is never empty. */
 function hosts({ key, description }: { key: string; description: string }, common = clientAddress) {
   return combined({
@@ -161,8 +166,12 @@ export const listenerSettings = {
     description: 'Addresses of the DNS server; overrides client_addr.',
   }),
   remoteHosts: hosts(
-    { key: 'addresses.remote', description: 'Addresses of the port for remote agents; default: bind_addr.' },
-    bindAddress,
+    {
+      key: 'addresses.remote',
+      description:
+        'Addresses of the port for remote agents; default: a specific bind_addr, or else all IPv4 and IPv6 addresses.',
+    },
+    { ...bindAddress, read: (context) => defaultRemoteHost(bindAddress.read(context)) },
   ),
   /** Null if remote agents are not told about this server. */
   remoteAdvertiseUrl: combined({

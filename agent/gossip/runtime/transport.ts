@@ -15,9 +15,8 @@ import {
 } from '../../../proto/runtime/listeners/connection-budget.ts';
 import { connectionLimit } from '../../../proto/runtime/listeners/connection-limit.ts';
 import { freeBuffer } from '../../../proto/runtime/listeners/free-buffer.ts';
-import { connectTo, sendTo } from '../../../proto/runtime/network/sockets.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
-import { unmapIPv4 } from '../core/members/addresses.ts';
+import { connectTo, peerOf, sendTo } from '../../../proto/runtime/network/sockets.ts';
+import { formatAddress, unmapIPv4 } from '../../../proto/text/address.ts';
 import type { StreamFailure, StreamReader, Streams } from '../core/stream-transport.ts';
 import { ListenError } from './listen-error.ts';
 import { reachableFrom, udpSocketFor } from './udp-socket.ts';
@@ -176,7 +175,7 @@ export class Transport implements Streams {
   #serve(socket: Socket): void {
     this.counters.streams_served += 1;
     this.#open.add(socket);
-    const from = { host: unmapIPv4(socket.remoteAddress ?? ''), port: socket.remotePort ?? 0 };
+    const from = peerOf(socket);
     const budgeted = this.#budget.add(socket);
     const reader = this.#options.onStream(from);
     let isFinished = false;

@@ -1,8 +1,10 @@
 /** Whether an agent could open its ports. */
+
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer, isIPv6 } from 'node:net';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
+import { listenOptions } from '../../../proto/runtime/network/sockets.ts';
 import { codeOf, critical, orPassing, type Result, skipped } from '../../../proto/schema/doctor-finding.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
@@ -69,7 +71,7 @@ async function tryListen(
 ): Promise<Result[]> {
   const listener =
     protocol === 'TCP'
-      ? createServer((socket) => socket.destroy()).listen(at)
+      ? createServer((socket) => socket.destroy()).listen(key === 'remote' ? listenOptions(at) : at)
       : createSocket(isIPv6(at.host) ? 'udp6' : 'udp4').bind(at.port, at.host);
   try {
     await once(listener, 'listening');

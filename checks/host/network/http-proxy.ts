@@ -18,26 +18,33 @@ export type ProxyFor = (url: URL) => URL | null;
  */
 type Exclusion = (host: string, port: string) => boolean;
 
-export function proxyFromEnvironment(env: Readonly<Record<string, string | undefined>>): ProxyFor {
-  const read = (name: string) => env[name] || env[name.toLowerCase()] || '';
-  const httpProxy = parseProxy(read('HTTP_PROXY'));
-  const httpsProxy = parseProxy(read('HTTPS_PROXY'));
+type Environment = Readonly<Record<string, string | undefined>>;
+
+export function proxyFromEnvironment(env: Environment): ProxyFor {
+  const httpProxy = parseProxy(env.HTTP_PROXY || env.http_proxy || '');
+  const httpsProxy = parseProxy(env.HTTPS_PROXY || env.https_proxy || '');
   if (httpProxy === null && httpsProxy === null) return () => null;
+  const isDirect = readNoProxy(env);
+  return (url) => {
+    const proxy = url.protocol === 'https:' ? httpsProxy : httpProxy;
+    return proxy === null || isDirect(url) ? null : proxy;
+  };
+}
+
+/** Returns a test for the URLs that need no proxy: those that NO_PROXY names, and those of loopback. */
+export function readNoProxy(env: Environment): (url: URL) => boolean {
   const loopback = new BlockList();
   loopback.addSubnet('127.0.0.0', 8);
   loopback.addAddress('::1', 'ipv6');
-  const exclusions = read('NO_PROXY')
+  const exclusions = (env.NO_PROXY || env.no_proxy || '')
     .toLowerCase()
     .split(',')
     .map((entry) => parseExclusion(entry.trim()));
   return (url) => {
-    const isHttps = url.protocol === 'https:';
-    const proxy = isHttps ? httpsProxy : httpProxy;
-    if (proxy === null) return null;
     const host = url.hostname.replace(/^\[|\]$/g, '');
-    const port = url.port || (isHttps ? '443' : '80');
-    if (host === 'localhost' || contains(loopback, host)) return null;
-    return exclusions.some((excludes) => excludes(host, port)) ? null : proxy;
+    const port = url.port || (url.protocol === 'https:' ? '443' : '80');
+    if (host === 'localhost' || contains(loopback, host)) return true;
+    return exclusions.some((excludes) => excludes(host, port));
   };
 }
 

@@ -5,9 +5,11 @@
  * an old connection of the address that uses the most. A legitimate caller authenticates within moments, and
  * then stops counting against the limits.
  */
+
 import type { Socket } from 'node:net';
 import { formatAddress, isIPv6Address } from '../../text/address.ts';
 import type { Endpoint } from '../host.ts';
+import { peerOf } from '../network/sockets.ts';
 
 export interface BudgetLimits {
   /** Maximum number of unauthenticated connections. A single address may use three quarters of them. */
@@ -112,7 +114,7 @@ export class ConnectionBudget {
 
   /** Counts an accepted socket until it closes or is released. */
   add(socket: Socket): BudgetedConnection {
-    const remote = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
+    const remote = peerOf(socket);
     const name = sourceOf(remote.host);
     const key = connectionKey(socket);
     // The kernel reuses the same addresses and port only after a connection has ended. An existing entry with

@@ -51,3 +51,12 @@ test('the password of the proxy is a secret, and no error repeats it', async () 
   expect(problems).toEqual([expect.stringContaining('must be an HTTP proxy')]);
   expect(problems[0]).not.toContain('s3cret');
 });
+
+test.each([
+  ['', ['::']],
+  ['bind_addr: 0.0.0.0', ['::']],
+  ['bind_addr: 127.0.0.1', ['127.0.0.1']],
+  ['addresses: { remote: 0.0.0.0 }\nports: { remote: -1 }', ['0.0.0.0']],
+])('with %j, the addresses of the remote port are %j', async (line, hosts) => {
+  expect((await load(`advertise_addr: 127.0.0.1\n${line}`)).config?.remoteHosts).toEqual(hosts);
+});

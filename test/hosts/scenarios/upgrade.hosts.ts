@@ -174,6 +174,9 @@ step(
     await Promise.all(servers.map((server) => server.powerOff()));
 
     const output = await newServer.run('rollcall restore /root/rollcall.backup --allow-outside-writes');
+    expect(output).toMatch(
+      /The remote hosts \(\d+ in the backup\) return only when \S+rollcall\.example\.com/,
+    );
     for (const command of output.match(/sudo systemctl .*/g)!) await newServer.run(command, asAdmin);
     await router.forwardPort(remotePort, newServer.interfaces.eth0!);
     // The backup has till-1 as healthy, so only a new check shows that its agent has returned.

@@ -1,6 +1,8 @@
-import { expect, test } from 'vitest';
+import tls from 'node:tls';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { issueCertificate } from '../../../agent/link/enrollment/x509.ts';
 import { RemoteDialer } from '../../../proto/remote/dialer.ts';
+import { failureOfError } from '../../../proto/remote/failures.ts';
 import { remotePortName } from '../../../proto/remote/inner-tls.ts';
 import { Names } from '../../../proto/remote/names.ts';
 import { failureOf, forward, makeCluster, openPort, roundTrip, standIn } from './harness.ts';
@@ -152,4 +154,42 @@ test('an https:// URL leads to a port that speaks HTTP', async () => {
     direct.dial(`https://127.0.0.1:${await answering('400 Bad Request')}`, till),
   );
   expect(message).toMatch(/the HTTPS handshake failed: .*the answer is not TLS/);
+});
+
+test.each([
+  [20_000, /opened, and then carried no answer for 20 s; the link may lose large packets because its MTU/],
+  [100, /the connection was closed; check that the servers run(?!.*MTU).*a firewall/],
+])('the other side closes a handshake after %i ms', async (afterMs, expected) => {
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+  onTestFinished(() => now.mockRestore());
+  const port = await standIn((socket) => {
+    now.mockReturnValue(afterMs);
+    socket.destroy();
+  });
+  expect((await failureOf(direct.dial(`https://127.0.0.1:${port}`, till))).message).toMatch(expected);
+});
+
+test('the answer of a proxy that inspects TLS comes with the issuer of its certificate', async () => {
+  const proxy = await standIn((socket) =>
+    socket.write('HTTP/1.1 200 OK\r\n\r\n', () => {
+      const secured = new tls.TLSSocket(socket, { isServer: true, ...other.certificates.inner });
+      secured.on('error', () => {}).once('data', () => secured.end('HTTP/1.1 502 Bad Gateway\r\n\r\n'));
+    }),
+  );
+  const { message, advice } = await failureOf(
+    new RemoteDialer(`127.0.0.1:${proxy}`).dial('https://192.0.2.1', till),
+  );
+  expect(message).toContain('(certificate issued by "rollcall cluster CA") answered 502');
+  expect(advice).toMatch(/^[^;]*the proxy 127.* inspects TLS: .* a certificate that the proxy trusts/);
+});
+
+test('a host with only IPv6 is told what happened at the IPv6 address', () => {
+  const errors = [
+    { code: 'ENETUNREACH', address: '192.0.2.1' },
+    { code: 'ECONNREFUSED', address: '2001:db8::1' },
+  ];
+  const route = { url: new URL('https://servers.test'), proxy: null };
+  const { detail, advice } = failureOfError('tcp', { code: 'ENETUNREACH', errors }, route);
+  expect(detail).toBe('servers.test: connection refused');
+  expect(advice).toContain('listens on IPv6');
 });

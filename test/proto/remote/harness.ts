@@ -34,7 +34,7 @@ export async function makeCluster() {
 }
 
 /** Opens a port that sends back what it receives, until the end of the test. */
-export async function openPort(certificates: PortCertificates, limit?: ConnectionLimit) {
+export async function openPort(certificates: PortCertificates, limit?: ConnectionLimit, host = '127.0.0.1') {
   const seen = {
     streams: [] as ByteStream[],
     enrollments: [] as ByteStream[],
@@ -48,7 +48,7 @@ export async function openPort(certificates: PortCertificates, limit?: Connectio
     stream.receive({ onData: (chunk) => stream.write(chunk), onDrain() {}, onClose() {} });
   };
   const server = await listenRemote(
-    { host: '127.0.0.1', port: 0 },
+    { host, port: 0 },
     certificates,
     {
       onStream: echo(seen.streams),

@@ -1,6 +1,8 @@
 /** Converts IP addresses between the bytes in gossip messages and text. */
+
 import { isIPv4, isIPv6 } from 'node:net';
 import { assert } from '../../../../proto/assert.ts';
+import { unmapIPv4 } from '../../../../proto/text/address.ts';
 
 const mappedPrefix = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff];
 
@@ -36,11 +38,6 @@ export function textToIp(host: string): Uint8Array {
     bytes[2 * index + 1] = group & 0xff;
   });
   return bytes;
-}
-
-/** Removes the prefix `::ffff:` that dual-stack sockets put before an IPv4 address. */
-export function unmapIPv4(host: string): string {
-  return host.startsWith('::ffff:') && host.includes('.') ? host.slice(7) : host;
 }
 
 export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
