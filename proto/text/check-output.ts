@@ -27,8 +27,7 @@ const networkResult =
 /** The line that the servers add to the output of a target. */
 const agentsLine = /\n(\d+ of \d+ agents?: .*)$/;
 /** Sentences of rollcall after which the output of a check follows. */
-const introduction =
-  /^(?:Before: |Aliased check ".*?" failing: |The agents disagree .*\n)+/;
+const introduction = /^(?:Before: |Aliased check ".*?" failing: |The agents disagree .*\n)+/;
 /** The failed assertions and the results that say that the answer itself was right. */
 const rightAnswer = /^(?:the response took |response after |the certificate .*is valid for )/;
 const logLengthMax = 200;

@@ -377,11 +377,15 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
   - {id: c, disk: /, interval: 1s}`,
     );
     const agent = await fleet.start('measured', ['--dev', '--config', file]);
+    const busy = createServer((_, response) => response.writeHead(429).end()).listen(0, '127.0.0.1');
+    onTestFinished(() => void busy.close());
+    await once(busy, 'listening');
     const applied = join(fleet.folder, 'applied.yaml');
     await writeFile(
       applied,
       `cron_jobs: [{name: backup, every: 2h, grace: 10m}]
-targets: [{name: blog, checks: [{id: home, http: "${server.url}/ui", interval: 1s}]}]`,
+targets: [{name: blog, checks: [{id: home, http: "${server.url}/ui", interval: 1s}]},
+  {name: busy, checks: [{id: home, http: "http://127.0.0.1:${(busy.address() as AddressInfo).port}", interval: 1s}]}]`,
     );
     await fleet.until(
       'the file is applied',
@@ -414,12 +418,31 @@ targets: [{name: blog, checks: [{id: home, http: "${server.url}/ui", interval: 1
     await page.getByRole('link', { name: 'Overview' }).click();
     await page.locator('tr', { hasText: /measured.*\d %\d+ %$/ }).waitFor();
     await page.locator('tr', { hasText: /backup every 2h.* agoin 2 h/ }).waitFor();
+    await page.locator('tr', { hasText: 'busy' }).locator('.boxes .warn').first().waitFor();
     await page
       .locator('tr', { hasText: /blog.*100 %.* ms$/ })
       .getByRole('link')
       .click();
     await page.getByText(/^200 OK in \d+ ms/).waitFor();
     await page.getByText(/^checked .* ago, every 1 s$/).waitFor();
+
+    // A real site takes long to fail, so the page is told that the website is a failed site.
+    const nodes = '**/v1/lists/nodes?*';
+    onTestFinished(() => page.unroute(nodes));
+    await page.route(nodes, async (route) => {
+      const response = await route.fetch();
+      const json = await response.json();
+      for (const row of json.Rows) Object.assign(row, { Kind: 'site', State: 'failed', Status: 'failed' });
+      await route.fulfill({ response, json });
+    });
+    await page.reload();
+    await page.locator('.lead', { hasText: /failed.*Site/ }).waitFor();
+    await page.getByRole('button', { name: 'Maintenance …' }).click();
+    await page.getByLabel('Reason').fill('closed');
+    await page.getByLabel('Your name').fill('Ada');
+    await page.keyboard.press('Enter');
+    await page.getByText(/In maintenance until .+: closed/).waitFor();
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
     await agent.process.kill();
   });
 

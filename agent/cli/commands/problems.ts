@@ -4,6 +4,7 @@ import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { ProblemCounts } from '../../../proto/schema/lists.ts';
 import { type NodeKind, nodeKinds } from '../../../proto/schema/node-kind.ts';
+import { formatJobTimes } from '../../../proto/text/job-times.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { combineProblems, countProblems, notifiedText } from '../../../proto/text/problem-summary.ts';
 import {
@@ -18,11 +19,11 @@ import { apiOf, printJson, type SharedOptions, withAgent } from '../common-optio
 import type { Api } from '../http-api.ts';
 import { awaySentences, readExpectedHosts, readKinds } from '../listed-nodes.ts';
 import { checkNameFields, requireName, unlessFailed } from '../names.ts';
-import { timeOrAge } from '../output/age.ts';
+import { clockTime, timeOrAge } from '../output/age.ts';
 import { paintStatus } from '../output/colors.ts';
 import { cutEnd, wrap } from '../output/width.ts';
 import { isSelected, requireSelected, type Selection, selectionOfPath, withSelection } from '../selection.ts';
-import { type Display, type Io, stripControlChars } from '../terminal.ts';
+import { type Display, type Io, isTerminal, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
 const indent = ' '.repeat(10);
@@ -159,7 +160,7 @@ function formatProblem(problem: ApiProblem, label: string, display: Display): st
   const again = problem.HealthySeconds === undefined ? '' : ', has since recovered and failed again';
   const lines = [
     `${subjectOf(problem)}, began ${timeOrAge(problem.Since, display)}${again}`,
-    ...outputBelowTitle(problem)
+    ...formatJobTimes(outputBelowTitle(problem), (time) => (isTerminal(display) ? clockTime(time) : time))
       .trim()
       .split(/\r?\n/, outputLinesMax)
       .map((line) => cutEnd(line, 500)),

@@ -1,4 +1,5 @@
 /** Times for people: in the time zone and the language of the browser. */
+import { formatJobTimes } from '../../../proto/text/job-times.ts';
 
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
@@ -35,16 +36,9 @@ export function formatTime(wallMs: number, nowWallMs: number): string {
     : `${day.format(wallMs)}, ${time}`;
 }
 
-/**
- * Converts the UTC times in the first line of a cron job's output, which the servers write, to local time.
- * Other text may come first, as in `backup: The job …`. Any other output is returned as it is.
- */
+/** Converts the times that the servers wrote about a cron job to local time. */
 export function withLocalTimes(output: string, nowWallMs: number): string {
-  return output.replace(/^.*?\bThe (?:job|run) .*/, (line) =>
-    line.replaceAll(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/g, (time) =>
-      Number.isNaN(Date.parse(time)) ? time : formatTime(Date.parse(time), nowWallMs),
-    ),
-  );
+  return formatJobTimes(output, (time) => formatTime(Date.parse(time), nowWallMs));
 }
 
 export function formatClock(wallMs: number): string {

@@ -85,17 +85,46 @@ export async function withNodeFigures(
     failureLengthMax,
     ports,
   );
+  const spans = await checkSpans(
+    nodes.flatMap(({ timeline, checks }) => (timeline ? checks : [])),
+    ports,
+  );
   const first = nodes.map(({ row, checks, measuring, timeline, job }) => ({
     ...row,
     Figures: {
       ...measuredFigures(measuring, results),
       CheckCount: checks.length,
       Failing: row.State === 'alive' ? worstFailure(checks, results) : null,
-      History: timeline && recentHistory(timeline, partSeconds, wallMs),
+      History:
+        timeline &&
+        recentHistory(
+          timeline,
+          partSeconds,
+          wallMs,
+          checks.map((check) => spans.get(check)!),
+        ),
       Job: job,
     },
   }));
   return [...first, ...rows.slice(rowsMax)];
+}
+
+/**
+ * Returns the statuses of checks during the last day. The event log is searched only for the 20 checks that
+ * changed last in that time. The others get their current status since its start.
+ */
+async function checkSpans(checks: readonly CheckRow[], { history, access, now }: FigurePorts) {
+  const sinceWallMs = now().wallMs - dayMs;
+  const changedWallMs = ({ lastChange }: CheckRow) => Date.parse(lastChange);
+  const spans = new Map<CheckRow, Timeline['spans']>(
+    checks.map((check) => [check, [{ status: check.status, fromWallMs: changedWallMs(check) }]]),
+  );
+  const changed = checks
+    .filter((check) => changedWallMs(check) > sinceWallMs)
+    .sort((a, b) => changedWallMs(b) - changedWallMs(a));
+  for (const check of changed.slice(0, checkHistoriesMax))
+    spans.set(check, (await history.read({ node: check.node, check: check.id, sinceWallMs }, access)).spans);
+  return spans;
 }
 
 /** What the servers themselves know about a node. */

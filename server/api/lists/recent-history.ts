@@ -29,15 +29,32 @@ export function partSecondsFor(timelines: readonly Timeline[], nowWallMs: number
   );
 }
 
-/** Gives each part its worst status, so that even a failure of a second is visible. */
+/**
+ * Gives each part its worst status, so that even a failure of a second is visible. The uptime history of a
+ * website records a warning as passing, so the warnings are taken from the spans of its `checks`.
+ */
 export function recentHistory(
   { spans, upMs, knownMs }: Timeline,
   partSeconds: number,
   nowWallMs: number,
+  checks: ReadonlyArray<Timeline['spans']> = [],
 ): RecentHistory {
   const partMs = partSeconds * 1_000;
   // The parts begin at fixed times. Otherwise a failure would change its width from one request to the next.
   const firstWallMs = (Math.floor(nowWallMs / partMs) + 1 - partCount) * partMs;
+  const ofChecks = checks.map((each) => worstStatuses(each, firstWallMs, partMs));
+  const parts = worstStatuses(spans, firstWallMs, partMs).map((status, at) =>
+    status === 'passing' && ofChecks.some((each) => each[at] === 'warning') ? 'warning' : status,
+  );
+  return {
+    From: isoTime(firstWallMs),
+    PartSeconds: partSeconds,
+    Parts: parts,
+    Uptime: knownMs === 0 ? null : upMs / knownMs,
+  };
+}
+
+function worstStatuses(spans: Timeline['spans'], firstWallMs: number, partMs: number): string[] {
   const parts = Array<string>(partCount).fill('');
   for (const [at, { status, fromWallMs }] of spans.entries()) {
     const first = Math.max(0, Math.floor((fromWallMs - firstWallMs) / partMs));
@@ -45,10 +62,5 @@ export function recentHistory(
     for (let part = first; part < end; part++)
       if (bestFirst.indexOf(status) > bestFirst.indexOf(parts[part]!)) parts[part] = status;
   }
-  return {
-    From: isoTime(firstWallMs),
-    PartSeconds: partSeconds,
-    Parts: parts,
-    Uptime: knownMs === 0 ? null : upMs / knownMs,
-  };
+  return parts;
 }

@@ -349,7 +349,7 @@ export class TargetStatuses {
 function uncheckedText(views: readonly AgentView[]): string {
   const reason =
     views.length === 0
-      ? 'no agent that may check this target is running and in contact with the servers'
+      ? 'no agent that may run this check is running and in contact with the servers'
       : `none of its agents has a result (${summaryOf(views)})`;
   const { output = '' } = views.find(({ status }) => status === 'refused') ?? {};
   return `The status is unknown: ${reason}.\n${output}`.trim();

@@ -20,7 +20,7 @@ import {
 import { type Alert, alertsMax, type NotificationKind } from '../notification.ts';
 import type { Notice } from '../records.ts';
 import { confirmedMembers, spansLoss } from '../suppression/lost-history.ts';
-import { causeLines, commonMeta, problemLines } from '../text/context-text.ts';
+import { causeLines, commonMeta, problemLines, releaseLines } from '../text/context-text.ts';
 import { downMsOf, isAboutNode } from '../text/message-text.ts';
 import { beforeParentMs } from './due.ts';
 import type { Pass } from './pass.ts';
@@ -152,7 +152,14 @@ export function contentWithCauses(pass: Pass, { scope }: Incident, members: read
     }),
     meta: commonMeta(state.catalog, new Set(members.map(({ alert }) => alert.node))),
   });
-  const context = [...causes, ...(only ? problemLines(state, only, pass.now.wallMs) : [])].join('\n');
+  const unacknowledged = members.flatMap((each) =>
+    each.isAcknowledged ? [] : (pass.problem(each.problem) ?? []),
+  );
+  const context = [
+    ...releaseLines(state, unacknowledged),
+    ...causes,
+    ...(only ? problemLines(state, only, pass.now.wallMs) : []),
+  ].join('\n');
   return {
     ...contentOf(scope === '' ? 'firing' : 'outage', members),
     ...(only &&

@@ -9,6 +9,7 @@ import { joinNames } from '../../../proto/text/join-names.ts';
 import { shutdownText } from '../../../proto/text/shutdown-text.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
 import { metaPair } from '../../state/catalog/lookups.ts';
+import { releaseKey } from '../../state/fsm/problems/acknowledgements.ts';
 import { nodeDependenciesKey, stoppedParents } from '../../state/fsm/problems/dependencies.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { lastChangeWallMs } from '../../state/fsm/tables/clock.ts';
@@ -71,6 +72,15 @@ function explainingParents(
   const shared = [...nodesByParent].filter(([, nodes]) => nodes.size >= Math.min(2, nodeCount));
   const explained = new Set(shared.flatMap(([, nodes]) => [...nodes]));
   return explained.size >= commonShare * nodeCount ? shared.map(([parent]) => parent) : [];
+}
+
+/** Says who has released one of these problems, which explains why a receiver hears of it again. */
+export function releaseLines({ acknowledgements }: Readonly<State>, problems: readonly Problem[]): string[] {
+  const names = problems.flatMap(({ key, severityOffset }) => {
+    const release = acknowledgements.get(releaseKey(key));
+    return release !== undefined && release.offset > severityOffset ? release.by : [];
+  });
+  return names.length === 0 ? [] : [`Acknowledgement released by ${joinNames([...new Set(names)])}`];
 }
 
 const pausedLines = {

@@ -1,7 +1,6 @@
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import net from 'node:net';
-import { networkInterfaces } from 'node:os';
 import { text } from 'node:stream/consumers';
 import tls from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -139,16 +138,11 @@ test.each([
   expect(seen.rejected).toEqual([]);
 });
 
-test('a port at :: accepts each family that the host has, and knows an IPv4 caller by its IPv4 address', async () => {
-  const { port, url, seen } = await openPort(cluster.certificates, undefined, '::');
-  await roundTrip(await dialer.dial(url, till));
-  expect(seen.streams[0]!.remote.host).toBe('127.0.0.1');
-  if (
-    !Object.values(networkInterfaces())
-      .flat()
-      .some((each) => each?.address === '::1')
-  )
-    return;
-  await roundTrip(await dialer.dial(`https://[::1]:${port}`, till));
-  expect(seen.streams[1]!.remote.host).toBe('::1');
+test.each([
+  ['::ffff:127.0.0.1', '127.0.0.1', '127.0.0.1'],
+  ['::1', '::1', '[::1]'],
+])('a port at %s knows its caller as %s', async (host, caller, urlHost) => {
+  const { port, seen } = await openPort(cluster.certificates, undefined, host);
+  await roundTrip(await dialer.dial(`https://${urlHost}:${port}`, till));
+  expect(seen.streams[0]!.remote.host).toBe(caller);
 });

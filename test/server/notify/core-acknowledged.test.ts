@@ -124,3 +124,23 @@ test('the release of one problem leaves the rest of its group acknowledged', () 
   harness.pass(hourMs / 2);
   expect(harness.take().filter((line) => line.startsWith('boss'))).toEqual(['boss firing 1: a (1)']);
 });
+
+test.each([{}, { group: 'datacenter' }])(
+  'a message names the release of its own failure only; route: %j',
+  (route) => {
+    const harness = routed(route);
+    const nextText = () => {
+      harness.pass(120_000);
+      return harness.render(harness.sent.at(-1)!).text;
+    };
+    harness.set('web', 'critical');
+    harness.pass(10_000);
+    acknowledge(harness, { node: 'web', check: 'up' });
+    release(harness, 'web/up');
+    expect(nextText()).toContain('\nAcknowledgement released by ann');
+    harness.set('web', 'passing');
+    harness.pass(hourMs);
+    harness.set('web', 'critical');
+    expect(nextText()).not.toContain('released');
+  },
+);

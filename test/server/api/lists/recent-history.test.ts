@@ -37,3 +37,10 @@ test.each([
   const rows = [timeline(), timeline([5, 'passing']), timeline([age * 60, 'passing'])];
   expect((partSecondsFor(rows, nowWallMs) * 40) / 60).toBe(minutes);
 });
+
+test('the warning of a check marks only the parts in which its website was up', () => {
+  const website = timeline([270, 'passing'], [150, 'critical'], [90, 'maintenance'], [30, 'passing']);
+  const checks = [timeline([270, 'passing']).spans, timeline([200, 'warning'], [40, 'passing']).spans];
+  const { Parts } = recentHistory(website, 60, nowWallMs, checks);
+  expect(Parts.slice(-5)).toEqual(['passing', 'warning', 'critical', 'maintenance', 'passing']);
+});

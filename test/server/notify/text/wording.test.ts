@@ -161,3 +161,12 @@ test('a group links to the overview while one of its problems is open', () => {
   const ended = { ...open, resolvedWallMs: sinceWallMs };
   expect([pathOf([ended, open]), pathOf([ended, ended])]).toEqual(['/ui', '/ui/events']);
 });
+
+test("a failure shows both ends of a script's long output, and its end only the first line", () => {
+  const output = `Traceback:\n${'  File "check.py", line 12, in main\n'.repeat(50)}OSError: disk full`;
+  expect(message({ output }).text).toMatch(/^Traceback:\nSince [^\n]*\n.{300,382}OSError: disk full$/s);
+  for (const status of ['passing', '']) {
+    const ended = { status, output: `${'x'.repeat(900)}\nmore`, resolvedWallMs: sinceWallMs };
+    expect(message(ended, { kind: 'resolved' }).text).toMatch(/^.{300}\nBegan .*$/);
+  }
+});
