@@ -1,0 +1,66 @@
+/**
+ * Decides what belongs to a site: its hosts with their services, and the targets and cron jobs that depend on
+ * it. Maintenance, silences, routes, filters and reports all ask here.
+ */
+import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
+import { isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
+import { dependenciesOf } from '../../../../proto/schema/check-labels.ts';
+import type { Catalog } from '../../catalog/catalog.ts';
+
+export interface MemberState {
+  readonly catalog: Catalog;
+  readonly enrolledNodes: ReadonlyMap<string, { readonly site?: string | undefined }>;
+  readonly targetAgents: ReadonlyMap<string, readonly string[]>;
+  readonly cronRuns: ReadonlyMap<string, { readonly remoteHost?: string | undefined }>;
+}
+
+/** The command level from which the state machine treats a site and its members as one. */
+export const wholeSiteLevel = 3;
+
+/**
+ * Returns the site to which a node belongs, or ''. A site belongs to itself, and a host to the site of its
+ * enrollment. For a target or cron job, the first of these rules that names a site decides:
+ *
+ * 1. Its `meta.site`.
+ * 2. The site of all agents that check the target, or of the host from which the job last reported.
+ * 3. The site of the nodes in the `depends_on` of all its checks.
+ */
+export function siteOf(state: MemberState, node: string): string {
+  const row = state.catalog.node(node);
+  return directSiteOf(state, node) || (row?.appliedAs === undefined ? '' : siteOfParents(state, row));
+}
+
+/** Returns the sorted names of the site and of all nodes that belong to it. This reads every node. */
+export function membersOf(state: MemberState, site: string): string[] {
+  return state.catalog.names().filter((node) => siteOf(state, node) === site);
+}
+
+function directSiteOf(state: MemberState, node: string): string {
+  const { catalog, targetAgents, cronRuns } = state;
+  const row = catalog.node(node);
+  if (row?.appliedAs === undefined) return siteOfHost(state, node);
+  const named = row.meta?.site ?? '';
+  if (isSite(catalog.node(named))) return named;
+  const hosts = targetAgents.get(node) ?? [cronRuns.get(node)?.remoteHost ?? ''];
+  return sharedSite(hosts.map((host) => siteOfHost(state, host)));
+}
+
+function siteOfHost({ catalog, enrolledNodes }: MemberState, node: string): string {
+  const row = catalog.node(node);
+  return (row === undefined ? enrolledNodes.get(node) : row.remote)?.site ?? '';
+}
+
+function siteOfParents(state: MemberState, { name, meta }: NodeRow): string {
+  const ofNode = meta?.depends_on?.split(',').map((node) => node.trim()) ?? [];
+  const checks = state.catalog.checksOf(name).filter(({ id }) => !isReservedCheckId(id));
+  return sharedSite(
+    checks.map((check) => {
+      const parents = [...ofNode, ...dependenciesOf(check).map(({ node }) => node)];
+      return sharedSite(parents.flatMap((node) => directSiteOf(state, node) || []));
+    }),
+  );
+}
+
+function sharedSite([first = '', ...others]: readonly string[]): string {
+  return others.every((site) => site === first) ? first : '';
+}
