@@ -115,3 +115,10 @@ export async function readFailedNodes(api: Api): Promise<Set<string>> {
 export function isOutdated(checkId: string, hasNodeFailed: boolean): boolean {
   return hasNodeFailed && checkId !== serfHealth && !isMaintenanceId(checkId);
 }
+
+/** Returns the site and the nodes that belong to it. Throws `Exit` if there is no such site. */
+export async function readSiteNodes(api: Api, site: string): Promise<Set<string>> {
+  const { Matching } = await api.json('/v1/lists/nodes', { site, limit: '0' });
+  if (Matching === 0) throw await notOfKind(api, 'site', site);
+  return new Set((await readNodes(api, { site })).map(({ Name }) => Name));
+}

@@ -1,5 +1,5 @@
 /** The options with which `checks` and `problems` select their rows. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { shownCheckName, storedCheckId } from '../../proto/text/plain-words.ts';
 import type { Api } from './http-api.ts';
 import {
@@ -14,15 +14,17 @@ import {
 } from './names.ts';
 
 export interface Selection {
+  readonly site?: string;
   readonly node?: string;
   readonly service?: string;
   readonly check?: string;
 }
 
-/** Adds `--node`, `--service` and `--check`. `rows` is the word for what the command lists. */
+/** Adds `--node`, `--site`, `--service` and `--check`. `rows` is the word for what the command lists. */
 export function withSelection(command: Command, rows: string): Command {
   return command
     .option('--node <name>', `only ${rows} of this node`)
+    .addOption(new Option('--site <name>', `only ${rows} that belong to this site`).conflicts('local'))
     .option('--service <name>', `only ${rows} of this service`)
     .option('--check <id>', `only ${rows} with this check id or name`);
 }

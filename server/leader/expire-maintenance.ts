@@ -1,6 +1,7 @@
 /** Ends maintenance whose time limit is over, so that a host that has not returned is reported. */
 import { every } from '../../proto/runtime/tasks/tasks.ts';
 import { dueLimits } from '../state/fsm/catalog/maintenance-limits.ts';
+import { closingCommands } from './closing-hours.ts';
 import type { LeaderContext } from './context.ts';
 
 /**
@@ -14,6 +15,9 @@ export function expireMaintenance(
   signal: AbortSignal,
 ): Promise<void> {
   return every({ clock, signal, firstMs, intervalMs: 1_000 }, async () => {
-    if (dueLimits(state(), clock.wallMs()).length > 0) await propose({ kind: 'maintenance.expire', v: 1 });
+    const nowWallMs = clock.wallMs();
+    // Closing hours come first, so that maintenance has no break where two of them meet.
+    await Promise.all(closingCommands(state(), nowWallMs).map((command) => propose(command)));
+    if (dueLimits(state(), nowWallMs).length > 0) await propose({ kind: 'maintenance.expire', v: 1 });
   });
 }

@@ -21,6 +21,7 @@ import { missingInstances } from '../state/fsm/problems/missing-instances.ts';
 import { nodesOf } from '../state/fsm/problems/services.ts';
 import { durationsOf, isFailing } from '../state/fsm/problems/state.ts';
 import { serviceSubject, subjectOf } from '../state/fsm/problems/subject.ts';
+import { withSite } from '../state/fsm/sites/members.ts';
 import type { State } from '../state/fsm/state.ts';
 import { recordsOf } from '../state/fsm/tables/notify.ts';
 import { causingLinkOf } from '../state/reads/link-causes.ts';
@@ -207,7 +208,7 @@ export function explain(
   const parentMs = hasParent(state.catalog, subject) ? beforeParentMs : 0;
   const severities = subject.check === '' ? (['critical'] as const) : (['critical', 'warning'] as const);
   const receivers = severities.flatMap((severity) => {
-    const recipients = recipientsOf(routes, subject, severity);
+    const recipients = recipientsOf(routes, withSite(state, subject), severity);
     // For each receiver, only the first route that is active at the time applies. A route without `hours` is
     // always active, so later routes to the same receiver can never apply and are left out.
     const reachable = recipients.filter(

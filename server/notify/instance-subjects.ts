@@ -11,6 +11,7 @@ import type { Instance } from '../state/catalog/discovery.ts';
 import { missingInstances } from '../state/fsm/problems/missing-instances.ts';
 import { byPlace } from '../state/fsm/problems/services.ts';
 import { serviceSubject } from '../state/fsm/problems/subject.ts';
+import { siteOf } from '../state/fsm/sites/members.ts';
 import type { State } from '../state/fsm/state.ts';
 
 /**
@@ -63,7 +64,10 @@ function rememberedSubject(
     known.subject.datacenter === catalog.node(row.node)?.datacenter &&
     isDeepStrictEqual(known.subject.nodes, nodes);
   if (isCurrent) return known.subject;
-  const subject = Object.assign(serviceSubject(state, row, check === undefined ? [] : [check]), { nodes });
+  const subject = Object.assign(serviceSubject(state, row, check === undefined ? [] : [check]), {
+    nodes,
+    site: siteOf(state, row.node),
+  });
   remembered.set(row, { definition: check?.definition, subject });
   return subject;
 }
@@ -74,6 +78,6 @@ export function* formerSubjects(
   { serviceName, nodes }: ProblemSubject,
 ): Generator<ProblemSubject> {
   const removed = state.removedInstances.get(serviceName)?.hosts ?? [];
-  for (const { subject } of [...missingInstances(state, serviceName), ...removed])
-    yield { ...subject, nodes };
+  for (const { subject, node } of [...missingInstances(state, serviceName), ...removed])
+    yield { ...subject, nodes, site: siteOf(state, node) };
 }

@@ -30,6 +30,7 @@ function conditionsOf(match: RouteMatch): Condition[] {
     ...selects(match.severity, (_, severity) => [severity]),
     ...selects(match.kind, (subject) => [kindOf(subject)]),
     ...selectsNode(match.node),
+    ...selects(match.site, ({ meta, site = meta.site }) => (site ? [site] : [])),
     ...selects(match.service, ({ service, serviceName }) => [service, serviceName]),
     ...selects(match.check?.map(checkPattern), checkNamesOf),
     ...selects(match.tag, ({ tags }) => tags),

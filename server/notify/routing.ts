@@ -54,7 +54,7 @@ export function recipientsOf(
 /** Whether the instances of one service can match different routes. */
 export function selectsInstances(routes: readonly RouteConfig[]): boolean {
   return routes.some(
-    ({ match }) => (match.tag ?? match.labels ?? match.meta ?? match.datacenter) !== undefined,
+    ({ match }) => (match.tag ?? match.labels ?? match.meta ?? match.site ?? match.datacenter) !== undefined,
   );
 }
 

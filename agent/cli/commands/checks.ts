@@ -9,7 +9,14 @@ import { shownCheckId, storedCheckId } from '../../../proto/text/plain-words.ts'
 import type { ApiLocalCheck, ApiCheck as CatalogCheck } from '../../api/http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, HttpError } from '../http-api.ts';
-import { awaySentences, isOutdated, kindColumn, readAwayHosts, readFailedNodes } from '../listed-nodes.ts';
+import {
+  awaySentences,
+  isOutdated,
+  kindColumn,
+  readAwayHosts,
+  readFailedNodes,
+  readSiteNodes,
+} from '../listed-nodes.ts';
 import { anyEquals, requireNode, similarNames, unknownName, warnIfHidden } from '../names.ts';
 import { shortDuration, timeOrAge } from '../output/age.ts';
 import { printTable } from '../output/table.ts';
@@ -70,7 +77,9 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
       : found.filter((check) => name === check.Node || isSelected(check, { check: name }));
   const isAboutHosts =
     !options.local && (options.status === undefined || (options.node ?? name) !== undefined);
-  const away = isAboutHosts ? await readAwayHosts(api, options.node ?? name) : [];
+  const ofSite = options.site === undefined ? null : await readSiteNodes(api, options.site);
+  const allAway = isAboutHosts ? await readAwayHosts(api, options.node ?? name) : [];
+  const away = allAway.filter(({ Name }) => ofSite?.has(Name) ?? true);
   if (found.length === 0) await warnIfHidden(api, io);
   if (options.node !== undefined && found.every(({ Node }) => Node !== options.node)) {
     await requireNode(api, options.node);
@@ -83,7 +92,7 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
   const isOld = (check: ApiCheck) => isOutdated(check.CheckID, failed.has(check.Node));
   const checks = named
     .filter((check) => !(options.status === 'passing' && isOld(check)))
-    .filter((check) => isSelected(check, options))
+    .filter((check) => isSelected(check, options) && (ofSite?.has(check.Node) ?? true))
     .filter((check) => options.status === undefined || statusOf(check) === options.status)
     .toSorted(byWorst);
   if (options.local) requireLocalNames(found, options);

@@ -11,6 +11,7 @@ import type { ApiLocalService } from '../../api/http/consul/row-schemas.ts';
 import type { ApiMaintenance } from '../../api/http/ui/node-actions-schemas.ts';
 import { apiOf, durationMs, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, pathSegment } from '../http-api.ts';
+import { readSiteNodes } from '../listed-nodes.ts';
 import { list, requireNode, unknownName } from '../names.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitUsage, type Io } from '../terminal.ts';
@@ -19,6 +20,7 @@ interface Options extends SharedOptions {
   readonly enable?: boolean;
   readonly disable?: boolean;
   readonly node?: string;
+  readonly site?: string;
   readonly service?: string;
   readonly reason?: string;
   /** In milliseconds. */
@@ -31,10 +33,17 @@ export function command(io: Io): Command {
     .option('--disable', 'disable maintenance mode')
     .option('--for <time>', 'end by itself after this time, such as 1h (default: no time limit)', durationMs)
     .option('--node <name>', 'another host, or a website, device or cron job; default: this host')
+    .addOption(
+      new Option('--site <name>', 'a site, with its hosts, targets and cron jobs').conflicts([
+        'node',
+        'service',
+      ]),
+    )
     .option('--service <id>', 'id or name of a service; without it the whole node')
     .addOption(new Option('--reason <text>', 'reason, shown to other operators').conflicts('disable'))
     .action(async (options: Options) => {
       if (options.for !== undefined && !options.enable) throw new Exit(exitUsage, '--for needs --enable');
+      if (options.site !== undefined) await readSiteNodes(apiOf(options, io), options.site);
       if (options.enable || options.disable) return set(options, io);
       if ((options.service ?? options.reason) !== undefined) {
         throw new Exit(exitUsage, '--service and --reason need --enable or --disable');
@@ -46,7 +55,7 @@ export function command(io: Io): Command {
 async function set(options: Options, io: Io): Promise<void> {
   const enable = options.enable === true;
   const api = apiOf(options, io);
-  const { node, service } = options;
+  const { site, node = site, service } = options;
   const query = {
     enable: String(enable),
     reason: options.reason,
@@ -59,7 +68,10 @@ async function set(options: Options, io: Io): Promise<void> {
   else {
     for (const id of await serviceIds(api, service)) await setOnThisNode(api, query, id);
   }
-  const what = service === undefined ? ['node', node ?? []].flat().join(' ') : `service ${service}`;
+  const what =
+    service === undefined
+      ? [site === undefined ? 'node' : 'site', node ?? []].flat().join(' ')
+      : `service ${service}`;
   const Until = isoTime(options.for === undefined ? null : Date.now() + options.for);
   if (options.format === 'json') {
     return printJson(io, { Service: options.service ?? '', Maintenance: enable, Until });
@@ -124,7 +136,7 @@ async function localMaintenance(api: Api): Promise<ApiMaintenance[]> {
 
 async function show(options: Options, io: Io): Promise<void> {
   const api = apiOf(options, io);
-  const { node } = options;
+  const { site, node = site } = options;
   const found = await (node === undefined
     ? localMaintenance(api)
     : api.json(`/v1/health/maintenance/${pathSegment(node)}`));

@@ -31,15 +31,17 @@ const notConnected =
   'this remote agent gets the members from the servers, and none has answered. `sudo rollcall doctor` shows the cause';
 
 interface Options extends SharedOptions, WatchOptions {
+  readonly site?: string;
   readonly status?: string;
 }
 
 export function command(io: Io): Command {
   return withWatch(withAgent(new Command()))
     .argument('[name]', 'only this member, or the hosts of this site')
+    .option('--site <name>', 'only the hosts of this site')
     .addOption(new Option('--status <state>', 'only members in this state').choices(memberStates.slice(1)))
     .action((name: string | undefined, options: Options) =>
-      watch(options, io, (screen) => show(name, options, screen)),
+      watch(options, io, (screen) => show(name ?? options.site, options, screen)),
     );
 }
 
@@ -62,6 +64,7 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
   const named = all.filter((member) => name === undefined || namesOf(member).includes(name));
   if (name !== undefined && named.length === 0) throw unknownName('member', name, all.flatMap(namesOf));
   const members = named
+    .filter((member) => options.site === undefined || member.Remote?.Site === options.site)
     .filter((member) => options.status === undefined || stateOf(member) === options.status)
     .toSorted((a, b) => (a.Name < b.Name ? -1 : 1));
   if (options.format === 'json') return printJson(io, members);

@@ -16,7 +16,7 @@ import {
 } from '../../api/text/problems.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
-import { awaySentences, readExpectedHosts, readKinds } from '../listed-nodes.ts';
+import { awaySentences, readExpectedHosts, readKinds, readSiteNodes } from '../listed-nodes.ts';
 import { checkNameFields, requireName, unlessFailed } from '../names.ts';
 import { timeOrAge } from '../output/age.ts';
 import { paintStatus } from '../output/colors.ts';
@@ -62,7 +62,9 @@ async function select(
 ): Promise<ApiProblem[]> {
   const path = await selectionOfPath(api, name, options);
   if (path !== undefined) return select(api, problems, undefined, { ...options, ...path });
-  const matching = problems.filter(
+  const candidates =
+    options.site === undefined ? problems : ofNodes(problems, await readSiteNodes(api, options.site));
+  const matching = candidates.filter(
     ({ ID, Kind, Node, ServiceID, ServiceName, CheckID, CheckName, Status, Severity }) => {
       const row = {
         Node,
@@ -84,10 +86,18 @@ async function select(
   return problems.filter(({ ID }) => ids.has(ID));
 }
 
+/** Returns the problems of these nodes, and those that they cause, such as that of a whole service. */
+function ofNodes(problems: readonly ApiProblem[], nodes: ReadonlySet<string>): ApiProblem[] {
+  const ids = new Set(problems.flatMap(({ ID, Node }) => (nodes.has(Node) ? ID : [])));
+  return problems.filter(({ ID, Causes }) => [ID, ...Causes].some((id) => ids.has(id)));
+}
+
 async function show(name: string | undefined, options: Options, io: Io): Promise<void> {
   const api = apiOf(options, io);
   const all = await api.json('/v1/problems');
-  const isWhole = (name ?? options.node ?? options.service ?? options.check ?? options.status) === undefined;
+  const isWhole =
+    (name ?? options.site ?? options.node ?? options.service ?? options.check ?? options.status) ===
+    undefined;
   const list = isWhole ? all : { ...all, Problems: await select(api, all.Problems, name, options) };
   if (options.format === 'json') return printJson(io, list);
   const kinds = list.Problems.length === 0 ? undefined : await readKinds(api);

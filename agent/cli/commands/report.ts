@@ -13,6 +13,7 @@ import {
 } from '../../api/text/report.ts';
 import { type AgentOptions, apiOf, printJson, withConnection } from '../common-options.ts';
 import { HttpError } from '../http-api.ts';
+import { readSiteNodes } from '../listed-nodes.ts';
 import { similarNames, warnIfHidden } from '../names.ts';
 import { formatTable } from '../output/table.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
@@ -22,6 +23,7 @@ interface Options extends AgentOptions {
   readonly since?: string;
   readonly until?: string;
   readonly timezone?: string;
+  readonly site?: string;
   readonly kind?: string;
   readonly daily?: true;
   readonly format: 'table' | 'csv' | 'json';
@@ -39,6 +41,7 @@ export function command(io: Io): Command {
     .addOption(
       new Option('--kind <kind>', 'only one kind; `target` means websites and devices').choices(reportKinds),
     )
+    .option('--site <name>', 'only this site, with its hosts, services, targets and cron jobs')
     .option('--daily', 'a row for each day')
     .addOption(
       new Option('--format <form>', 'output format').choices(['table', 'csv', 'json']).default('table'),
@@ -49,7 +52,8 @@ export function command(io: Io): Command {
 async function show(names: readonly string[], options: Options, io: Io): Promise<void> {
   const { month, since, until, timezone = localTimezone(), kind, daily = false, format } = options;
   const api = apiOf(options, io);
-  const query = { month, since, until, timezone, kind, name: names, daily: `${daily}` };
+  if (options.site !== undefined) await readSiteNodes(api, options.site);
+  const query = { site: options.site, month, since, until, timezone, kind, name: names, daily: `${daily}` };
   const report = (await api
     .json('/v1/report', { ...query, incidents: `${names.length > 0}` })
     .catch((error) => {

@@ -15,18 +15,20 @@ import {
   withAgent,
 } from '../common-options.ts';
 import { type Api, parseJson, pathSegment } from '../http-api.ts';
+import { readSiteNodes } from '../listed-nodes.ts';
 import { isKnownName, requireNode } from '../names.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitFailed, exitUsage, type Io, isTerminal, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
-const selectors = ['node', 'service', 'check', 'tag'] as const;
+const selectors = ['site', 'node', 'service', 'check', 'tag'] as const;
 type Selection<Value> = { readonly [Name in (typeof selectors)[number]]?: Value };
 /** Maximum number of silences that one command adds. */
 const addedMax = 100;
 
 interface AddOptions extends SharedOptions, Selection<readonly string[]> {
   readonly label?: Readonly<Record<string, string>>;
+  readonly maintenance?: true;
   readonly for: string;
   readonly reason: string;
   readonly by?: string;
@@ -43,6 +45,7 @@ export function command(io: Io): Command {
       'Silence the notifications of what matches all patterns (* and ? are wildcards). A repeated option adds one silence for each value.',
     )
     .option('--node <pattern>', 'nodes, and the checks on them; repeatable', collect)
+    .option('--site <pattern>', 'sites, with their hosts, targets and cron jobs; repeatable', collect)
     .option('--service <pattern>', 'checks of services with this id or name; repeatable', collect)
     .option('--check <pattern>', 'checks with this id or name; repeatable', collect)
     .option('--tag <pattern>', 'checks of services with this tag; repeatable', collect)
@@ -54,6 +57,7 @@ export function command(io: Io): Command {
     .option('--cron <expression>', 'start again at these times, such as "0 3 * * 0"')
     .option('--timezone <name>', 'time zone of --cron, such as Europe/Berlin (default: UTC)')
     .option('--end <time>', 'with --cron: no more silences after this time')
+    .option('--maintenance', 'with --site: count the time as maintenance, as for closing hours')
     .action((options: AddOptions) => add(options, io));
   withWatch(withAgent(silence.command('list')))
     .description('List silences.')
@@ -80,9 +84,15 @@ async function add(options: AddOptions, io: Io): Promise<void> {
   const { label, reason, start, cron, timezone, end } = options;
   const by = options.by ?? userName(io);
   const when = { For: options.for, Start: start, Cron: cron, Timezone: timezone, End: end };
-  for (const { node, service, check, tag } of selections) {
-    const match = { Node: node, Service: service, Check: check, Tag: tag, Labels: label };
-    const body = JSON.stringify({ ...match, ...when, By: by, Reason: reason });
+  for (const { site, node, service, check, tag } of selections) {
+    const match = { Site: site, Node: node, Service: service, Check: check, Tag: tag, Labels: label };
+    const body = JSON.stringify({
+      ...match,
+      ...when,
+      Maintenance: options.maintenance,
+      By: by,
+      Reason: reason,
+    });
     const added = parseJson<AddedSilence>(await api.put('/v1/silences', {}, body), api.base);
     const which = selections.length === 1 ? '' : ` for ${matchOf(added)}`;
     // Print each silence at once, because the servers may refuse the next one.
@@ -117,7 +127,8 @@ function combinationsOf(options: AddOptions): Array<Selection<string>> {
  * `--check NAME` as `--service NAME` if NAME is a service and not a check.
  */
 async function resolveNames(api: Api, options: Selection<string>): Promise<Selection<string>> {
-  const { node, service, check } = options;
+  const { site, node, service, check } = options;
+  if (site !== undefined && !/[*?]/.test(site)) await readSiteNodes(api, site);
   if (node !== undefined && !/[*?]/.test(node)) {
     await requireNode(api, node).catch((error: Error) => {
       throw new Exit(
@@ -154,7 +165,7 @@ async function list(options: SharedOptions & { all?: boolean }, io: Io): Promise
     stateOf(each, io),
     matchOf(each),
     each.ByHost === undefined ? each.By : `${each.By} on ${each.ByHost}`,
-    each.Reason,
+    each.Maintenance ? `${each.Reason} (maintenance)` : each.Reason,
   ]);
   await printTable(io, ['Id', 'State', 'Match', 'By', 'Reason'], rows, { optional: ['By'] });
 }

@@ -47,9 +47,12 @@ const hostTypes: ReadonlySet<string> = new Set(
   'alias clock container disk docker file_age load memory os_service process ttl'.split(' '),
 );
 
+const siteKey = textOrList.optional().describe('Sites of remote hosts, with the same patterns as `node`.');
+
 const selectKey = z
   .strictObject({
     node: textOrList.optional().describe('Node names, with `*` and `?`; a leading `!` excludes.'),
+    site: siteKey,
     meta: z
       .record(z.string(), textOrList)
       .optional()
@@ -85,6 +88,7 @@ export const fleetInputs = {
             .string()
             .optional()
             .describe('A key of `node_meta`: choose agents with different values.'),
+          site: siteKey.describe('Short for `select: {site: …}`.'),
           select: selectKey.describe('The agents that may check it; default: all.'),
         })
         .optional(),
@@ -253,12 +257,18 @@ function buildTarget(raw: Raw<'targets'>, parsing: Parsing): Target {
     if (own.status !== undefined) refuse([...at, 'status'], 'cannot be used: the agents decide the status');
     return [check];
   });
+  if (from.site !== undefined && from.select?.site !== undefined)
+    refuse(['from', 'site'], 'cannot be combined with select.site');
+  const select = selectorOf(from.select, ['from', 'select'], refuse);
+  const [site = '', ...otherSites] = [from.site ?? from.select?.site ?? []].flat();
+  // A target that only one site may check belongs to that site even before it has an agent.
+  const meta = { ...(otherSites.length === 0 && nodeNamePattern.test(site) && { site }), ...raw.meta };
   return {
-    ...nodeOf(raw, parsing),
+    ...nodeOf({ ...raw, meta }, parsing),
     address,
     agents: from.agents ?? agentsDefault,
     spread: from.spread ?? '',
-    select: selectorOf(from.select, ['from', 'select'], refuse),
+    select: { ...select, meta: [...select.meta, ...selectorOf({ site: from.site }, ['from'], refuse).meta] },
     checks,
   };
 }
@@ -330,7 +340,13 @@ function selectorOf(raw: z.output<typeof selectKey>, at: Path, refuse: Refuse): 
   };
   return {
     node: raw?.node === undefined ? [] : patternsOf(raw.node, ['node']),
-    meta: Object.entries(raw?.meta ?? {}).map(([key, given]) => [key, patternsOf(given, ['meta', key])]),
+    meta: [
+      ...Object.entries(raw?.meta ?? {}).map(
+        ([key, given]) => [key, patternsOf(given, ['meta', key])] as const,
+      ),
+      // The servers write the site of a remote host into its metadata.
+      ...(raw?.site === undefined ? [] : [['site', patternsOf(raw.site, ['site'])] as const]),
+    ],
   };
 }
 

@@ -15,6 +15,10 @@ import { isRecord } from '../../encoding/type-guards.ts';
  */
 export const keyLevels: Record<string, number> = {
   'notify.timezone': 3,
+  'notify.routes.match.site': 3,
+  'check.select.site': 3,
+  'targets.from.site': 3,
+  'targets.from.select.site': 3,
 };
 
 /** Returns the level that a decoded check, target, cron job or `notify` block needs for its own keys. */

@@ -21,6 +21,7 @@ export interface RouteMatch {
   /** Kinds of problem to match: `check`, `node` or `service`. */
   readonly kind?: readonly string[];
   readonly node?: readonly string[];
+  readonly site?: readonly string[];
   /** Id or name of a service. */
   readonly service?: readonly string[];
   /** Id or name of a check. */
@@ -120,6 +121,9 @@ const match = z
       ),
     node: texts.describe(
       'Selects problems by the name of their node. `*` stands for any characters, and a pattern that begins with `!` excludes the nodes that it fits.',
+    ),
+    site: texts.describe(
+      'Selects the problems of a site, and of its hosts, services, targets and cron jobs.',
     ),
     service: texts.describe('Selects problems by the name or id of their service.'),
     check: texts.describe(

@@ -34,6 +34,8 @@ const reportQuery = z.object({
   kind: z.enum(['', ...reportKinds]),
   names: z.array(z.string().max(1_000)).max(1_000).readonly(),
   text: z.string().max(1_000),
+  /** Only this site, the nodes that belong to it, and their services. */
+  site: z.string().max(1_000).optional(),
   sinceWallMs: z.number(),
   /** End of the reported period, or null for now. */
   untilWallMs: z.number().nullable(),

@@ -30,6 +30,8 @@ export interface ProblemSubject {
    * has more than 100 instances.
    */
   readonly nodes?: readonly string[] | undefined;
+  /** The site to which the node or instance belongs. It is not stored, but added for routes and silences. */
+  readonly site?: string | undefined;
 }
 
 /**

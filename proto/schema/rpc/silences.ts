@@ -48,6 +48,8 @@ export const silence = z.object({
   match: silenceMatch,
   /** Set if a host has silenced itself. The silence then applies only to the node with exactly this name. */
   host: pattern.optional(),
+  /** Set for closing hours: the sites in the label `site` are in maintenance while the silence is active. */
+  isMaintenance: z.literal(true).optional(),
   startWallMs: unixMs,
   /**
    * Set if the silence began when it was created, or before a step. `startWallMs` then moves with each step
@@ -76,7 +78,7 @@ export type Silence = z.infer<typeof silence>;
  * by the leader's clock.
  */
 export const silenceDraft = silence
-  .omit({ isElapsed: true, bootStop: true, host: true })
+  .omit({ isElapsed: true, bootStop: true, host: true, isMaintenance: true })
   .extend({ startWallMs: unixMs.nullable() });
 export type SilenceDraft = z.infer<typeof silenceDraft>;
 
@@ -90,7 +92,7 @@ export interface SilenceStatus extends Silence {
 
 export const silenceRpc = {
   /** Stores a silence. Returns it together with the number of nodes and checks that it currently matches. */
-  'silence.put': call(z.object({ silence: silenceDraft })).returns<{
+  'silence.put': call(z.object({ silence: silenceDraft, isMaintenance: z.boolean().optional() })).returns<{
     silence: SilenceStatus;
     nodes: number;
     checks: number;

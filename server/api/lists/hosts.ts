@@ -19,6 +19,7 @@ import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import { maintenanceEndWallMs } from '../../state/fsm/catalog/maintenance-limits.ts';
 import type { AbsentNode } from '../../state/fsm/problems/state.ts';
+import { siteOf } from '../../state/fsm/sites/members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { worstStatus } from './page.ts';
 
@@ -55,7 +56,7 @@ type HostSelection = Pick<ListQuery, 'node' | 'service' | 'kind'> & {
   readonly names?: readonly string[];
   /** Only remote hosts. Default: false. */
   readonly remote?: boolean;
-  /** Only the remote hosts of this site. Default: '', for no such restriction. */
+  /** Only this site and what belongs to it. Default: '', for no such restriction. */
   readonly site?: string;
 };
 
@@ -80,7 +81,7 @@ export function hostsOf(
     const row = catalog.node(name);
     if (kind && nodeKindOf(row) !== kind) continue;
     const remote = remoteOf(state, name, row);
-    if ((onlyRemote && remote === undefined) || (site !== '' && remote?.Site !== site)) continue;
+    if ((onlyRemote && remote === undefined) || (site !== '' && siteOf(state, name) !== site)) continue;
     const [services, checks] = [catalog.servicesOf(name), catalog.checksOf(name)];
     const absent = row === undefined || row.state === 'left' ? state.absentNodes.get(name) : undefined;
     const maintenanceLimits = state.maintenanceLimits.get(name);

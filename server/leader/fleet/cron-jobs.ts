@@ -8,6 +8,7 @@ import { runSliced, type Work } from '../../../proto/runtime/slices/scheduler.ts
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
 import type { ApiCronJob } from '../../../proto/schema/api/fleet.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
+import { nodeMaintenance } from '../../../proto/schema/constants.ts';
 import type { CronJob } from '../../../proto/schema/definitions/fleet.ts';
 import { parseCron } from '../../../proto/text/cron.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
@@ -22,6 +23,8 @@ import {
 import { parsed, parsedOrNull, unreadableText } from '../../state/fsm/fleet/definitions.ts';
 import { type CronRun, cronCheckId, type StartedRun } from '../../state/fsm/fleet/state.ts';
 import { reportingNodeOf } from '../../state/fsm/problems/link-parents.ts';
+import { siteMaintenanceReason } from '../../state/fsm/silences/maintenance.ts';
+import { siteOf } from '../../state/fsm/sites/members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { mayStateDurations, unconfirmedMs } from '../../state/fsm/unconfirmed-stop.ts';
 import type { LeaderContext } from '../context.ts';
@@ -49,6 +52,8 @@ const nextKeptReportMs = 10_000;
 const pauseMs = 3_000;
 /** How long a remote agent that answers again gets to deliver its stored reports. */
 const afterContactMs = 5_000;
+/** The longest time for which a job is not late after the maintenance of its site. */
+const afterMaintenanceMsMax = 4 * 3_600_000;
 const intervalMs = 1_000;
 const jobsPerCommandMax = 500;
 /** The end of the year 9999, used as the next run of a schedule that has no further run. */
@@ -274,11 +279,29 @@ function* deadlines(
     const isCritical = state.catalog.check(name, cronCheckId)?.status === 'critical';
     if (!hasNewLateRun && (isCritical || expectedWallMs > lateUntilWallMs)) continue;
     const dueWallMs = Math.min(expectedWallMs, ...run.started.map(({ atWallMs }) => atWallMs));
+    if (job !== null && nowWallMs < excusedUntil(state, run, job, dueWallMs)) continue;
     if (awaitsLink(name, lateUntilWallMs - dueWallMs)) continue;
     const output = job === null ? unreadableText(row) : lateText(run, job);
     jobs.push({ name, seen, output, lateUntilWallMs });
   }
   return jobs;
+}
+
+/**
+ * Returns until when the maintenance of its site keeps a job from being late. A job that runs often has until
+ * its first run after the maintenance. Any other job only gets its grace time again, because a nightly job
+ * that never runs must be notified.
+ */
+function excusedUntil(state: Readonly<State>, run: CronRun, job: CronJob, dueWallMs: number): number {
+  const site = siteOf(state, run.name);
+  if (siteMaintenanceReason(state, site) !== undefined) return Infinity;
+  const limit = state.maintenanceLimits.get(site)?.get(nodeMaintenance);
+  const endWallMs = limit === undefined ? 0 : limit.startWallMs + limit.durationMs;
+  if (dueWallMs > endWallMs) return 0;
+  const waitMs = expectedAfter(job, run, endWallMs) + job.graceMs - endWallMs;
+  return (
+    endWallMs + (waitMs <= afterMaintenanceMsMax ? waitMs : Math.min(job.graceMs, afterMaintenanceMsMax))
+  );
 }
 
 function lateText({ started, expectedWallMs, lastEnd }: CronRun, { graceMs }: CronJob): string {

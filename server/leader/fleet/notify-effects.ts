@@ -21,6 +21,7 @@ import { recipientsOf, serviceRecipientsOf } from '../../notify/routing.ts';
 import { allRules, findingTexts } from '../../notify/rules.ts';
 import { cronCheckId } from '../../state/fsm/fleet/state.ts';
 import { subjectOf } from '../../state/fsm/problems/subject.ts';
+import { withSite } from '../../state/fsm/sites/members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { cronCheckName, type Plan } from './plan.ts';
 
@@ -43,7 +44,7 @@ export function* findRerouted(
       const recipients =
         kind === 'service'
           ? serviceRecipientsOf(list, problem, instanceSubjects(state, problem))
-          : recipientsOf(list, problem, severity);
+          : recipientsOf(list, withSite(state, problem), severity);
       return [...new Set(recipients.map(({ receiver }) => receiver))].sort();
     };
     const [before, after] = [receiversBy(routes.before), receiversBy(routes.after)];
@@ -102,7 +103,7 @@ export function* findUnknownNames(
  * `apply`. A node without an agent fails only through its checks, so these are compared instead.
  */
 export function* findUnrouted(
-  { catalog }: Readonly<State>,
+  state: Readonly<State>,
   { given, removed }: Plan,
   {
     routes,
@@ -112,9 +113,12 @@ export function* findUnrouted(
 ): Work<string[]> {
   // `serverWarningsOf` reports rules without any route or receiver.
   if (routes.every(({ receivers }) => receivers.length === 0)) return [];
+  const { catalog } = state;
   const unrouted: string[] = [];
   const compare = (node: string, subjects: readonly Subject[]) => {
-    const missed = subjects.filter((each) => recipientsOf(routes, each, 'critical').length === 0);
+    const missed = subjects.filter(
+      (each) => recipientsOf(routes, withSite(state, each), 'critical').length === 0,
+    );
     if (missed.length < subjects.length) unrouted.push(...missed.map(({ check }) => `${node}/${check}`));
     else if (missed.length > 0) unrouted.push(node);
   };

@@ -19,6 +19,7 @@ import type { TargetUpdate } from '../../state/fsm/fleet/commands.ts';
 import { agentNodes, parsedOrNull } from '../../state/fsm/fleet/definitions.ts';
 import type { FleetRow } from '../../state/fsm/fleet/state.ts';
 import { linkParentOf } from '../../state/fsm/problems/link-parents.ts';
+import { siteOf } from '../../state/fsm/sites/members.ts';
 import type { LeaderContext } from '../context.ts';
 import { type Assignment, type AvailableAgent, planMoves } from './assign.ts';
 import { Reports } from './reports.ts';
@@ -160,8 +161,10 @@ export class TargetMonitor {
     const assignments = await runSliced(clock, this.#assignments());
     const planned = await runSliced(clock, planMoves(assignments, available));
     // A target keeps its last agents while their link is down, so that it is known to be stale because of
-    // that link.
-    const isBehindLink = (node: string) => linkParentOf(state(), { node, check: '' }) !== null;
+    // that link. It also keeps the stopped hosts of a site, so that it still belongs to that site.
+    const isBehindLink = (node: string) =>
+      linkParentOf(state(), { node, check: '' }) !== null ||
+      (state().catalog.node(node)?.state !== 'alive' && siteOf(state(), node) !== '');
     const moves = planned.filter(
       ([name, nodes]) => nodes.length > 0 || !state().targetAgents.get(name)?.every(isBehindLink),
     );

@@ -16,11 +16,11 @@ export interface SiteCount {
 const none: Readonly<SiteCount> = { notLeft: 0, expectedToAnswer: 0, failedWithLink: 0 };
 
 /**
- * Whether the silence of this host says something about its link: the host does not sleep, was not shut down,
- * and has not failed alone.
+ * Whether the silence of this host says something about its link: the host does not sleep, and is alive or
+ * has failed with a link. A host that was shut down counts only while its site stands for it.
  */
 export function isExpectedToAnswer({ state, remote, failedWith }: RemoteRow): boolean {
-  return !remote.sleeps && (state === 'alive' || (state === 'failed' && failedWith !== undefined));
+  return !remote.sleeps && (state === 'alive' || failedWith !== undefined);
 }
 
 export class SiteCounts {
@@ -38,13 +38,13 @@ export class SiteCounts {
   }
 
   #add(row: NodeRow | undefined, step: 1 | -1): void {
-    if (!isRemoteHost(row) || row.remote.site === '' || row.state === 'left') return;
+    if (!isRemoteHost(row) || row.remote.site === '') return;
     const { site } = row.remote;
     const count = this.#bySite.get(site) ?? { ...none };
-    count.notLeft += step;
+    if (row.state !== 'left') count.notLeft += step;
     if (isExpectedToAnswer(row)) count.expectedToAnswer += step;
     if (row.failedWith !== undefined) count.failedWithLink += step;
-    if (count.notLeft === 0) this.#bySite.delete(site);
+    if (count.notLeft + count.failedWithLink === 0) this.#bySite.delete(site);
     else this.#bySite.set(site, count);
   }
 }

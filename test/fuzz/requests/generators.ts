@@ -46,6 +46,7 @@ export const leaderCommands = [
   ...['outage.begin', 'outage.end', 'warning.begin', 'warning.end', 'warning.sent', 'session.expire'],
   ...['node.rateWarning', 'problems.expire', 'targets.assign', 'targets.status', 'cron.deadlines'],
   'cursor.waits',
+  'site.closed',
   ...['node.silent', 'link.failed', 'link.recovered', 'node.failedAlone', 'site.resolved', 'cron.remotePing'],
   'maintenance.expire',
 ];
@@ -428,6 +429,7 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
       return request('DELETE /v1/join-tokens/{id}', forwarded('hosts', keyOf(w, tokens)));
     },
   ],
+  'silence.putClosingHours': [(w) => request('silence.put', { silence: silence(w), isMaintenance: true })],
   'silence.put': [
     (w) => request('silence.put', { silence: silence(w) }),
     (w) => request('silence.put', { silence: silence(w) }),

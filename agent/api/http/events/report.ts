@@ -26,6 +26,7 @@ export const reportRoutes = defineRoutes(() => import('../../../../proto/schema/
       timezone: 'Time zone in which days and months begin, such as `Europe/Berlin`. Default: `UTC`.',
       kind: 'Report only this kind of row: `service`, `host`, `target` or `job`; default: all kinds.',
       name: 'Only services and nodes with this name. May be repeated.',
+      site: 'Only this site and what belongs to it now.',
       q: 'Only names that contain this text.',
       daily: 'Adds the figures of each day.',
       incidents: 'Adds a list of the times that something was down.',
@@ -55,7 +56,13 @@ async function report(request: ApiRequest, { rpc, clock }: RouteContext): Promis
   const dayStartsWallMs = isDaily
     ? recordedDays(calendar, sinceWallMs, Math.min(untilWallMs ?? nowWallMs, nowWallMs), nowWallMs)
     : [];
-  const selection = { kind, names: request.all('name'), text: request.get('q') } as const;
+  const site = request.get('site');
+  const selection = {
+    ...(site !== '' && { site }),
+    kind,
+    names: request.all('name'),
+    text: request.get('q'),
+  } as const;
   const page = { offset: request.count('offset', 0) ?? 0, limit: request.count('limit', 0) };
   const query = { ...selection, ...page, sinceWallMs, untilWallMs, dayStartsWallMs, withIncidents };
   const found = await rpc.call('availability.report', query, { timeoutMs });

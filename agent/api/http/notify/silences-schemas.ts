@@ -7,6 +7,8 @@ import { silenceMsMax } from '../../../../proto/schema/rpc/silences.ts';
 
 export const silenceBody = z.strictObject({
   node: optionalText,
+  site: optionalText.describe('All that belongs to these sites. It is stored as the label `site`.'),
+  maintenance: z.boolean().default(false).describe('With `Site` alone: the time also counts as maintenance.'),
   service: optionalText,
   check: optionalText,
   tag: optionalText,
@@ -29,6 +31,7 @@ export const silence = z.object({
   Labels: z.record(z.string(), text),
   By: text,
   ByHost: text.optional().describe('The name of the host, if a host has silenced itself.'),
+  Maintenance: z.boolean().optional().describe('True if the silence puts its sites into maintenance.'),
   Reason: text,
   Start: text,
   For: text,

@@ -61,8 +61,12 @@ async function list({ rpc }: RouteContext, params: { host?: string }): Promise<A
  */
 async function add(request: ApiRequest, context: RouteContext): Promise<ApiResponse<AddedSilence>> {
   requireChange(request, context);
-  const silence = await parseSilence(request, context);
-  const { silence: stored, nodes, checks } = await context.rpc.call('silence.put', { silence });
+  const params = await parseSilence(request, context);
+  const { silence: stored, nodes, checks } = await context.rpc.call('silence.put', params);
+  if (params.isMaintenance && !stored.isMaintenance) {
+    await context.rpc.call('silence.remove', { id: stored.id });
+    throw invalid('Maintenance: the servers need version 1.2 for it');
+  }
   return json({ ...silenceJson(stored), Nodes: nodes, Checks: checks });
 }
 
@@ -76,7 +80,7 @@ function requireChange({ access }: ApiRequest, { facts }: RouteContext): void {
   if (!access.allows('node:write', facts.node)) requireSilencing(access);
 }
 
-async function parseSilence(request: ApiRequest, { random, rpc }: RouteContext): Promise<SilenceDraft> {
+async function parseSilence(request: ApiRequest, { random, rpc }: RouteContext) {
   const {
     by,
     reason,
@@ -85,9 +89,14 @@ async function parseSilence(request: ApiRequest, { random, rpc }: RouteContext):
     cron,
     timezone,
     end,
-    ...match
+    site,
+    maintenance,
+    labels: given,
+    ...names
   } = await parseBody(request, (await schemas()).silenceBody);
-  const { labels, ...names } = match;
+  const labels = { ...given, ...(site !== '' && { site }) };
+  if (maintenance && (site === '' || [...Object.values(names), ...Object.values(given)].some(Boolean)))
+    throw invalid('Maintenance: it applies to whole sites, so name a Site and nothing else');
   if ([...Object.values(names), ...Object.values(labels)].every((pattern) => pattern === '')) {
     throw invalid('Node: name a Node, Service, Check, Tag or Labels; `*` stands for all');
   }
@@ -100,15 +109,16 @@ async function parseSilence(request: ApiRequest, { random, rpc }: RouteContext):
   // Ask the servers for the time, because the clock of this host may be wrong.
   if (lastWallMs !== null && lastWallMs <= (await rpc.call('leader.time', {})).wallMs)
     throw invalid('For: the silence would be over already');
-  return {
+  const silence: SilenceDraft = {
     id: makeUuid(random).slice(0, 8),
     by,
     reason,
-    match,
+    match: { ...names, labels },
     startWallMs,
     durationMs: Math.round(durationMs),
     recurring: cron === '' ? null : { cron, timezone: timezone || 'UTC', endWallMs },
   };
+  return { silence, ...(maintenance && { isMaintenance: true }) };
 }
 
 function timeOf(name: string, text: string): number | null {
@@ -132,6 +142,7 @@ function silenceJson({ match, recurring, ...silence }: SilenceStatus): ApiSilenc
     Labels: match.labels,
     By: silence.by,
     ...(silence.host !== undefined && { ByHost: silence.host }),
+    ...(silence.isMaintenance && { Maintenance: true }),
     Reason: silence.reason,
     Start: isoTime(silence.startWallMs),
     For: formatDuration(silence.durationMs),

@@ -10,6 +10,7 @@ import type { RpcCalls } from '../../../../proto/rpc/rpc.ts';
 import { targetCheckId } from '../../../../proto/schema/constants.ts';
 import { agentRpc } from '../../../../proto/schema/rpc/agents.ts';
 import type { AgentConnection } from '../../../host.ts';
+import { isClosed } from '../../../state/fsm/fleet/commands.ts';
 import { verifyAgentsOf } from '../caller.ts';
 import { defineMethods, localRead, type MethodRequest } from '../method.ts';
 import { linkDelayMs } from '../slow-links.ts';
@@ -103,6 +104,10 @@ export const agentMethods = defineMethods(agentRpc, {
     idempotency: 'idempotent',
     handle: async (params, request) => {
       if (!isFleetNode(params, request)) return passOn('agent.maintenance', params, request);
+      if (!params.enable && isClosed(request.consensus.fsm.state, params.node)) {
+        const advice = 'find them with `rollcall silence list`, and end them with `rollcall silence remove`';
+        throw new ExpectedError('BAD_REQUEST', `site ${params.node} is in its closing hours: ${advice}`);
+      }
       const { service: _, ...wanted } = params;
       await request.consensus.raftNode.propose({ kind: 'fleet.maintenance', v: 1, ...wanted });
       return {};

@@ -2,12 +2,15 @@
 import { canReadService } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { isMaintenanceId } from '../../../../proto/schema/built-in-checks.ts';
+import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
 import { maintenanceRpc } from '../../../../proto/schema/rpc/maintenance.ts';
 import {
   maintenanceEndWallMs,
   maintenanceOfAbsent,
   timeLeftMs,
 } from '../../../state/fsm/catalog/maintenance-limits.ts';
+import { siteMaintenanceReason } from '../../../state/fsm/silences/maintenance.ts';
+import { siteOf } from '../../../state/fsm/sites/members.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 
 export const maintenanceMethods = defineMethods(maintenanceRpc, {
@@ -32,6 +35,12 @@ export const maintenanceMethods = defineMethods(maintenanceRpc, {
           reason: notes,
           untilWallMs: maintenanceEndWallMs(maintenanceLimits.get(node), id),
         }));
+      const site = siteOf(consensus.fsm.state, node);
+      const reason = site === node ? undefined : siteMaintenanceReason(consensus.fsm.state, site);
+      if (reason !== undefined) {
+        const untilWallMs = maintenanceEndWallMs(maintenanceLimits.get(site), nodeMaintenance);
+        rows.push({ service: '', reason: `site ${site} is in maintenance`, untilWallMs });
+      }
       return { rows };
     },
   },

@@ -21,16 +21,19 @@ import { proposeUnlessRefused } from './propose-unless-refused.ts';
 
 export const silenceMethods = defineMethods(silenceRpc, {
   'silence.put': {
-    access: ({ silence }, request) =>
-      requireRights(request.caller.access(), () => brokenHostRule(silence, request)),
+    access: ({ silence, isMaintenance }, request) =>
+      requireRights(request.caller.access(), () =>
+        isMaintenance ? 'not use --maintenance' : brokenHostRule(silence, request),
+      ),
     ...idempotentWrite,
-    handle: async ({ silence }, request) => {
+    handle: async ({ silence, isMaintenance }, request) => {
       const { clock } = request.context;
       const { fsm } = request.consensus;
       const { recurring } = silence;
       const cron = recurring === null ? null : parseCron(recurring.cron, recurring.timezone);
       if (cron?.ok === false) throw new ExpectedError('BAD_REQUEST', `Invalid Cron: ${cron.message}`);
-      await write(request, silence.match.node, { kind: 'silence.put', v: 1, silence });
+      const kind = isMaintenance ? 'silence.putClosingHours' : 'silence.put';
+      await write(request, silence.match.node, { kind, v: 1, silence });
       const stored = fsm.state.silences.get(silence.id);
       if (stored === undefined)
         throw new ExpectedError(

@@ -5,6 +5,7 @@
  * `docs/reference/remote-agents.md`.
  */
 import { isRemoteHost, isSite, type RemoteRow } from '../../../../proto/schema/catalog.ts';
+import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
 import { isExpectedToAnswer } from '../../../state/catalog/site-counts.ts';
 import type { CommandBody } from '../../../state/fsm/command.ts';
 import { missedRecovery } from '../../../state/fsm/sites/state.ts';
@@ -86,7 +87,10 @@ export function judge(view: LinkView, overdue: readonly RemoteRow[]): Verdict[] 
     const answers = (host: AliveHost) => host.heardAgoMs < (windowMs ?? doubtAfterMs(host.row));
     const mayAnswer = (host: AliveHost) => windowMs === null && host.silentMs < lostMs(host.row);
     const count = (site: string | undefined, fits: (host: AliveHost) => boolean, what: string) =>
-      once(`${what} ${windowMs} ${site}`, () => view.alive(site).filter(fits).length);
+      once(
+        `${what} ${windowMs} ${site}`,
+        () => (site === undefined ? view.alive() : judgedHosts(view, site)).filter(fits).length,
+      );
     const { site } = row.remote;
     const hasSite = isSite(catalog.node(site));
     const reachedInSite = hasSite ? count(site, answers, 'answer') : 0;
@@ -94,6 +98,7 @@ export function judge(view: LinkView, overdue: readonly RemoteRow[]): Verdict[] 
     if (reachedInSite > 0) give(null);
     else if (hasFailedItself(view, site)) give('site');
     else if (hasSite && count(site, mayAnswer, 'may answer') > 0) continue;
+    else if (isInMaintenance(view, site)) give('site');
     else if (count(undefined, answers, 'answer') > 0) give(hasSite ? 'site' : null);
     else if (!view.state.remoteOutage?.isOpen && groups() < sitesMin) give(hasSite ? 'site' : null);
     else if (count(undefined, mayAnswer, 'may answer') === 0) give('servers');
@@ -142,7 +147,9 @@ export function recoveryCommands(view: LinkView): CommandBody[] {
   const { state, clusterMs } = view;
   const { catalog, remoteOutage, siteFailures } = state;
   const heard = new Map<string, CommandBody>();
-  const cutOff = remoteOutage?.isOpen ? view.alive() : failedSites(view).flatMap((site) => view.alive(site));
+  const cutOff = remoteOutage?.isOpen
+    ? view.alive()
+    : failedSites(view).flatMap((site) => judgedHosts(view, site));
   for (const { row, heardAgoMs } of cutOff) {
     const { site } = row.remote;
     const failure = remoteOutage?.isOpen ? remoteOutage : siteFailures.get(site);
@@ -160,6 +167,16 @@ export function recoveryCommands(view: LinkView): CommandBody[] {
       commands.push({ kind: 'site.resolved', v: 1, site });
   }
   return commands;
+}
+
+/** Returns the alive hosts by which a site is judged. A laptop may answer from anywhere. */
+function judgedHosts(view: LinkView, site: string): AliveHost[] {
+  return view.alive(site).filter(({ row }) => !row.remote.sleeps);
+}
+
+/** Shops that close at the same time say nothing about the link of the servers. */
+function isInMaintenance({ state: { catalog } }: LinkView, site: string): boolean {
+  return isSite(catalog.node(site)) && catalog.check(site, nodeMaintenance) !== undefined;
 }
 
 function failedSites({ state: { catalog, siteFailures } }: LinkView): string[] {
@@ -201,12 +218,15 @@ function notReturned(view: LinkView): RemoteRow[] {
 }
 
 /**
- * Counts the sites, and the hosts without a site, that should answer. A site that has failed by itself is not
- * counted.
+ * Counts the sites, and the hosts without a site, that should answer. A site that has failed by itself or is
+ * in maintenance is not counted.
  */
 function countGroups(view: LinkView): number {
   const rows = [...view.alive().map(({ row }) => row), ...failedHosts(view)].filter(
-    (row) => isExpectedToAnswer(row) && !hasFailedItself(view, row.remote.site),
+    (row) =>
+      isExpectedToAnswer(row) &&
+      !hasFailedItself(view, row.remote.site) &&
+      !isInMaintenance(view, row.remote.site),
   );
   return new Set(rows.map(({ name, remote }) => remote.site || name)).size;
 }

@@ -15,6 +15,7 @@ import { filterSliced, sortSliced } from '../../../../proto/runtime/slices/lists
 import type { Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import { consulServiceName } from '../../../../proto/schema/constants.ts';
 import { nodeKindOf, reportKinds } from '../../../../proto/schema/node-kind.ts';
+import { type MemberState, membersOf } from '../sites/members.ts';
 import type { Status } from './periods.ts';
 import { type AvailabilityState, subjectKinds, trackOf } from './state.ts';
 import { Subject } from './subject.ts';
@@ -89,7 +90,7 @@ export function readAvailability(
  * registered at some time in the period. Throws BAD_REQUEST if the report would be too large.
  */
 export function* readReport(
-  current: () => readonly [AvailabilityState, Now],
+  current: () => readonly [AvailabilityState & MemberState, Now],
   query: ReportQuery,
   access: Access,
 ): Work<ReportAnswer> {
@@ -111,10 +112,12 @@ export function* readReport(
   });
   const forgottenRecordedMs = Math.max(...kinds.map((kind) => state.tracks[kind].forgottenRecordedMs));
   const isWanted = selectionOf(query);
+  const ofSite = query.site ? namesOfSite(state, query.site, access) : null;
   let found: Array<ReportRow & { readonly track: Track }> = [];
   for (const { kind, tracks } of lists) {
     const rows: typeof found = [];
-    const readable = ([name]: [string, Track]) => isWanted(kind, name) && access.readsWhole(kind, name);
+    const readable = ([name]: [string, Track]) =>
+      isWanted(kind, name) && (ofSite?.[kind].has(name) ?? true) && access.readsWhole(kind, name);
     for (const [name, track] of yield* filterSliced(tracks, readable)) {
       const rowKind = kind === 'service' ? kind : nodeKindOf(track);
       if (query.kind !== '' && query.kind !== rowKind) continue;
@@ -140,6 +143,13 @@ export function* readReport(
   }
   const forgottenUntilWallMs = forgottenRecordedMs === 0 ? null : wallOf(time, forgottenRecordedMs);
   return { rows, matching: found.length, untilWallMs, recordedSinceWallMs, forgottenUntilWallMs };
+}
+
+/** The services come from the uptime history, because the catalog has none for a host that is shut down. */
+function namesOfSite(state: AvailabilityState & MemberState, site: string, access: Access) {
+  const nodes = membersOf(state, site).filter((node) => access.allows('node:read', node));
+  const parts = nodes.flatMap((node) => state.countedNodes.get(node)?.parts ?? []);
+  return { node: new Set(nodes), service: new Set(parts.map(({ service }) => service)) };
 }
 
 const tooMany = `The report would have more than ${detailsMax} days and down times: choose fewer names or a shorter period`;

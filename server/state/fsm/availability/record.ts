@@ -9,7 +9,8 @@ import type { Change } from '../change.ts';
 import { forgetCauses } from '../problems/dependencies.ts';
 import { isDownAfterRemoval } from '../problems/removed-instances.ts';
 import type { AbsentNode, ProblemsState } from '../problems/state.ts';
-import { isAbsentInMaintenance } from '../silences/maintenance.ts';
+import { isAbsentInMaintenance, siteMaintenanceReason } from '../silences/maintenance.ts';
+import { isShutDown, siteOf } from '../sites/members.ts';
 import { type AppliedTargets, affectedDependents, healthGivenParents } from './failed-parents.ts';
 import { type Health, healthOfParts, type PartHealth } from './health.ts';
 import { type AvailabilityState, type CountedNode, type Part, putTrack, trackOf } from './state.ts';
@@ -130,6 +131,9 @@ export function recordNode(change: RecordChange, node: string, observedWallMs: n
     found = known?.parts.map((part) => whileAbsent(absentNodes.get(node)!, part)) ?? [
       { ...wholeNode, health: 'failed' },
     ];
+  if (row !== undefined && siteMaintenanceReason(change.state, siteOf(change.state, node)) !== undefined)
+    found = found.map((part) => ({ ...part, health: 'maintenance' }));
+  else if (isShutDown(change.catalog, node)) found = [{ ...wholeNode, health: 'unknown' }];
   if (row?.appliedAs === 'targets' && found.length > 0) {
     found = found.with(0, { ...wholeNode, health: recordParents(change, node, found[0]!.health) });
     known = countedNodes.get(node);

@@ -20,7 +20,7 @@ const timeLimit = z.object({
   node: z.string(),
   /** The id of the maintenance check. */
   check: z.string(),
-  /** The `ID` that the agent has given to the limit; 0 for a node without an agent. */
+  /** The `ID` that the agent has given to the limit. Without an agent it is 0, or 1 for closing hours. */
   id: z.number(),
   startWallMs: z.number(),
   durationMs: z.number(),

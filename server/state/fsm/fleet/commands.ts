@@ -13,7 +13,7 @@ import {
   shortenedText,
 } from '../../../../proto/schema/bounded.ts';
 import { builtInChecks, builtInRow, isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
-import { ownCheck } from '../../../../proto/schema/catalog.ts';
+import { isSite, ownCheck } from '../../../../proto/schema/catalog.ts';
 import { fleetKinds } from '../../../../proto/schema/constants.ts';
 import { appliedNotifyMax } from '../../../../proto/schema/notify/applied.ts';
 import { maintenanceDuration } from '../../../../proto/schema/rpc/agents.ts';
@@ -27,6 +27,7 @@ import type { CoreState } from '../core-state.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
 import { fleetCheckOf, isRemovedFleetCheck } from '../fleet-selection.ts';
 import { type ApplyResult, reject } from '../outcome.ts';
+import { siteOf, wholeSiteLevel } from '../sites/members.ts';
 import { commandList, count, eventEvidence } from '../table.ts';
 import { newCronRun, rescheduled } from './cron-commands.ts';
 import {
@@ -215,14 +216,18 @@ export const targetAgentsBody = z.object({
 });
 
 export function applyTargetAgents(
-  change: FleetChange,
+  change: Change<FleetState & EnrollmentState>,
   { moves }: z.infer<typeof targetAgentsBody>,
 ): ApplyResult {
   const { state, catalog, index } = change;
   for (const [target, agents] of moves) {
     if (!state.fleet.targets.has(target)) continue;
     const before = state.targetAgents.get(target) ?? [];
+    const site = siteOf(state, target);
     setAgents(state, target, agents);
+    // The uptime history and the notifications look at a node again when its row is written.
+    if (state.level >= wholeSiteLevel && siteOf(state, target) !== site)
+      catalog.putNode({ ...catalog.node(target)!, modifyIndex: index });
     for (const node of [...before, ...agents]) {
       if (before.includes(node) && agents.includes(node)) continue;
       catalog.indexes.change(workTopics(node)[1], index, state.agentTargets.has(node));
@@ -282,14 +287,40 @@ export const maintenanceBody = z.object({
 export function applyMaintenance(
   change: Change<FleetState & MaintenanceLimitsState>,
   { node, enable, reason, durationMs }: z.infer<typeof maintenanceBody>,
+  limitId = 0,
 ): ApplyResult {
   if (change.catalog.node(node)?.appliedAs === undefined) {
     return reject('NOT_FOUND', `there is no target or cron job ${JSON.stringify(node)}`);
   }
   const { nodeMaintenance } = builtInChecks;
   const row = builtInRow({ ...nodeMaintenance, notes: reason || nodeMaintenance.notes }, 'critical', '');
-  setTimeLimit(change, node, row.id, enable && durationMs !== undefined ? { id: 0, durationMs } : null);
+  // The cron jobs of a site need to know when its maintenance has ended.
+  const keepsEnd = change.state.level >= wholeSiteLevel && isSite(change.catalog.node(node));
+  if (enable)
+    setTimeLimit(change, node, row.id, durationMs === undefined ? null : { id: limitId, durationMs });
+  else if (!keepsEnd) setTimeLimit(change, node, row.id, null);
+  else if (change.catalog.check(node, row.id)) setTimeLimit(change, node, row.id, { id: 0, durationMs: 0 });
   if (enable) putCheck(change, checkInput(change, node, row), byOperator, 'newest');
   else removeCheck(change, node, row.id, byOperator);
   return {};
+}
+
+/** The id of the time limit of maintenance that closing hours have started. */
+const closingLimitId = 1;
+
+export const siteClosedBody = z.object({ site: boundedName, reason: shortenedText, untilWallMs: z.number() });
+
+/** Puts a site into maintenance for its closing hours. A time in the past ends that maintenance. */
+export function applySiteClosed(
+  change: Change<FleetState & MaintenanceLimitsState>,
+  { site, reason, untilWallMs }: z.infer<typeof siteClosedBody>,
+): ApplyResult {
+  const durationMs = untilWallMs - change.wallMs;
+  return applyMaintenance(change, { node: site, enable: durationMs > 0, reason, durationMs }, closingLimitId);
+}
+
+/** Whether a site is in maintenance because of its closing hours. */
+export function isClosed({ maintenanceLimits }: MaintenanceLimitsState, site: string): boolean {
+  const limit = maintenanceLimits.get(site)?.get(builtInChecks.nodeMaintenance.id);
+  return limit?.id === closingLimitId && !limit.isOver;
 }

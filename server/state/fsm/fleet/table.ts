@@ -11,11 +11,13 @@ import { count, defineTable } from '../table.ts';
 import {
   applyDefinitions,
   applyMaintenance,
+  applySiteClosed,
   applyTargetAgents,
   applyTargetStatuses,
   definitionsBody,
   definitionsWithPageBody,
   maintenanceBody,
+  siteClosedBody,
   targetAgentsBody,
   targetStatusesBody,
 } from './commands.ts';
@@ -98,6 +100,7 @@ export const fleetTable = defineTable({
       apply: applyDefinitions,
     },
     'fleet.maintenance': { level: 1, version: 1, schema: maintenanceBody, apply: applyMaintenance },
+    'site.closed': { level: 3, version: 1, schema: siteClosedBody, apply: applySiteClosed },
     'targets.assign': { level: 1, version: 1, schema: targetAgentsBody, apply: applyTargetAgents },
     'targets.status': { level: 1, version: 1, schema: targetStatusesBody, apply: applyTargetStatuses },
     'cron.ping': {

@@ -13,7 +13,7 @@ import { isOnlyLate, type LinkState, linkParentOf, reportingNodeOf } from './lin
 import type { ProblemsState } from './state.ts';
 
 type DependencyState = Readonly<
-  Pick<CoreState, 'catalog' | 'index'> & Pick<ProblemsState, 'absentNodes'> & LinkState
+  Pick<CoreState, 'catalog' | 'index' | 'level'> & Pick<ProblemsState, 'absentNodes'> & LinkState
 >;
 
 /** Node metadata key whose value lists the nodes that this node depends on, separated by commas. */

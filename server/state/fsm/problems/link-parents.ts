@@ -3,11 +3,11 @@
  * the servers.
  */
 import { isRemoteHost, isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
-import type { CoreState } from '../core-state.ts';
+import type { MemberState } from '../sites/members.ts';
 import type { Inputs } from './change-feed.ts';
 
 /** What these rules read of the tables of sites, targets and cron jobs. */
-export interface LinkState extends Pick<CoreState, 'catalog'> {
+export interface LinkState extends MemberState {
   readonly siteFailures: ReadonlyMap<string, { readonly returns: object | null }>;
   readonly remoteOutage: { readonly isOpen: boolean } | null;
   readonly targetAgents: ReadonlyMap<string, readonly string[]>;

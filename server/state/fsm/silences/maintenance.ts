@@ -1,13 +1,13 @@
 /** Finds the maintenance mode that applies to a node or a service instance. */
 import { nodeMaintenance, serviceMaintenancePrefix } from '../../../../proto/schema/constants.ts';
-import type { Catalog } from '../../catalog/catalog.ts';
+import { type MemberState, siteOf, wholeSiteLevel } from '../sites/members.ts';
 
 interface AbsentNode {
   readonly maintenance: Readonly<Record<string, string>>;
 }
 
-interface MaintenanceState {
-  readonly catalog: Catalog;
+interface MaintenanceState extends MemberState {
+  readonly level: number;
   readonly absentNodes: ReadonlyMap<string, AbsentNode>;
 }
 
@@ -16,14 +16,25 @@ interface MaintenanceState {
  * Maintenance remains in effect while the node is shut down.
  */
 export function maintenanceReason(
-  { catalog, absentNodes }: MaintenanceState,
+  state: MaintenanceState,
   node: string,
   service: string,
 ): string | undefined {
+  const { catalog, absentNodes } = state;
   const reasonOf = (id: string) => catalog.check(node, id)?.notes ?? absentNodes.get(node)?.maintenance[id];
   return (
-    reasonOf(nodeMaintenance) ?? (service === '' ? undefined : reasonOf(serviceMaintenancePrefix + service))
+    reasonOf(nodeMaintenance) ??
+    (service === '' ? undefined : reasonOf(serviceMaintenancePrefix + service)) ??
+    siteMaintenanceReason(state, siteOf(state, node))
   );
+}
+
+/** Returns the reason of the maintenance that all members of this site are in, or undefined. */
+export function siteMaintenanceReason(
+  { catalog, level }: MaintenanceState,
+  site: string,
+): string | undefined {
+  return level < wholeSiteLevel ? undefined : catalog.check(site, nodeMaintenance)?.notes;
 }
 
 /** Whether a host that is expected back is in maintenance, or its service instance with this id is. */

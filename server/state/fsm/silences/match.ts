@@ -19,14 +19,15 @@ export function covers({ host, match }: Silence, subject: Subject): boolean {
   return (host === undefined || host === subject.node) && matchesSubject(match, subject);
 }
 
+/** A silence covers all that belongs to a site if it names that site as its node or in the label `site`. */
 export function matchesSubject(match: SilenceMatch, subject: Subject): boolean {
   return (
-    matchesOne(match.node, [subject.node]) &&
+    matchesOne(match.node, [subject.node, subject.site ?? '']) &&
     matchesOne(match.service, [subject.service, subject.serviceName]) &&
     matchesCheck(match.check, subject) &&
     matchesOne(match.tag, subject.tags) &&
     Object.entries(match.labels).every(([name, pattern]) =>
-      matchesOne(pattern, [ownValue(subject.labels, name) ?? '']),
+      matchesOne(pattern, [ownValue(subject.labels, name) ?? '', (name === 'site' && subject.site) || '']),
     )
   );
 }

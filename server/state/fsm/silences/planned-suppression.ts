@@ -6,8 +6,9 @@ import { labelsOf } from '../../../../proto/schema/check-labels.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import type { Silence } from '../../../../proto/schema/rpc/silences.ts';
+import { siteOf, wholeSiteLevel } from '../sites/members.ts';
 import type { State } from '../state.ts';
-import { maintenanceReason } from './maintenance.ts';
+import { maintenanceReason, siteMaintenanceReason } from './maintenance.ts';
 import { activeUntil, covers, type Subject } from './match.ts';
 
 export interface PlannedSuppression {
@@ -22,11 +23,14 @@ export interface PlannedSuppression {
  * catalog no longer contains the node or service.
  */
 export type Named = Pick<Subject, 'node' | 'service' | 'check' | 'labels'> &
-  Partial<Pick<Subject, 'serviceName' | 'tags'>> & { readonly name: string; readonly datacenter?: string };
+  Partial<Pick<Subject, 'serviceName' | 'tags' | 'site'>> & {
+    readonly name: string;
+    readonly datacenter?: string;
+  };
 
 export function namedOf(subject: ProblemSubject): Named {
-  const { node, service, serviceName, tags, check, checkName: name, labels, datacenter } = subject;
-  return { node, service, serviceName, tags, check, name, labels, datacenter };
+  const { node, service, serviceName, tags, check, checkName: name, labels, datacenter, site } = subject;
+  return { node, service, serviceName, tags, check, name, labels, datacenter, site };
 }
 
 /**
@@ -66,8 +70,11 @@ export function silencedHosts({ silences }: Readonly<State>): ReadonlySet<string
 }
 
 /** Returns the maintenance mode that applies to the node or service, or null. */
-export function maintenanceOf(state: Readonly<State>, { node, service }: Named): PlannedSuppression | null {
-  const reason = maintenanceReason(state, node, service);
+export function maintenanceOf(
+  state: Readonly<State>,
+  { node, service, site = '' }: Named,
+): PlannedSuppression | null {
+  const reason = maintenanceReason(state, node, service) ?? siteMaintenanceReason(state, site);
   return reason === undefined ? null : { kind: 'maintenance', reason };
 }
 
@@ -110,7 +117,8 @@ export function markOf(
   if (!isFailure(event)) return null;
   const { Node: node, Service: service, Check: check } = event;
   const row = state.catalog.check(node, check);
-  const alert = { node, service, check, name: row?.name ?? '', labels: labelsOf(row) };
+  const site = state.level < wholeSiteLevel ? '' : undefined;
+  const alert = { node, site, service, check, name: row?.name ?? '', labels: labelsOf(row) };
   const endOf = (silence: Silence) => {
     if (silence.recurring === null) return activeUntil(silence, nowWallMs);
     return recurring.includes(silence.id) ? Number.POSITIVE_INFINITY : null;
@@ -119,10 +127,12 @@ export function markOf(
   return found && `${found.kind}: ${found.reason}`;
 }
 
-export function subjectOf({ catalog }: Readonly<State>, alert: Named): Subject {
+export function subjectOf(state: Readonly<State>, alert: Named): Subject {
+  const { catalog } = state;
   const service = alert.service === '' ? undefined : catalog.service(alert.node, alert.service);
   return {
     node: alert.node,
+    site: alert.site ?? siteOf(state, alert.node),
     service: alert.service,
     serviceName: service?.name ?? alert.serviceName ?? '',
     check: alert.check,

@@ -59,6 +59,13 @@ export const silencesTable = defineTable({
       refusal: putRefusal,
       apply: applySilencePut,
     },
+    'silence.putClosingHours': {
+      level: 3,
+      version: 1,
+      schema: silencePutBody,
+      refusal: putRefusal,
+      apply: (change: Change<SilencesState>, body: PutBody) => applySilencePut(change, body, true),
+    },
     'silence.remove': { level: 1, version: 1, schema: silenceRemoveBody, apply: applySilenceRemove },
   },
 });
@@ -109,7 +116,7 @@ function putRefusal(state: SilencesState, body: PutBody, { wallMs }: CommandTime
 }
 
 /** Adds a silence, or replaces the one with this id. */
-function applySilencePut(change: Change<SilencesState>, body: PutBody): ApplyResult {
+function applySilencePut(change: Change<SilencesState>, body: PutBody, isMaintenance = false): ApplyResult {
   const { silence, host } = body;
   const room = roomFor(change.state, body, change.wallMs);
   if ('error' in room) return room;
@@ -118,6 +125,7 @@ function applySilencePut(change: Change<SilencesState>, body: PutBody): ApplyRes
   silences.set(silence.id, {
     ...silence,
     ...(host !== undefined && { host }),
+    ...(isMaintenance && { isMaintenance }),
     startWallMs: silence.startWallMs ?? Math.floor(change.wallMs),
     ...(silence.startWallMs === null && { isElapsed: true }),
   });

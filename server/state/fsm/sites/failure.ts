@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import { isRemoteHost, isSite, type NodeRow, type RemoteRow } from '../../../../proto/schema/catalog.ts';
+import type { EventDraft } from '../../../../proto/schema/event.ts';
 import { isExpectedToAnswer } from '../../catalog/site-counts.ts';
 import { applyNodeFailed, nodeFailedBody } from '../catalog/gossip-status.ts';
 import { failureFields } from '../catalog/node-event-fields.ts';
@@ -13,6 +14,7 @@ import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { nodeDependenciesKey } from '../problems/dependencies.ts';
 import { commandList, count, eventEvidence } from '../table.ts';
+import { wholeSiteLevel } from './members.ts';
 import { putFailedWith, putSite, type SiteChange } from './rows.ts';
 import { hostsOfSite, missedRecovery } from './state.ts';
 import { siteFailureText } from './texts.ts';
@@ -55,16 +57,34 @@ function failSite(change: SiteChange, site: NodeRow, link: LinkFailedBody['link'
   const { ReachedInSite: _, ...ofHost } = failureFields(evidence, true).Evidence;
   const Evidence = { ...ofHost, Address: name };
   const fields = { Node: name, Output: siteFailureText(name, hosts, link), Evidence, Life: life };
-  const known = state.siteFailures.get(name);
   if (site.state === 'failed') {
     putSite(change, site);
-    change.emit({ Kind: 'node.evidence', ...fields, Ref: known?.offset ?? 0 });
-    return;
-  }
+    change.emit({ Kind: 'node.evidence', ...fields, Ref: state.siteFailures.get(name)?.offset ?? 0 });
+  } else beginFailure(change, site, hosts, { Cause: 'probe', ...fields }, failedWith);
+}
+
+/** Fails a site that is alive. `hosts` are those for which the site stands. */
+export function beginFailure(
+  change: SiteChange,
+  site: NodeRow,
+  hosts: readonly RemoteRow[],
+  fields: Partial<EventDraft>,
+  failedWith?: 'servers',
+): void {
+  const { state } = change;
+  const { name, life } = site;
+  const known = state.siteFailures.get(name);
   const dependencies = sharedDependencies(hosts);
   const meta = { site: name, ...(dependencies !== '' && { [nodeDependenciesKey]: dependencies }) };
   putSite(change, { ...site, state: 'failed', meta }, failedWith);
-  const offset = change.emit({ Kind: 'node.failed', From: 'alive', To: 'failed', Cause: 'probe', ...fields });
+  const offset = change.emit({
+    Kind: 'node.failed',
+    Node: name,
+    From: 'alive',
+    To: 'failed',
+    Life: life,
+    ...fields,
+  });
   const missed = missedRecovery(state, name);
   state.siteFailures.set(name, {
     // If the problem of the last failure is still open, it continues.
@@ -74,6 +94,19 @@ function failSite(change: SiteChange, site: NodeRow, link: LinkFailedBody['link'
     ...(missed && { missed }),
     ...(known?.returns && known.lostChanges && { lostChanges: known.lostChanges }),
   });
+  // A shop switches its hosts off one after the other. If it does not open again, that is still one problem.
+  const isPlanned = change.events.at(-1)?.Suppressed !== undefined;
+  if (isPlanned && failedWith === undefined && state.level >= wholeSiteLevel)
+    for (const row of downHosts(change, name)) putFailedWith(change, row, row.failedWith ?? 'site');
+}
+
+/** Returns the hosts of a site that have failed or are expected back, except those that sleep. */
+export function downHosts({ catalog, state }: SiteChange, site: string): RemoteRow[] {
+  return hostsOfSite(catalog, site).filter(
+    (row) =>
+      !row.remote.sleeps &&
+      (row.state === 'failed' || (row.state === 'left' && state.absentNodes.has(row.name))),
+  );
 }
 
 /**
@@ -100,7 +133,7 @@ export function applyFailedAlone(
   const row = change.catalog.node(node);
   if (!isRemoteHost(row) || row.life !== life || row.failedWith === undefined) return unchanged;
   putFailedWith(change, row, undefined);
-  emitEvidence(change, row, evidence);
+  if (row.state === 'failed') emitEvidence(change, row, evidence);
   return {};
 }
 

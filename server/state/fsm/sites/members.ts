@@ -5,6 +5,8 @@
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
 import { isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
 import { dependenciesOf } from '../../../../proto/schema/check-labels.ts';
+import { serfHealth } from '../../../../proto/schema/constants.ts';
+import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 
 export interface MemberState {
@@ -63,4 +65,15 @@ function siteOfParents(state: MemberState, { name, meta }: NodeRow): string {
 
 function sharedSite([first = '', ...others]: readonly string[]): string {
   return others.every((site) => site === first) ? first : '';
+}
+
+/** Whether no host of this site runs, but the site has not failed yet because a stopped host may return. */
+export function isShutDown(catalog: Catalog, site: string): boolean {
+  return isSite(catalog.node(site)) && catalog.check(site, serfHealth)?.status === 'warning';
+}
+
+/** Adds the site by which routes select a problem. A whole service gets the site of its first host. */
+export function withSite<Subject extends ProblemSubject>(state: MemberState, subject: Subject): Subject {
+  const site = siteOf(state, subject.node || (subject.nodes?.[0] ?? ''));
+  return site === '' ? subject : { ...subject, site };
 }

@@ -11,6 +11,7 @@ import { serversLinkSentence } from '../../../../proto/text/failure-sentence.ts'
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { end, momentOf } from '../problems/lifecycle.ts';
 import { rowsOf } from '../problems/state.ts';
+import { wholeSiteLevel } from './members.ts';
 import { putFailedWith, putSite, type SiteChange } from './rows.ts';
 import { hostsOfSite, type Returns } from './state.ts';
 import { endedChecksText, lostChangesText, siteRecoveryText } from './texts.ts';
@@ -18,7 +19,8 @@ import { endedChecksText, lostChangesText, siteRecoveryText } from './texts.ts';
 /** Handles an event after which a remote host is no longer failed. Returns whether the table has changed. */
 export function onHostEvent(change: SiteChange, { Kind, Node, Evidence }: HealthEvent): boolean {
   const hasReturned = Kind === 'node.recovered' || Kind === 'node.joined';
-  const row = hasReturned || Kind === 'node.left' ? change.catalog.node(Node) : undefined;
+  const row =
+    hasReturned || Kind === 'node.left' || Kind === 'node.retired' ? change.catalog.node(Node) : undefined;
   if (row === undefined || isSite(row)) return false;
   if (row.failedWith !== undefined) putFailedWith(change, row, undefined);
   if (!hasReturned || !isRemoteHost(row)) return row.failedWith === 'servers' && endEmptyOutage(change);
@@ -69,7 +71,8 @@ function recoverLinks(change: SiteChange, host: RemoteRow, absence: AbsenceEvide
   const endsOutage = state.remoteOutage?.isOpen === true;
   if (endsOutage) state.remoteOutage = { isOpen: false, changedClusterMs: clusterMs };
   const site = catalog.node(host.remote.site);
-  if (!isSite(site)) return endsOutage;
+  const isIgnored = host.remote.sleeps && state.level >= wholeSiteLevel;
+  if (!isSite(site) || isIgnored) return endsOutage;
   const { name } = site;
   const known = siteFailures.get(name) ?? { offset: 0, changedClusterMs: clusterMs, returns: null };
   if (site.state === 'alive' && known.returns === null) return endsOutage;

@@ -4,9 +4,10 @@ import type { NodeExitsState } from '../catalog/node-exits.ts';
 import { deleteNode, updateSerfHealth } from '../catalog/nodes.ts';
 import type { Change } from '../change.ts';
 import type { ProblemsState } from '../problems/state.ts';
+import type { MemberState } from './members.ts';
 import { hostsOfSite, type SitesState } from './state.ts';
 
-export type SiteChange = Change<SitesState & ProblemsState & NodeExitsState>;
+export type SiteChange = Change<SitesState & ProblemsState & NodeExitsState & MemberState>;
 
 /** Stores the row of a host or site with this value of `failedWith`. */
 export function putFailedWith(change: Change, row: NodeRow, failedWith: NodeRow['failedWith']): void {

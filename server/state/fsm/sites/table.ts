@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { isSite } from '../../../../proto/schema/catalog.ts';
 import { defineTable, sortedEntries } from '../table.ts';
 import { applyFailedAlone, applyLinkFailed, failedAloneBody, linkFailedBody } from './failure.ts';
+import { membersOf, wholeSiteLevel } from './members.ts';
 import {
   applyLinkRecovered,
   applySiteResolved,
@@ -15,6 +16,7 @@ import {
   siteResolvedBody,
 } from './recovery.ts';
 import { addSiteOf, removeUnusedSite, type SiteChange } from './rows.ts';
+import { onHostMissing, updateSiteHealth } from './shutdown.ts';
 import { remoteOutage, type SitesState, siteFailure } from './state.ts';
 
 export const sitesTable = defineTable({
@@ -53,8 +55,17 @@ export const sitesTable = defineTable({
     'node.failedAlone': { level: 2, version: 1, schema: failedAloneBody, apply: applyFailedAlone },
     'site.resolved': { level: 2, version: 1, schema: siteResolvedBody, apply: applySiteResolved },
   },
-  onEvent: (change: SiteChange, event) =>
-    event.Kind === 'journal.lost' ? onLostChanges(change, event) : onHostEvent(change, event),
+  onEvent(change: SiteChange, event) {
+    const { catalog, state, index } = change;
+    const { Kind, Node } = event;
+    if (Kind === 'journal.lost') return onLostChanges(change, event);
+    if (state.level < wholeSiteLevel) return onHostEvent(change, event);
+    // The uptime history and the notifications look at a node again when its row is written.
+    if (Kind.startsWith('maintenance.') && isSite(catalog.node(Node)))
+      for (const node of membersOf(state, Node))
+        catalog.putNode({ ...catalog.node(node)!, modifyIndex: index });
+    return Kind === 'node.missing' ? onHostMissing(change, Node) : onHostEvent(change, event);
+  },
   onCatalogChange(change: SiteChange, { nodeSettings, formerSites }) {
     const { catalog } = change;
     const retired = change.events.filter(({ Kind }) => Kind === 'node.retired').map(({ Node }) => Node);
@@ -67,7 +78,10 @@ export const sitesTable = defineTable({
       if (addSiteOf(change, row)) hasChanged = true;
       sites.add(row.remote.site);
     }
-    for (const site of sites) if (removeUnusedSite(change, site)) hasChanged = true;
+    for (const site of sites) {
+      if (removeUnusedSite(change, site)) hasChanged = true;
+      if (change.state.level >= wholeSiteLevel && updateSiteHealth(change, site)) hasChanged = true;
+    }
     if (!hasChanged) return;
     change.markChanged('sites');
     // The changes that the other tables are about to receive were collected before the rows of the sites

@@ -33,6 +33,19 @@ export function siteFailureText(
   return `${lostContact} ${link === 'servers' ? serversLinkSentence : cause}`;
 }
 
+/** `hosts` are all hosts of the site that should run. At least one of them was shut down. */
+export function siteShutdownText(
+  site: string,
+  hosts: ReadonlyArray<{ readonly name: string; readonly state: string }>,
+): string {
+  const stopped = hosts.flatMap(({ name, state }) => (state === 'left' ? name : []));
+  const what =
+    stopped.length === 1 ? 'was shut down and has not returned' : 'were shut down and have not returned';
+  return stopped.length > 1 && stopped.length === hosts.length
+    ? `All ${hosts.length} hosts of site ${site} ${what}: ${listOf(stopped)}.`
+    : `No host of site ${site} is running. ${listOf(stopped)} ${what}.`;
+}
+
 /**
  * Says why a site was gone. One agent that kept running shows that the link was down. A power cut needs two
  * hosts, because one host can crash alone. `away` is the number of hosts that are not back yet. Returns '' if
