@@ -53,6 +53,10 @@ interface Run {
   readonly abort: LightAbortController;
   /** Whether the run has started, as opposed to waiting for a slot in the limiter. */
   hasStarted: boolean;
+  /** Whether the check runs again instead of reporting a failure of this run. See `distrustRun`. */
+  isDistrusted: boolean;
+  /** Whether this run replaces such a run. Its result always counts, so that no failure stays hidden. */
+  readonly isRepeat: boolean;
   result: Promise<CheckResult | null>;
 }
 
@@ -99,6 +103,23 @@ export class RunLoop {
     return (this.#run ?? this.#start(this.#options.host.clock.nowMs())).result;
   }
 
+  /**
+   * Repeats the active run unless it passes, because it began under conditions that no longer hold. With
+   * `aborts`, does not wait for its result.
+   */
+  distrustRun(aborts: boolean): void {
+    if (!this.#run?.hasStarted || this.#run.isRepeat) return;
+    this.#run.isDistrusted = true;
+    if (aborts) this.#run.abort.abort();
+  }
+
+  /** Counts time that the monotonic clock has left out toward the next run. */
+  countSuspend(suspendedMs: number): void {
+    if (this.#run !== null) return;
+    const soonMs = this.#now().nowMs + this.#options.schedule.firstRunMs;
+    if (this.#nextStartMs > soonMs) this.#schedule(Math.max(soonMs, this.#nextStartMs - suspendedMs));
+  }
+
   #schedule(atMs: number): void {
     const { schedule } = this.#options;
     const { clock, timers } = this.#options.host;
@@ -113,8 +134,14 @@ export class RunLoop {
     if (this.#run === null) this.#start(this.#nextStartMs);
   };
 
-  #start(scheduledAtMs: number): Run {
-    const run: Run = { abort: new LightAbortController(), hasStarted: false, result: Promise.resolve(null) };
+  #start(scheduledAtMs: number, isRepeat = false): Run {
+    const run: Run = {
+      abort: new LightAbortController(),
+      hasStarted: false,
+      isDistrusted: false,
+      isRepeat,
+      result: Promise.resolve(null),
+    };
     this.#run = run;
     run.result = this.#execute(run, scheduledAtMs);
     return run;
@@ -149,6 +176,7 @@ export class RunLoop {
     freeSlot();
     this.#run = null;
     if (result === null || this.#stopping.aborted) return null;
+    if (run.isDistrusted && result.status !== 'passing') return this.#start(clock.nowMs(), true).result;
     const durationMs = clock.nowMs() - startedAtMs;
     const startDelayMs = Math.max(0, startedAtMs - scheduledAtMs);
     const states = onResult({ definition, result, durationMs, startDelayMs });

@@ -152,9 +152,21 @@ export class CheckRunner {
     return [...this.#checks.values()].map((check) => check.view());
   }
 
-  /** Gives every check a new start period, as after a restart of the agent. */
-  restartStartPeriods(): void {
-    for (const check of this.#checks.values()) check.restartStartPeriod();
+  /**
+   * Gives every check a new start period, in which a new failure is checked again every few seconds.
+   * `suspendedMs` is the part of the pause that the monotonic clock has left out. That time counts toward the
+   * next run of each check, but not toward a TTL.
+   */
+  afterPause(suspendedMs: number): void {
+    for (const check of this.#checks.values()) check.afterPause(suspendedMs);
+  }
+
+  /**
+   * Runs the checks again that may have failed only because the link of this host was down, from `sinceMs` on
+   * the monotonic clock until now.
+   */
+  afterOutage(sinceMs: number): void {
+    for (const check of this.#checks.values()) check.afterOutage(sinceMs);
   }
 
   #stop(check: ScheduledCheck, then = () => {}): void {

@@ -39,6 +39,13 @@ import type { CheckResult } from './types/check-type.ts';
 const startingItemPauseMs = 10_000;
 
 /**
+ * How a new failure is checked again after the link of a remote host has returned, while the servers hold it
+ * back for up to 30 s. One run is not enough, because a VPN returns later than the link, and because of
+ * `success_before_passing`.
+ */
+const recheck = { forMs: 25_000, afterFailureMs: 5_000, afterSuccessMs: 250 };
+
+/**
  * Number of bytes by which a result may exceed the output limit. Check types truncate the output of the
  * checked program to the limit, and may then add a sentence of their own.
  */
@@ -83,6 +90,7 @@ export class ScheduledCheck {
   #lastRun: RunReport | null = null;
   #expiryTimer: Timer | null = null;
   #startedAtMs = 0;
+  #recheckUntilMs = Number.NEGATIVE_INFINITY;
   #stopped = false;
 
   /**
@@ -114,10 +122,7 @@ export class ScheduledCheck {
             const items = report.result.items === undefined ? [] : host.itemsOf(definition.id);
             return [this, ...items].map((check) => check.#state);
           },
-          pauseMsMax: () =>
-            'pattern' in definition.spec && host.itemsOf(definition.id).some((item) => item.#isStarting())
-              ? startingItemPauseMs
-              : Number.POSITIVE_INFINITY,
+          pauseMsMax: () => this.#pauseMsMax(),
           onScheduled: () => this.#scheduleExpiry(),
           onWaiting: (dueMs) => this.#startExpiryTimer(this.#expiresAtMs() - dueMs),
         });
@@ -138,10 +143,35 @@ export class ScheduledCheck {
     this.#scheduleExpiry();
   }
 
-  /** Begins a new start period, as after a restart of the agent. */
-  restartStartPeriod(): void {
+  /** See `afterPause` of the runner. */
+  afterPause(suspendedMs: number): void {
     this.#startedAtMs = this.#now().nowMs;
     this.#isRestarting = true;
+    if (!this.#isFailing()) this.#recheckFor(this.definition.startPeriodMs ?? startPeriodDefaultMs);
+    this.#loop?.countSuspend(suspendedMs);
+  }
+
+  /** See `afterOutage` of the runner. */
+  afterOutage(sinceMs: number): void {
+    const { changedAtMs, resultAtMs } = this.#state;
+    const isFailing = this.#isFailing();
+    const isNewFailure = isFailing && changedAtMs >= sinceMs;
+    if (!isFailing || isNewFailure) this.#recheckFor(recheck.forMs);
+    this.#loop?.distrustRun(isNewFailure);
+    if (isFailing && resultAtMs !== null && resultAtMs >= sinceMs) void this.runNow();
+  }
+
+  #recheckFor(durationMs: number): void {
+    this.#recheckUntilMs = Math.max(this.#recheckUntilMs, this.#now().nowMs + durationMs);
+  }
+
+  #pauseMsMax(): number {
+    const { id, spec } = this.definition;
+    const { status, result } = this.#state;
+    if (this.#isFailing() && this.#now().nowMs < this.#recheckUntilMs)
+      return result === status || result === 'critical' ? recheck.afterFailureMs : recheck.afterSuccessMs;
+    const hasStartingItem = 'pattern' in spec && this.#host.itemsOf(id).some((item) => item.#isStarting());
+    return hasStartingItem ? startingItemPauseMs : Number.POSITIVE_INFINITY;
   }
 
   /** Aborts the active run and resolves when it has ended. */
@@ -230,7 +260,11 @@ export class ScheduledCheck {
   /** Whether this check is failing, and was added less than its `start_period` ago. */
   #isStarting(): boolean {
     const endMs = this.#startedAtMs + (this.definition.startPeriodMs ?? startPeriodDefaultMs);
-    return ['warning', 'critical'].includes(this.#state.status) && this.#now().nowMs < endMs;
+    return this.#isFailing() && this.#now().nowMs < endMs;
+  }
+
+  #isFailing(): boolean {
+    return this.#state.status === 'warning' || this.#state.status === 'critical';
   }
 
   #setState(state: CheckState, cause: ChangeCause): void {

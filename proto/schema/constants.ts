@@ -125,6 +125,12 @@ export const stoppingMs = 3_000;
  */
 export const afterParentMs = 30_000;
 
+/**
+ * If a remote agent needs this long to report a failure, its link may have been down. The agent then runs the
+ * check again, and the servers wait for the result.
+ */
+export const lateReportMs = 2_000;
+
 /** The top-level lists of a file for `rollcall apply`, which are also the kinds of its definitions. */
 export const fleetKinds = ['fleet_checks', 'targets', 'cron_jobs'] as const;
 /**

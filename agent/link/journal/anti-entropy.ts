@@ -22,6 +22,7 @@ import type { Logger } from '../../../proto/runtime/logger.ts';
 import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';
 import { batchLength } from '../../../proto/schema/batch-ends.ts';
 import type { OwnCheck, OwnService } from '../../../proto/schema/catalog.ts';
+import { lateReportMs } from '../../../proto/schema/constants.ts';
 import type { AgentIdentity, JournalRecord } from '../../../proto/schema/journal.ts';
 import { revisionBefore } from '../../../proto/schema/journal-revision.ts';
 import { batchRecordsMax } from '../../../proto/schema/limits.ts';
@@ -86,6 +87,8 @@ export interface AntiEntropyPorts {
    * added. Default: a minute.
    */
   compareIntervalMs?(): number;
+  /** Called when the failure of a check has reached the servers only `ageMs` after it was observed. */
+  onLateFailure?(ageMs: number): void;
   /** Calls `listener` after each new connection to a server. Returns a function that unsubscribes. */
   onConnected(listener: () => void): () => void;
 }
@@ -260,6 +263,9 @@ export class AntiEntropy {
       this.#compareDue = true;
     }
     if (revision > before) {
+      const failure = records.find((each) => each.kind === 'check.status' && each.status !== 'passing');
+      const ageMs = (failure && journal.ageMs(failure)) ?? 0;
+      if (ageMs >= lateReportMs) this.#ports.onLateFailure?.(ageMs);
       // The revision that the servers acknowledge may be higher than the last one in this batch, or even
       // higher than any that this journal ever wrote. `Journal.acknowledge` handles both cases.
       journal.acknowledge(revision);

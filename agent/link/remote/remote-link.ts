@@ -39,6 +39,8 @@ export interface RemoteLinkPorts {
   connect(url: string, signal: AbortSignal): Promise<RpcConnection>;
   /** Runs before a connection is used. The connection is closed if it rejects. */
   prepare(connection: RpcConnection): Promise<void>;
+  /** Called when the link works again. `sinceMs` is when it last worked before, on the monotonic clock. */
+  onReturn?(sinceMs: number): void;
 }
 
 interface Current {
@@ -73,12 +75,15 @@ export class RemoteLink implements ServerLink {
   #lost: { readonly ms: number; readonly wallMs: number };
   /** When the link last had a sign that the network is down, on the monotonic clock. */
   #outageMs = Number.NEGATIVE_INFINITY;
+  /** When the current connection last answered a ping, on the monotonic clock. */
+  #workedMs: number;
 
   constructor(ports: RemoteLinkPorts) {
     // Lift Node's listener limit, because every call that waits for a connection listens to this signal.
     setMaxListeners(0, this.#stopping.signal);
     this.#ports = ports;
     this.pingMs = Math.min(pingMsMax, ports.failedAfterMs / 6);
+    this.#workedMs = ports.clock.nowMs();
     this.#connected = new Notifier(ports.clock);
     this.#lost = { ms: ports.clock.nowMs(), wallMs: ports.clock.wallMs() };
   }
@@ -201,6 +206,7 @@ export class RemoteLink implements ServerLink {
   async #ping(connection: RpcConnection): Promise<ResultOf<'remote.ping'>> {
     const { clock, urls } = this.#ports;
     const sentMs = clock.nowMs();
+    let hasAnswer = false;
     try {
       // The empty token saves bytes.
       const answer = await connection.call(
@@ -210,11 +216,18 @@ export class RemoteLink implements ServerLink {
       );
       if (answer.urls !== undefined) urls.replace(answer.urls);
       this.#spreadMs = answer.spreadMs ?? 0;
+      hasAnswer = true;
       return answer;
     } finally {
-      if (connection === this.#current?.connection && clock.nowMs() - sentMs > this.pingMs / 2)
-        this.#outageMs = clock.nowMs();
+      const isCurrent = connection === this.#current?.connection;
+      if (isCurrent && clock.nowMs() - sentMs > this.pingMs / 2) this.#outageMs = clock.nowMs();
+      if (isCurrent && hasAnswer) this.#noteWorking();
     }
+  }
+
+  #noteWorking(): void {
+    if (this.#outageMs > this.#workedMs) this.#ports.onReturn?.(this.#workedMs);
+    this.#workedMs = this.#ports.clock.nowMs();
   }
 
   #startSearch(firstMs: number, avoided?: string): void {
@@ -265,6 +278,7 @@ export class RemoteLink implements ServerLink {
     if (wasSilent) history.noteEnded(before.url, before.connection.receivedMs - before.sinceMs, true);
     const wasAway = history.lastFailure !== null || clock.nowMs() - this.#lost.ms > 2 * this.pingMs;
     if (wasSilent || (before === undefined && wasAway)) this.#outageMs = clock.nowMs();
+    this.#noteWorking();
     const pinger = new Pinger(
       {
         clock,

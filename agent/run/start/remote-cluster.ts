@@ -102,6 +102,7 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
     random,
     history,
     prepare,
+    onReturn: (sinceMs) => local.services.runner.afterOutage(sinceMs),
     failedAfterMs: config.remote.failedAfterMs,
     urls: new ServerUrls(config.remote.urls, local.store.value('remote-urls'), random),
     connect: (url, signal) =>
@@ -121,7 +122,7 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
     if (pauseMs < 2 * link.pingMs) return;
     logger.info(`this agent has not run for ${Math.round(pauseMs / 1_000)} s`);
     // The network and the services of a host that wakes up need time, as after a boot.
-    local.services.runner.restartStartPeriods();
+    local.services.runner.afterPause(suspendedMs);
     link.doubt();
   };
   const lookForPause = monitorPauses(

@@ -32,6 +32,10 @@ export function useServers(
     journal: local.journal,
     state: local.state,
     setAside: (refused) => local.setAside(refused),
+    onLateFailure: (ageMs) => {
+      // The status has changed a moment before its record was written.
+      if (config.remote !== null) local.services.runner.afterOutage(clock.nowMs() - ageMs - 1_000);
+    },
     onCatalogStatus: (check) => local.services.takeCatalogStatus(check),
     compareIntervalMs,
     onConnected: (listener) => link?.onConnected(listener) ?? (() => {}),

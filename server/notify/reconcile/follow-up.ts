@@ -3,7 +3,10 @@
  * acknowledgements and reminders. Times are cluster time.
  */
 
+import { isRemoteHost } from '../../../proto/schema/catalog.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { rowsOf } from '../../state/fsm/problems/state.ts';
+import { endedChecksText } from '../../state/fsm/sites/texts.ts';
 import type { Incident, Member } from '../../state/fsm/tables/notify.ts';
 import { memberBytes } from '../alert-list.ts';
 import { never } from '../now.ts';
@@ -45,6 +48,8 @@ const combinedIntervalMs = 60_000;
  * notification is sent at most 5 minutes after the first recovery.
  */
 const recoveryIntervalsMax = 5;
+/** The recovery of a remote host waits this long for the host's journal, so that it can list ended failures. */
+const journalMs = 5_000;
 
 type Head = Omit<Incident, 'members'>;
 
@@ -196,6 +201,7 @@ export function summaryOf(pass: Pass, incident: Head, member: Member): MemberSum
   const isFailing = current !== null;
   const isRecovered =
     !isFailing &&
+    (!isRemoteReturn(pass, alert) || pass.hasReached(changedClusterMs + journalMs)) &&
     (flapping === 'no' || isDeregistered(pass, alert) || pass.hasReached(changedClusterMs + steadyMs));
   return {
     recovered: isRecovered ? 1 : 0,
@@ -266,8 +272,23 @@ function isDeregistered({ input, inputs }: Pass, { node, service }: Member['aler
   );
 }
 
+function isRemoteReturn({ input }: Pass, { node, status }: Member['alert']): boolean {
+  return status === 'alive' && isRemoteHost(input.state.catalog.node(node));
+}
+
+/** Adds the checks that failed and recovered while a remote host was unreachable to the text of its recovery. */
+function withEndedChecks(pass: Pass, { kind }: Head, member: Member): Member {
+  const { alert } = member;
+  if (!isRemoteReturn(pass, alert)) return member;
+  const offset = pass.problem(member.problem)?.severityOffset ?? alert.offset;
+  const output = `${alert.output}\n${endedChecksText(rowsOf(pass.input.state, alert.node), offset)}`;
+  return { ...member, alert: { ...alert, output: shortOutput(output.trim(), kind) } };
+}
+
 function resolve(pass: Pass, receiver: ReceiverInput, incident: Incident): Incident | null {
-  const members = incident.members.filter(({ notifiesEnd }) => notifiesEnd);
+  const members = incident.members
+    .filter(({ notifiesEnd }) => notifiesEnd)
+    .map((member) => withEndedChecks(pass, incident, member));
   if (members.length === 0) return null;
   const isSteady = members.every(
     ({ flapping, alert }) => flapping === 'yes' && ['passing', 'alive'].includes(alert.status),

@@ -54,7 +54,10 @@ export interface Suppression {
  */
 export const parentMaintenanceMsMax = hostSilenceLimits.durationMs;
 
-const starting: Suppression = { kind: 'start_period', reason: 'it or its agent has just started' };
+const starting: Suppression = {
+  kind: 'start_period',
+  reason: 'it or its agent has just started or reconnected',
+};
 
 /**
  * Returns the reason why the problem must not be notified: a silence, maintenance, a failed dependency, or

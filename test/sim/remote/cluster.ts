@@ -54,6 +54,11 @@ export function siteOf(site: string, count: number, prefix = site): Record<strin
   return Object.fromEntries(Array.from({ length: count }, (_, n) => [`${prefix}-${n + 1}`, { site }]));
 }
 
+/** A check of the device `cloud`, which a remote host reaches only through its link. */
+export function cloudCheck(interval: string, more: object = {}): object {
+  return { id: `cloud-${interval}`, tcp: 'cloud:443', interval, ...more };
+}
+
 export function webhook(name: string): object {
   return { type: 'webhook', name, url: 'https://example.com' };
 }
@@ -94,6 +99,8 @@ export class RemoteCluster {
     this.internet = new Internet(system.clock, system.random.fork('internet'));
     this.observer = new Observer(system);
     this.proxy = this.addProxy(sharedName);
+    system.devices.add('cloud');
+    system.devices.hasRoute = (host, name) => name !== 'cloud' || this.link((host as SystemHost).name).isUp;
     for (const host of system.hosts) {
       host.programs = [];
       this.#followLog(host);

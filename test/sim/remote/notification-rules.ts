@@ -30,6 +30,8 @@ export function needlessPages(run: Run): string[] {
           return heard ? wrong(`${heard.name} could connect`) : [];
         }
         if (host === undefined || alert.check === 'shop') return [];
+        if (alert.check.startsWith('cloud'))
+          return hasLinkReturned(run, host, sinceMs, atMs) ? wrong('only its link was down') : [];
         if (alert.check !== '') return wrong('nothing was wrong with the agent');
         const wasGone = host.host.history.absences.some(
           (each) => overlapMs(each, sinceMs - 3 * failedAfterMs, atMs) > 0,
@@ -41,6 +43,13 @@ export function needlessPages(run: Run): string[] {
           : wrong('only the link of its site or of the servers was down');
       }),
     );
+}
+
+/** Whether a check has failed in an outage of at least 15 s, after which nothing went wrong until `toldMs`. */
+function hasLinkReturned({ truth }: Run, host: HostTruth, failedMs: number, toldMs: number): boolean {
+  const outage = host.silent.list.find(({ fromMs, untilMs }) => fromMs <= failedMs && failedMs <= untilMs);
+  if (outage === undefined || outage.untilMs - outage.fromMs < 15_000) return false;
+  return host.living.covers(outage.untilMs, toldMs) && truth.calm.covers(outage.untilMs, toldMs);
 }
 
 export function wrongSiteReasons({ truth, events, messages, failedAfterMs }: Run): string[] {

@@ -2,7 +2,7 @@
 import type { Violation } from '../checkers/violations.ts';
 import { SeededRandom } from '../machine/random.ts';
 import { type SystemFaultKind, SystemFaults } from '../system/faults.ts';
-import { RemoteCluster, type RemoteHostOptions, siteOf } from './cluster.ts';
+import { cloudCheck, RemoteCluster, type RemoteHostOptions, siteOf } from './cluster.ts';
 import { falseFailures, falseRecoveries, lateFailures, type Run, wrongReasons } from './event-rules.ts';
 import { RemoteFaults } from './faults.ts';
 import {
@@ -44,7 +44,8 @@ export async function runRemoteSeed({ seed, minutes }: RemoteRunOptions): Promis
   const random = new SeededRandom(`size of ${seed}`);
   const failedAfterMs = random.pick([60_000, 60_000, 30_000, 15_000]);
   const isDirect = random.chance(0.3);
-  const file = { remote: { failed_after: `${failedAfterMs}ms` } };
+  const checks = [cloudCheck('10s'), cloudCheck('1m', { success_before_passing: 2 })];
+  const file = { checks, remote: { failed_after: `${failedAfterMs}ms` } };
   const hosts: Record<string, RemoteHostOptions> = Object.assign(
     { r1: {}, ...(random.chance(0.5) && { r2: {} }) },
     ...['lisbon', 'porto', 'faro'].slice(0, random.int(1, 4)).map((site) => siteOf(site, random.int(2, 5))),

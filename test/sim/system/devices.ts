@@ -20,6 +20,8 @@ export class Devices {
   readonly blocked = new Set<object>();
   /** Hosts that cannot even try to connect to a device, as without free file descriptors. */
   readonly unable = new Set<object>();
+  /** Whether the network between a host and the device with this name works. */
+  hasRoute = (_host: object, _name: string): boolean => true;
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
     this.#clock = clock;
@@ -42,7 +44,7 @@ export class Devices {
   accepts(host: object, name: string): boolean {
     const device = this.all.get(name);
     device?.triedMs.set(host, this.#clock.nowMs());
-    return device !== undefined && this.isUp(name) && !this.blocked.has(host);
+    return device !== undefined && this.isUp(name) && !this.blocked.has(host) && this.hasRoute(host, name);
   }
 
   /** The hosts that have tried to connect within the last `withinMs`. */

@@ -3,6 +3,7 @@
  * Availability has no Raft command of its own.
  */
 import type { AbsenceEvidence } from '../../../../proto/schema/absence.ts';
+import { isRemoteHost, isSite } from '../../../../proto/schema/catalog.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
 import type { Change } from '../change.ts';
@@ -139,9 +140,9 @@ export function recordNode(change: RecordChange, node: string, observedWallMs: n
     recordedOf(change, observedWallMs),
     known?.changedRecordedMs ?? Number.NEGATIVE_INFINITY,
   );
-  const turn = (part: Pick<Part, 'service'>, before: Health, after: Health) =>
+  const turn = (part: Pick<Part, 'service'>, before: Health, after: Health, fromRecordedMs = atRecordedMs) =>
     move(change, node, part.service, {
-      fromRecordedMs: atRecordedMs,
+      fromRecordedMs,
       untilRecordedMs: Number.POSITIVE_INFINITY,
       before,
       after,
@@ -151,12 +152,17 @@ export function recordNode(change: RecordChange, node: string, observedWallMs: n
     const part = former.get(id)?.service === service ? former.get(id) : undefined;
     if (part !== undefined) former.delete(id);
     if (part !== undefined && healthOf(part) === health) return part;
-    turn({ service }, part === undefined ? 'absent' : healthOf(part), health);
+    // The journal of a remote host arrives after its recovery, and has the changes from before the recovery.
+    const fromRecordedMs =
+      part !== undefined && isBehindLink(change, node)
+        ? Math.max(recordedOf(change, observedWallMs), part.changes.at(-1)![0])
+        : atRecordedMs;
+    turn({ service }, part === undefined ? 'absent' : healthOf(part), health, fromRecordedMs);
     // Unlike a spread, `concat` leaves no spare room in the list.
     return {
       id,
       service,
-      changes: (part?.changes.slice(1 - changesMax) ?? []).concat([[atRecordedMs, health]]),
+      changes: (part?.changes.slice(1 - changesMax) ?? []).concat([[fromRecordedMs, health]]),
     };
   });
   for (const part of former.values()) turn(part, healthOf(part), 'absent');
@@ -255,7 +261,42 @@ function afterReturn(change: RecordChange, node: string, known: CountedNode): Co
       return part;
     return correctToUnknown(change, node, part);
   });
-  return { ...known, parts };
+  const isRemote = returned.Kind === 'node.recovered' && isBehindLink(change, node);
+  return { ...known, parts: isRemote ? afterRemoteReturn(change, returned, parts) : parts };
+}
+
+/** Whether the node is a remote host or a site, and the command level permits the rules for these. */
+function isBehindLink({ state, catalog }: RecordChange, node: string): boolean {
+  return state.level >= 3 && (isRemoteHost(catalog.node(node)) || isSite(catalog.node(node)));
+}
+
+/**
+ * Lets the down time of a remote host or site begin when its absence did, as in the notification of its
+ * recovery. If only the link was down, the instances get their last known health back for that time, and the
+ * journal of the host then adds what has changed.
+ */
+function afterRemoteReturn(
+  change: RecordChange,
+  { Node: node, Evidence }: HealthEvent,
+  parts: Part[],
+): Part[] {
+  const { Absence, AbsentMs = 0 } = (Evidence ?? {}) as AbsenceEvidence;
+  const goneRecordedMs = Math.min(recordedOf(change, change.wallMs - AbsentMs), parts[0]!.changes.at(-1)![0]);
+  const running = Absence === 'unreachable' ? healthOfParts(change.catalog, change.catalog.node(node)!) : [];
+  const lastKnown = new Map(running.slice(1).map(({ id, health }) => [id, health]));
+  return parts.map((part) => {
+    if (!part.changes.some(([atMs, health]) => health === 'failed' && atMs >= goneRecordedMs)) return part;
+    const [wrong, right] = [
+      lastKnown.has(part.id) ? 'failed' : 'up',
+      lastKnown.get(part.id) ?? 'failed',
+    ] as const;
+    const span = [goneRecordedMs, Number.POSITIVE_INFINITY] as const;
+    // Keep only real changes, because a record of the journal is never dated before the last change.
+    const changes = correctSpan(change, node, part, span, (before) => (before === wrong ? right : null))
+      .filter(([atMs], at, all) => atMs < (all[at + 1]?.[0] ?? Number.POSITIVE_INFINITY))
+      .filter(([, health], at, all) => health !== all[at - 1]?.[1]);
+    return { ...part, changes: changes.slice(-changesMax) };
+  });
 }
 
 /**
@@ -272,21 +313,9 @@ function recordAbsence(change: RecordChange, returned: HealthEvent, goneWallMs: 
   if (known === undefined || endRecordedMs <= sinceMs) return;
   const isRestart = isShortRestart(returned, endRecordedMs - sinceMs);
   const parts = known.parts.map((part) => {
-    const changes = part.changes.flatMap(([startRecordedMs, before], at): Part['changes'] => {
-      const nextRecordedMs = part.changes[at + 1]?.[0] ?? Number.POSITIVE_INFINITY;
-      const [fromRecordedMs, untilRecordedMs] = [
-        Math.max(startRecordedMs, sinceMs),
-        Math.min(nextRecordedMs, endRecordedMs),
-      ];
-      if (fromRecordedMs >= untilRecordedMs || before === 'maintenance' || before === 'failed')
-        return [[startRecordedMs, before]];
-      const after = isRestart && before !== 'down' ? 'unknown' : 'failed';
-      move(change, node, part.service, { fromRecordedMs, untilRecordedMs, before, after });
-      return [
-        [startRecordedMs, before],
-        [fromRecordedMs, after],
-        [untilRecordedMs, before],
-      ];
+    const changes = correctSpan(change, node, part, [sinceMs, endRecordedMs], (before) => {
+      if (before === 'maintenance' || before === 'failed') return null;
+      return isRestart && before !== 'down' ? 'unknown' : 'failed';
     });
     return { ...part, changes: changes.slice(-changesMax) };
   });
@@ -294,6 +323,31 @@ function recordAbsence(change: RecordChange, returned: HealthEvent, goneWallMs: 
     ...known,
     changedRecordedMs: Math.max(known.changedRecordedMs, endRecordedMs),
     parts,
+  });
+}
+
+/**
+ * Replaces each health that a node or instance had within a span of time by the result of `correct`, unless
+ * that is null. Returns the new changes of the part.
+ */
+function correctSpan(
+  change: RecordChange,
+  node: string,
+  { service, changes }: Part,
+  [sinceRecordedMs, endRecordedMs]: readonly [number, number],
+  correct: (before: Health) => Health | null,
+): Part['changes'] {
+  return changes.flatMap(([startRecordedMs, before], at): Part['changes'] => {
+    const fromRecordedMs = Math.max(startRecordedMs, sinceRecordedMs);
+    const untilRecordedMs = Math.min(changes[at + 1]?.[0] ?? Number.POSITIVE_INFINITY, endRecordedMs);
+    const after = correct(before);
+    if (fromRecordedMs >= untilRecordedMs || after === null) return [[startRecordedMs, before]];
+    move(change, node, service, { fromRecordedMs, untilRecordedMs, before, after });
+    return [
+      [startRecordedMs, before],
+      [fromRecordedMs, after],
+      [untilRecordedMs, before],
+    ];
   });
 }
 

@@ -35,7 +35,7 @@ export const countedNode = z
     state: z.string(),
     /**
      * Time of the node's last change, on the clock of the uptime history. A change that is reported later is
-     * never dated before this time.
+     * never dated before this time, except on a remote host.
      */
     changedRecordedMs: z.int(),
     parts: z.array(part).readonly(),

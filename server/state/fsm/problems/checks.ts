@@ -16,6 +16,7 @@ import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import { deleteIn, setIn } from '../../catalog/by-node.ts';
 import { type FleetSelectors, fleetCheckOf, isRemovedFleetCheck } from '../fleet-selection.ts';
 import { countFailedStart, forgetFailedStarts } from './failed-starts.ts';
+import { waitIfLate } from './late-failures.ts';
 import { end, fail, type Moment, momentOf, pause, put, storedOutput } from './lifecycle.ts';
 import { afterShutdown, isStarting, startOf } from './start-period.ts';
 import {
@@ -74,11 +75,8 @@ function observe(
     pause(change, row, 'pending', at);
   } else if (badStatuses.has(status)) {
     const fleetCheck = fleetCheckAt(change, subject, row);
-    fail(
-      change,
-      { subject, status, output, start: startOf(change, node, check), causes: [], fleetCheck },
-      at,
-    );
+    const start = startOf(change, node, check);
+    waitIfLate(change, fail(change, { subject, status, output, start, causes: [], fleetCheck }, at), at);
   } else {
     if (checkStarts.get(node)?.has(check)) forgetFailedStarts(change, subject);
     deleteIn(checkStarts, node, check);
@@ -233,7 +231,8 @@ export function refreshChecks(change: ProblemChange, node: string): void {
       subject: subjectOf(catalog, node, check.id),
       output: storedOutput(check.output),
       fleetCheck: fleetCheckOf(check),
-      start: row.start && { ...row.start, periodMs: startPeriodOf(check) },
+      start:
+        row.start && !row.start.isLateReport ? { ...row.start, periodMs: startPeriodOf(check) } : row.start,
     });
   }
 }

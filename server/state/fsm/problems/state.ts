@@ -42,6 +42,8 @@ const startPeriod = z.object({
   clusterMs: z.number(),
   /** The length of the period. */
   periodMs: z.number(),
+  /** Set if nothing has started, and the period is the wait of `late-failures.ts`. */
+  isLateReport: z.boolean().optional(),
 });
 export type StartPeriod = Readonly<z.infer<typeof startPeriod>>;
 

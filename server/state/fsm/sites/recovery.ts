@@ -147,13 +147,10 @@ export function applySiteResolved(
   const [row, known] = [catalog.node(site), state.siteFailures.get(site)];
   if (!isSite(row) || !known?.returns) return unchanged;
   state.siteFailures.set(site, { ...known, returns: null });
-  const endedChecks = hostsOfSite(catalog, site)
-    .flatMap(({ name }) => rowsOf(state, name))
-    .filter(({ ended, severityOffset }) => ended?.status === 'passing' && severityOffset > known.offset)
-    .map(({ subject }) => `${subject.node} (${subject.checkName})`);
+  const problems = hostsOfSite(catalog, site).flatMap(({ name }) => rowsOf(state, name));
   const lines = [
     siteRecoveryText(known.returns, awayCount(change, site)),
-    endedChecksText(endedChecks.sort()),
+    endedChecksText(problems, known.offset),
     lostChangesText(known.lostChanges ?? []),
   ];
   const now = momentOf(change);

@@ -3,6 +3,7 @@
  * reported.
  */
 import { serversLinkSentence } from '../../../../proto/text/failure-sentence.ts';
+import type { ProblemRow } from '../problems/state.ts';
 import type { Returns } from './state.ts';
 
 const namesMax = 10;
@@ -63,8 +64,12 @@ export function siteRecoveryText(returns: Returns, away: number): string {
   return sentences.join(' ');
 }
 
-/** Returns '' if there are no checks. */
-export function endedChecksText(checks: readonly string[]): string {
+/** Lists the checks that have failed after the event `offset` and have recovered. Returns '' if there are none. */
+export function endedChecksText(problems: readonly ProblemRow[], offset: number): string {
+  const checks = problems
+    .filter(({ ended, severityOffset }) => ended?.status === 'passing' && severityOffset > offset)
+    .map(({ subject }) => `${subject.node} (${subject.checkName})`)
+    .sort();
   return checks.length === 0 ? '' : `Checks that failed and recovered meanwhile: ${listOf(checks)}.`;
 }
 
