@@ -43,7 +43,8 @@ export function command(io: Io): Command {
         if (checks.length > 0 && !checks.some(({ CheckID }) => isLivenessCheckId(CheckID))) {
           return await printFailedCheck(api, node, options, io);
         }
-        const warning = checks.find(({ CheckID }) => CheckID === builtInChecks.reachability.id);
+        // The liveness check has a warning while all hosts of a site are shut down.
+        const warning = checks.find(({ CheckID, Status }) => CheckID === builtInChecks.reachability.id || (isLivenessCheckId(CheckID) && Status === 'warning'));
         await printFromLog(
           await io.progress('Searching the event log', () => readHistory(api, node)),
           warning,
@@ -138,9 +139,9 @@ async function printFromLog(
   for (const event of evidence.filter(hasEvidence))
     await io.print(formatEvidence(event.Evidence, io.display));
   // The output of a site's failure names its hosts.
-  if (isFailureEvidence(failed.Evidence) && failed.Evidence.Site === node)
+  if (failed.Cause === 'leave' || (isFailureEvidence(failed.Evidence) && failed.Evidence.Site === node))
     await io.print(`  ${stripControlChars((evidence.at(-1) ?? failed).Output)}\n`);
-  if (!evidence.some(hasEvidence)) await io.print('  The event log has no evidence for it.\n');
+  else if (!evidence.some(hasEvidence)) await io.print('  The event log has no evidence for it.\n');
   await printSince(since, io);
 }
 

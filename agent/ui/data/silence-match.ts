@@ -11,19 +11,19 @@ import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
  */
 export function findSilence(
   all: readonly ApiSilence[],
-  { node, check }: { readonly node: string; readonly check: ListedCheck | undefined },
+  { node, site = '', check }: { readonly node: string; readonly site?: string; readonly check: ListedCheck | undefined },
 ): ApiSilence | undefined {
   const matches = (pattern: string, names: readonly string[]) =>
     pattern === '' || names.some((name) => name !== '' && matchesGlob(pattern, name));
   return all.find(
     (silence) =>
       silence.ActiveUntil !== '' &&
-      matches(silence.Node, [node]) &&
+      matches(silence.Node, [node, site]) &&
       matches(silence.Service, [check?.ServiceID ?? '', check?.ServiceName ?? '']) &&
       matches(silence.Check, [check?.ID ?? '', check?.Name ?? '']) &&
       matches(silence.Tag, check?.Tags ?? []) &&
       Object.entries(silence.Labels).every(([name, pattern]) =>
-        matches(pattern, [ownValue(check?.Labels ?? {}, name) ?? '']),
+        matches(pattern, [ownValue(check?.Labels ?? {}, name) ?? '', name === 'site' ? site : '']),
       ),
   );
 }

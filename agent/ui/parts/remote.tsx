@@ -36,7 +36,7 @@ export function RemoteConnection({ host }: { host: string }) {
 
 export function SiteHosts({ site }: { site: string }) {
   const pager = usePager(hostsPerPage);
-  const page = useRemoteHosts({ site, ...pager.page });
+  const page = useRemoteHosts({ site, kind: 'host', ...pager.page });
   if (page === undefined) return null;
   return (
     <section>

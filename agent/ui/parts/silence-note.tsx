@@ -17,9 +17,10 @@ export function EndSilence({ id, children }: { id: string; children: ComponentCh
   );
 }
 
-export function SilenceNote({ node, check }: { node: string; check: ListedCheck | undefined }) {
-  const silence = findSilence(silences.value, { node, check });
-  if (silence === undefined) return null;
+export function SilenceNote({ node, site, check }: { node: string; site?: string; check: ListedCheck | undefined }) {
+  const silence = findSilence(silences.value, { node, site, check });
+  // The button would delete the closing hours of every night.
+  if (silence === undefined || silence.Maintenance) return null;
   return (
     <p class="banner">
       Silenced until <When ms={Date.parse(silence.ActiveUntil)} isAhead />, by {silence.By}: {silence.Reason}{' '}

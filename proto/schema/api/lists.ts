@@ -102,7 +102,7 @@ export const nodeQuery = {
     `Only the nodes with these names; repeatable, up to ${listedNamesMax} times.`,
   ),
   remote: flagParameter('remote', 'List and count only the hosts that run a remote agent.'),
-  site: textParameter('site', 'List and count only the remote hosts of this site.'),
+  site: textParameter('site', 'List and count only this site and the nodes that belong to it.'),
   withContacts: flagParameter(
     'contacts',
     'Ask all servers when they last heard from the remote hosts of this page.',

@@ -22,6 +22,7 @@ import type { AbsentNode } from '../../state/fsm/problems/state.ts';
 import { siteOf } from '../../state/fsm/sites/members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { worstStatus } from './page.ts';
+import { siteMaintenanceReason } from '../../state/fsm/silences/maintenance.ts';
 
 export interface Host {
   readonly node: Pick<NodeRow, 'name' | 'address' | 'meta' | 'state' | 'appliedAs'>;
@@ -31,6 +32,7 @@ export interface Host {
   readonly absence: Absence | null;
   /** Set for a host that runs a remote agent. */
   readonly remote?: RemoteHost | undefined;
+  readonly isSiteInMaintenance?: boolean;
   readonly maintenanceLimits?: ReturnType<State['maintenanceLimits']['get']>;
 }
 
@@ -85,6 +87,7 @@ export function hostsOf(
     const [services, checks] = [catalog.servicesOf(name), catalog.checksOf(name)];
     const absent = row === undefined || row.state === 'left' ? state.absentNodes.get(name) : undefined;
     const maintenanceLimits = state.maintenanceLimits.get(name);
+    const isSiteInMaintenance = siteMaintenanceReason(state, siteOf(state, name)) !== undefined;
     if (absent !== undefined) {
       const absence = { ...absenceOf(state, absent), maintenance: absent.maintenance[nodeMaintenance] };
       const nodeState = absence.status === 'failed' ? 'failed' : 'left';
@@ -94,11 +97,11 @@ export function hostsOf(
         meta: absent.subject.meta,
         state: nodeState,
       } as const;
-      hosts.push({ node: known, services, checks, absence, remote, maintenanceLimits });
+      hosts.push({ node: known, services, checks, absence, remote, isSiteInMaintenance, maintenanceLimits });
     } else if (row !== undefined && (row.state !== 'left' || services.length + checks.length > 0)) {
       // A node that has left for good is skipped. The catalog keeps its row only to remember which of its
       // agent's changes were applied.
-      hosts.push({ node: row, services, checks, absence: null, remote, maintenanceLimits });
+      hosts.push({ node: row, services, checks, absence: null, remote, isSiteInMaintenance, maintenanceLimits });
     }
   }
   return access.readsAll ? hosts : readable(hosts, access);
@@ -213,6 +216,7 @@ export function nodeSinceOf({ checks, absence }: Host): string {
 
 /** Status of a node with all its checks. */
 export function nodeStatus(host: Host): string {
+  if (host.isSiteInMaintenance) return 'maintenance';
   if (host.absence !== null) return host.absence.status;
   if (host.node.state !== 'alive') return host.node.state;
   return maintenanceOf(host, '') === null ? worstOf(host.checks, () => true) : 'maintenance';
@@ -222,6 +226,7 @@ export function nodeStatus(host: Host): string {
  * Returns the status of a service instance, derived from its own checks and its node's checks, as in Consul.
  */
 export function instanceStatus(host: Host, id: string): string {
+  if (host.isSiteInMaintenance) return 'maintenance';
   if (host.node.state !== 'alive') return host.node.state;
   // This service is shown as "Servers". A server keeps working when a check of its host fails, such as that
   // of a disk.

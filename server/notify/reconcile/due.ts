@@ -72,7 +72,7 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
   const suppression = pass.suppression(problem);
   const earlier = before?.suppressedBy ?? (problem.isMarked && isUnseen(pass, problem) ? 'silence' : null);
   const isGone =
-    !isOpen || problem.paused === 'deregistered' || (problem.kind === 'service' && problem.paused !== '');
+    !isOpen || problem.paused === 'deregistered' || (problem.kind !== 'check' && problem.paused !== '');
   // If a problem was suppressed (by a silence, for example) until it ended or its check was deregistered,
   // keep it suppressed, so that it is not notified afterwards. A start period need not be remembered in this
   // way, because `problem.isStarting` stays true after the problem has ended.

@@ -72,7 +72,8 @@ export class KnownProblems {
    */
   recipients(routes: readonly RouteConfig[], problem: Problem, severity: Severity): readonly Recipient[] {
     const entry = this.#byId.get(problem.id);
-    if (entry === undefined) return recipientsOf(routes, problem, severity);
+    // The site of a target or cron job can change while its problem stays the same.
+    if (entry === undefined || problem.site !== undefined) return recipientsOf(routes, problem, severity);
     entry[severity] ??= recipientsOf(routes, problem, severity);
     return entry[severity];
   }

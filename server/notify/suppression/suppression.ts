@@ -10,7 +10,7 @@ import { hostSilenceLimits } from '../../../proto/schema/rpc/silences.ts';
 import { ackKey, releasedOffset } from '../../state/fsm/problems/acknowledgements.ts';
 import type { Inputs } from '../../state/fsm/problems/change-feed.ts';
 import { causeOf, type Failure } from '../../state/fsm/problems/dependencies.ts';
-import { linkParentOf, serversLink } from '../../state/fsm/problems/link-parents.ts';
+import { isNodeDown, linkParentOf, serversLink } from '../../state/fsm/problems/link-parents.ts';
 import {
   isSilencedByHost,
   maintenanceOf,
@@ -97,7 +97,7 @@ function silenceOfService(
   inputs?: Inputs,
 ): Suppression | null {
   const silence = plannedOf(state, namedOf(problem), nowWallMs);
-  if (silence === null) return null;
+  if (silence === null) return problem.causes.length === 0 ? silenceOfSites(state, problem, nowWallMs, inputs) : null;
   // A silence that needs no tag or label covers all instances, so thousands of them need not be read.
   const byName = { ...namedOf(problem), tags: [], labels: {}, datacenter: '' };
   if (plannedOf(state, byName, nowWallMs) !== null) return silence;
@@ -105,6 +105,20 @@ function silenceOfService(
   for (const instance of instanceSubjects(state, problem, ['down']))
     if (plannedOf(state, namedOf(instance), nowWallMs) === null) return null;
   return silence;
+}
+
+/**
+ * A service has no causes while its instances wait for their first results, as when a shop opens. It is then
+ * silenced if the sites of all these instances are.
+ */
+function silenceOfSites(state: Readonly<State>, problem: Problem, nowWallMs: number, inputs?: Inputs): Suppression | null {
+  inputs?.services.add(problem.serviceName);
+  let found: Suppression | null = null;
+  for (const instance of instanceSubjects(state, problem, ['down'])) {
+    found = instance.site ? plannedOf(state, namedOf(instance), nowWallMs) : null;
+    if (found === null) break;
+  }
+  return found;
 }
 
 /**
@@ -159,7 +173,7 @@ function linkOf(
   if (node === null) return null;
   const isServers = node === serversLink;
   const name = isServers ? serversLinkName : `site ${node}`;
-  const isDown = isServers ? state.remoteOutage?.isOpen : state.catalog.node(node)?.state === 'failed';
+  const isDown = isServers ? state.remoteOutage?.isOpen : isNodeDown(state, state.catalog.node(node)!);
   const isSilenced =
     !isServers && plannedOf(state, namedFailure(state, { node, check: '' }), nowWallMs) !== null;
   return {

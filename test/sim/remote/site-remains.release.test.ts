@@ -43,7 +43,7 @@ test('the hosts and targets behind a failed site count as problems only while th
   expect(await countedWith(false)).toEqual(['lisbon', 'lisbon-1', 'lisbon-2', 'printer']);
 });
 
-test('a target that was critical before its site failed is not silenced with the site', async () => {
+test('a target that was critical before its site failed is in maintenance with the site, but is not caused by it', async () => {
   const { cluster, system, run } = await startedWithPrinter();
   system.devices.set('printer', false);
   await run(20_000);
@@ -56,8 +56,8 @@ test('a target that was critical before its site failed is not silenced with the
   cluster.link('lisbon').isUp = false;
   await run(80_000);
   const { problems } = await callLeader(system, 'problems.list', {});
-  expect(problems.filter(({ isExpected }) => !isExpected)).toMatchObject([
-    { node: 'printer', status: 'stale', causes: [] },
+  expect(problems.filter(({ node }) => node === 'printer')).toMatchObject([
+    { isExpected: true, status: 'stale', causes: [] },
   ]);
 });
 

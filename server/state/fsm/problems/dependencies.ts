@@ -9,7 +9,7 @@ import type { Catalog } from '../../catalog/catalog.ts';
 import type { CoreState } from '../core-state.ts';
 import { maintenanceReason } from '../silences/maintenance.ts';
 import type { Inputs } from './change-feed.ts';
-import { isOnlyLate, type LinkState, linkParentOf, reportingNodeOf } from './link-parents.ts';
+import { isNodeDown, isOnlyLate, type LinkState, linkParentOf, reportingNodeOf } from './link-parents.ts';
 import type { ProblemsState } from './state.ts';
 
 type DependencyState = Readonly<
@@ -175,7 +175,7 @@ function dependenciesOfLateJob(state: DependencyState, { node }: Failure, inputs
   const parent = reportingNodeOf(state, node);
   if (parent === undefined || !isOnlyLate(state, node)) return [];
   inputs?.nodeSettings.add(parent.name);
-  return parent.state === 'failed' ? [{ node: parent.name, service: '', check: '' }] : [];
+  return isNodeDown(state, parent, inputs) ? [{ node: parent.name, service: '', check: '' }] : [];
 }
 
 /** Returns the failures that make the dependency count as down; [] while the dependency is up or unknown. */
@@ -235,7 +235,7 @@ function nodeFailures(state: DependencyState, name: string): readonly Failure[] 
   if (isInMaintenance(state, name, '')) return [{ node: name, check: '', isMaintenance: true }];
   const row = catalog.node(name);
   if (row === undefined) return [];
-  if (!row.external || isSite(row)) return row.state === 'failed' ? [{ node: name, check: '' }] : [];
+  if (!row.external || isSite(row)) return isNodeDown(state, row) ? [{ node: name, check: '' }] : [];
   const failed = catalog
     .checksOf(name)
     .find((check) => check.serviceId === '' && isDown(check) && affectsDiscovery(check));

@@ -5,6 +5,7 @@
 import { isRemoteHost, isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
 import type { MemberState } from '../sites/members.ts';
 import type { Inputs } from './change-feed.ts';
+import { isShutDown } from '../sites/members.ts';
 
 /** What these rules read of the tables of sites, targets and cron jobs. */
 export interface LinkState extends MemberState {
@@ -73,13 +74,23 @@ function parentOfNode(state: Readonly<LinkState>, row: NodeRow | undefined, inpu
   if (row?.failedWith === 'servers') return serversLink;
   if (!isRemoteHost(row)) return null;
   const isAsleep = row.state === 'left' && row.remote.sleeps;
-  // A host that has failed alone or was shut down is a problem of its own.
+  if (row.state === 'left') inputs?.nodeSettings.add(row.remote.site);
+  if (row.state === 'left' && isShutDown(state.catalog, row.remote.site)) return row.remote.site;
+  // A host that has failed alone or was shut down alone is a problem of its own.
   if (row.state !== 'alive' && row.failedWith === undefined && !isAsleep) return null;
   const site = state.catalog.node(row.remote.site);
   if (isSite(site)) {
     inputs?.nodeSettings.add(site.name);
+    // A host that sleeps can keep running while its site is failed.
+    if (row.state === 'alive' && row.remote.sleeps && site.state === 'failed') return null;
     const isOpen = site.state === 'failed' || state.siteFailures.get(site.name)?.returns != null;
     if (isOpen || row.failedWith === 'site') return site.name;
   }
   return isAsleep && state.remoteOutage?.isOpen ? serversLink : null;
+}
+
+/** Whether a host or site has failed, or is off together with the whole site. */
+export function isNodeDown(state: Readonly<LinkState>, row: NodeRow, inputs?: Inputs): boolean {
+  if (row.state === 'left') return row.remote?.sleeps === false && parentOfNode(state, row, inputs) !== null;
+  return row.state === 'failed' || isShutDown(state.catalog, row.name);
 }

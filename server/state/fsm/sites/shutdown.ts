@@ -37,6 +37,8 @@ export function updateSiteHealth(change: SiteChange, name: string): boolean {
   const ifDown = down.some((row) => isAwaited(change, row)) ? 'warning' : 'critical';
   if (catalog.check(name, serfHealth)?.status === (down.length === 0 ? 'passing' : ifDown)) return false;
   putSite(change, site);
+  // What depends on one of these hosts is looked at again when the row of that host is written.
+  for (const row of down) putFailedWith(change, row, row.failedWith);
   if (down.length > 0) updateSerfHealth(change, name, ifDown, 'No host of the site is running');
   return true;
 }
