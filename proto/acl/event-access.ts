@@ -2,7 +2,8 @@
  * Decides which events a token may read. The rules apply both to the servers' event log and to events that an
  * agent received by gossip.
  */
-import type { HealthEvent, ProblemEvidence } from '../schema/event.ts';
+import { joinNames } from '../text/join-names.ts';
+import type { Affected, HealthEvent, ProblemEvidence } from '../schema/event.ts';
 import type { Access } from './access.ts';
 
 type NamesOfEvent = Pick<HealthEvent, 'Node' | 'Service' | 'ServiceName'> & {
@@ -24,14 +25,31 @@ export function canReadEvent(access: Access, event: NamesOfEvent): boolean {
 }
 
 /**
- * Returns an event that the token may read, without those names in the `Evidence.Services` of an alert that
- * the token may not read.
+ * Returns the event as the token may see it, or null. An alert lists only what the token may read. If the
+ * token may read something for which the alert stands, but not what has failed, the alert has no names.
  */
-export function withReadableServices(access: Access, event: HealthEvent): HealthEvent {
-  if (access.readsAll || !event.Kind.startsWith('alert.')) return event;
-  const evidence = event.Evidence as ProblemEvidence;
-  const Services = evidence.Services?.filter((name) => access.allows('service:read', name));
-  return Services === undefined ? event : { ...event, Evidence: { ...evidence, Services } };
+export function readableEvent(access: Access, event: HealthEvent): HealthEvent | null {
+  const isReadable = canReadEvent(access, event);
+  if (access.readsAll || !event.Kind.startsWith('alert.')) return isReadable ? event : null;
+  const Evidence = { ...(event.Evidence as ProblemEvidence) };
+  // A whole service has the tags and labels of an instance on any node.
+  const canRead = (each: Affected) =>
+    canReadEvent(access, each) && (each.Node !== '' || access.allowsAll('node:read'));
+  if (Evidence.Affects) Evidence.Affects = Evidence.Affects.filter(canRead);
+  const { ID, Kind, Since, Affects = [], AffectsMore = false } = Evidence;
+  const isListed = (name: string) => Evidence.Affects?.some((each) => each.ServiceName === name) ?? true;
+  if (Evidence.Services)
+    Evidence.Services = Evidence.Services.filter((name) => access.allows('service:read', name) && isListed(name));
+  if (isReadable) return { ...event, Evidence };
+  if (Affects.length === 0 && !(AffectsMore && access.allowsAny('node:read'))) return null;
+  const names = joinNames([...new Set(Affects.map(({ Node, ServiceName }) => Node || ServiceName))]);
+  const step = event.To === 'passing' ? 'has ended' : 'has begun';
+  return {
+    ...event,
+    ...{ Node: '', Service: '', ServiceName: '', Check: '', Life: 0 },
+    Output: `A problem that affects ${Affects.length > 0 ? names : 'many nodes'} ${step}. This token may not read the details.`,
+    Evidence: { ID, Kind, Since, Tags: [], Labels: {}, Affects, ...(AffectsMore && { AffectsMore }) },
+  };
 }
 
 /**

@@ -8,7 +8,7 @@ import type { EventFilter } from '../rpc/rpc.ts';
 import { eventKinds, isAboutProblem } from '../schema/constants.ts';
 import type { HealthEvent, ProblemEvidence } from '../schema/event.ts';
 import type { Fields } from './filter.ts';
-import { parseFilter } from './filter.ts';
+import { canMatch, parseFilter } from './filter.ts';
 import { RegexEffort } from './regex.ts';
 
 /** The event fields that a filter expression may use. */
@@ -42,9 +42,9 @@ export const everyEvent: EventFilter = {
   expression: '',
 };
 
-/** Whether the filter selects by service tags or check labels, which must be looked up in the catalog. */
-export function needsCatalog({ tags, labels }: EventFilter): boolean {
-  return tags.length > 0 || labels.length > 0;
+/** Whether the filter selects by tags, labels or sites, which must be looked up in the catalog. */
+export function needsCatalog({ tags, labels, sites = [] }: EventFilter): boolean {
+  return tags.length > 0 || labels.length > 0 || sites.length > 0;
 }
 
 /** Current tags of a service in the catalog. */
@@ -53,24 +53,31 @@ export type ServiceLookup = (node: string, id: string) => { readonly tags: reado
 /** Current labels of a check in the catalog. */
 export type LabelLookup = (node: string, check: string) => Readonly<Record<string, string>>;
 
+/** The site to which a node belongs now, or ''. */
+export type SiteLookup = (node: string) => string;
+
 /**
  * Returns a function that tests whether an event matches the filter. `kinds` may end with `.*` (`node.*`),
  * and `services` may be ids or names. Tags are compared with the service's current tags, ignoring case, and
  * labels with the check's current labels. Throws BAD_REQUEST for an unknown kind, a label that is not
  * `NAME=VALUE`, or an invalid expression. By default each event has its own limit of work. With `shared`,
- * events count together until the caller resets it.
+ * events count together until the caller resets it. An alert also matches if something that it stands for does.
  */
 export function compileEventFilter(
   filter: EventFilter,
   serviceOf: ServiceLookup,
   labelsOf: LabelLookup = () => ({}),
+  siteOf: SiteLookup = () => '',
   shared?: RegexEffort,
 ): (event: HealthEvent) => boolean {
-  const hasNames = compileNameFilter(filter, serviceOf, labelsOf);
-  if (filter.expression === '') return hasNames;
+  const hasNames = compileNameFilter(filter, serviceOf, labelsOf, siteOf);
+  const { kinds, statuses } = filter;
+  const hasKind = compileNameFilter({ ...everyEvent, kinds, statuses }, serviceOf, labelsOf, siteOf);
   const effort = shared ?? new RegexEffort();
   const expression = parseFilter(filter.expression, eventFields, effort);
   const matches = (event: HealthEvent) => {
+    if (!hasNames(event)) return false;
+    if (filter.expression === '') return true;
     try {
       // Plain comparisons count too, because hundreds of them can be repeated for thousands of services.
       effort.addSteps(filter.expression.length / 4);
@@ -82,14 +89,31 @@ export function compileEventFilter(
       throw error;
     }
   };
-  // The alert of a host also stands for the services on that host.
-  const matchesService = (event: HealthEvent) =>
-    problemEvidenceOf(event)?.Services?.some((ServiceName) => matches({ ...event, ServiceName })) ?? false;
   return (event) => {
-    // One limit covers the event with all its services, of which a host may have thousands.
+    // One limit covers the event with all that it stands for.
     if (shared === undefined) effort.reset();
-    return hasNames(event) && (matches(event) || matchesService(event));
+    if (matches(event)) return true;
+    const evidence = problemEvidenceOf(event);
+    if (evidence === undefined || !hasKind(event)) return false;
+    if (evidence.AffectsMore) return canMatch(expression, { Kind: [event.Kind], To: [event.To] });
+    return affectedEvents(event, evidence).some(matches);
   };
+}
+
+/** Returns the alert as it would be for each node, service and check for which it stands. */
+function affectedEvents(event: HealthEvent, evidence: ProblemEvidence): HealthEvent[] {
+  const { Affects, Services = [] } = evidence;
+  // Alerts from before command level 3 have only the names of services.
+  if (Affects === undefined) return Services.map((ServiceName) => ({ ...event, ServiceName }));
+  return Affects.map(({ Node, Service, ServiceName, Check, ...Evidence }) => ({
+    ...event,
+    // A service keeps the node and check of the alert, so that `Node != "web-1"` still excludes that node.
+    Node: Node || event.Node,
+    Check: Check || (Node === '' || Node === event.Node ? event.Check : ''),
+    Service,
+    ServiceName,
+    Evidence,
+  }));
 }
 
 type EventNames = Pick<HealthEvent, 'Kind' | 'Node' | 'Service' | 'ServiceName' | 'Check' | 'To'> &
@@ -108,6 +132,7 @@ export function compileNameFilter(
   filter: EventFilter,
   serviceOf: ServiceLookup,
   labelsOf: LabelLookup,
+  siteOf: SiteLookup,
 ): (event: EventNames) => boolean {
   const tests: Array<(event: EventNames) => boolean> = [];
   const addNames = (names: readonly string[], nameOf: (event: EventNames) => string) => {
@@ -117,14 +142,13 @@ export function compileNameFilter(
   const kinds = filter.kinds.flatMap(kindsOf);
   addNames(kinds, (event) => event.Kind);
   addNames(filter.nodes, (event) => event.Node);
+  addNames(filter.sites ?? [], (event) => problemEvidenceOf(event)?.Site ?? siteOf(event.Node));
   addNames(filter.checks, (event) => event.Check);
   addNames(filter.statuses, (event) => event.To);
   if (filter.services.length > 0) {
     const services = new Set(filter.services);
     tests.push((event) =>
-      event.Service === ''
-        ? (problemEvidenceOf(event)?.Services?.some((name) => services.has(name)) ?? false)
-        : services.has(event.Service) || services.has(event.ServiceName),
+services.has(event.Service) || services.has(event.ServiceName),
     );
   }
   if (filter.tags.length > 0) {

@@ -145,3 +145,20 @@ class Parser {
     return { kind: 'condition', condition, matches: compiled };
   }
 }
+
+/**
+ * Returns false only if no event with these possible values can match. A field that is not listed can have
+ * any value, and a part under `not` is assumed to match.
+ */
+export function canMatch(expression: Expression, event: Readonly<Record<string, readonly string[]>>): boolean {
+  if (expression.kind === 'not') return true;
+  if (expression.kind === 'condition') {
+    const name = expression.condition.field.path.join('.');
+    return event[name]?.some((value) => expression.matches({ [name]: value })) ?? true;
+  }
+  const canPartMatch = (part: Expression) => canMatch(part, event);
+  return expression.kind === 'and'
+    ? expression.parts.every(canPartMatch)
+    : expression.parts.some(canPartMatch);
+}
+

@@ -7,7 +7,7 @@ import type { EventFilter } from '../rpc/rpc.ts';
 import { checkStatuses, eventCauses, eventKinds, isAboutProblem } from '../schema/constants.ts';
 import type { EventKind } from '../schema/event.ts';
 import { eventFields, kindsOf } from './event-filter.ts';
-import { type Expression, parseFilter } from './filter.ts';
+import { canMatch, type Expression, parseFilter } from './filter.ts';
 
 /** The values that `To` can have in each kind of event. It is always '' in the kinds that are not listed. */
 const statusesOfKind: Partial<Record<EventKind, readonly string[]>> = {
@@ -94,6 +94,7 @@ export function requirePossibleMatch(filter: EventFilter): void {
         `Invalid ${name}: ${noEvent}${withStatus} has a ${name}. Leave out the ${name}, or select other kinds`,
       );
   }
+  if (filter.sites?.includes('')) refuse('Invalid site: it is empty');
   const labels = [...new Set(filter.labels)];
   if (new Set(labels.map((label) => label.split('=', 1)[0])).size < labels.length)
     refuse('Invalid label: a check must have all the labels, and one label cannot have two values');
@@ -116,19 +117,6 @@ export function requirePossibleMatch(filter: EventFilter): void {
   }
   if (!selected.some((event) => canMatch(expression, event)))
     refuse('Invalid filter: no event meets all its conditions at once. Use "or" for alternatives');
-}
-
-/** Returns false only if no such event can match. A part under `not` is assumed to match. */
-export function canMatch(expression: Expression, event: Possible): boolean {
-  if (expression.kind === 'not') return true;
-  if (expression.kind === 'condition') {
-    const name = expression.condition.field.path.join('.');
-    return event[name]?.some((value) => expression.matches({ [name]: value })) ?? true;
-  }
-  const canPartMatch = (part: Expression) => canMatch(part, event);
-  return expression.kind === 'and'
-    ? expression.parts.every(canPartMatch)
-    : expression.parts.some(canPartMatch);
 }
 
 /** Returns the comparisons in an expression, except those under `not`. */

@@ -12,9 +12,10 @@ import {
   kindsOf,
   type LabelLookup,
   type ServiceLookup,
+  type SiteLookup,
 } from './event-filter.ts';
-import { type Expression, parseFilter } from './filter.ts';
-import { canMatch, possibleEvents, refuse } from './possible-events.ts';
+import { canMatch, type Expression, parseFilter } from './filter.ts';
+import { possibleEvents, refuse } from './possible-events.ts';
 import { RegexEffort } from './regex.ts';
 
 /**
@@ -26,11 +27,12 @@ export function compileSubscription(
   filter: EventFilter,
   serviceOf: ServiceLookup,
   labelsOf?: LabelLookup,
+  siteOf?: SiteLookup,
 ): (event: HealthEvent) => boolean {
   const effort = new RegexEffort();
-  const matches = compileEventFilter(filter, serviceOf, labelsOf, effort);
+  const matches = compileEventFilter(filter, serviceOf, labelsOf, siteOf, effort);
   if (filter.statuses.length === 0 && filter.expression === '') return matches;
-  const hasNames = compileEventFilter({ ...filter, statuses: [], expression: '' }, serviceOf, labelsOf);
+  const hasNames = compileEventFilter({ ...filter, statuses: [], expression: '' }, serviceOf, labelsOf, siteOf);
   const expression = parseFilter(filter.expression, eventFields);
   return (event) => {
     // One limit covers the event and its earlier states, because they are all tested without a pause.

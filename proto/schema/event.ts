@@ -41,6 +41,18 @@ export const absenceEvidence = z.strictObject({
     ),
 }) satisfies z.ZodType<AbsenceEvidence>;
 
+const affected = z.strictObject({
+  Node: z.string().describe('Name of the node. Empty for a whole service.'),
+  Service: z.string().describe('Id of the service instance.'),
+  ServiceName: z.string().describe('Name of the service.'),
+  Check: z.string().describe('Id of the check.'),
+  Site: z.string().describe('The site of the node.'),
+  Tags: z.array(z.string()).describe('The tags of the service.'),
+  Labels: z.record(z.string(), z.string()).describe('The labels of the check.'),
+});
+/** A node, service or check for which an alert stands. */
+export type Affected = z.infer<typeof affected>;
+
 /**
  * The `Evidence` of the `problem.*` and `alert.*` events. Except for `Earlier`, it is the same in all events
  * of one problem.
@@ -63,6 +75,15 @@ const problemEvidence = z.strictObject({
     .describe(
       'Only in the alert of a host, or of a check of a host: the names of up to 100 services that lose an instance through this problem.',
     ),
+  Site: z.string().exactOptional().describe('The site to which the node belongs, if any.'),
+  Affects: z
+    .array(affected)
+    .exactOptional()
+    .describe('Only in an alert: what else it stands for. A filter that selects an entry selects the alert.'),
+  AffectsMore: z
+    .boolean()
+    .exactOptional()
+    .describe('True if the alert stands for more than it can list. It then matches all names, tags and labels.'),
   Earlier: z
     .array(
       z.strictObject({

@@ -2,10 +2,13 @@
  * Stores the indexed fields of each event compactly in typed arrays. An event takes 24 bytes, and each
  * distinct name is stored only once.
  */
-import type { HealthEvent } from '../../proto/schema/event.ts';
+import type { HealthEvent, ProblemEvidence } from '../../proto/schema/event.ts';
 
 type Subject = Pick<HealthEvent, 'Service' | 'ServiceName' | 'Check'>;
-type Change = Pick<HealthEvent, 'Kind' | 'From' | 'To'>;
+type Change = Pick<HealthEvent, 'Kind' | 'From' | 'To'> & {
+  /** Whether the event is an alert that also stands for other nodes, services or checks. */
+  readonly isLarger: boolean;
+};
 
 export interface IndexedEvent extends Subject, Change, Pick<HealthEvent, 'Offset' | 'Node'> {
   /**
@@ -82,6 +85,8 @@ export class IndexColumns {
   readonly #subjects = new Dictionary<Subject>();
   readonly #changes = new Dictionary<Change>();
   #first: number;
+  /** Offset of the newest event with `isLarger`, or 0. */
+  lastLargerOffset = 0;
 
   constructor(first: number) {
     this.#first = first;
@@ -98,7 +103,11 @@ export class IndexColumns {
   }
 
   /** Adds an event. Events must be added in the order of their offsets. */
-  add({ Offset, Node, Service, ServiceName, Check, Kind, From, To, ObservedAt, Time }: HealthEvent): void {
+  add(event: HealthEvent): void {
+    const { Offset, Node, Service, ServiceName, Check, Kind, From, To, ObservedAt, Time } = event;
+    const evidence = Kind.startsWith('alert.') ? (event.Evidence as ProblemEvidence | null) : null;
+    const isLarger = (evidence?.Affects ?? evidence?.Services ?? evidence?.AffectsMore) !== undefined;
+    if (isLarger) this.lastLargerOffset = Offset;
     const number = Math.floor(Offset / blockEvents);
     if (!this.#blocks.has(number)) this.#blocks.set(number, new Block());
     const block = this.#blocks.get(number)!;
@@ -108,7 +117,7 @@ export class IndexColumns {
     block.nodes[at] = this.#nodes.use(Node, Node, Offset);
     const subjectKey = JSON.stringify([Service, ServiceName, Check]);
     block.subjects[at] = this.#subjects.use(subjectKey, { Service, ServiceName, Check }, Offset);
-    block.changes[at] = this.#changes.use(JSON.stringify([Kind, From, To]), { Kind, From, To }, Offset);
+    block.changes[at] = this.#changes.use(JSON.stringify([Kind, From, To, isLarger]), { Kind, From, To, isLarger }, Offset);
     block.timesWallMs[at] = Date.parse(ObservedAt || Time);
     block.writtenWallMsMax = Math.max(block.writtenWallMsMax, Date.parse(Time));
   }
@@ -168,7 +177,8 @@ export class IndexColumns {
     const at = Offset % blockEvents;
     const Node = this.#nodes.value(block.nodes[at]!);
     const { Service, ServiceName, Check } = this.#subjects.value(block.subjects[at]!);
-    const { Kind, From, To } = this.#changes.value(block.changes[at]!);
-    return { Offset, Node, Service, ServiceName, Check, Kind, From, To, atWallMs: block.timesWallMs[at]! };
+    const { Kind, From, To, isLarger } = this.#changes.value(block.changes[at]!);
+    const atWallMs = block.timesWallMs[at]!;
+    return { Offset, Node, Service, ServiceName, Check, Kind, From, To, isLarger, atWallMs };
   }
 }

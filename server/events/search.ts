@@ -3,13 +3,14 @@
  * candidates, so only those are read from disk.
  */
 import type { Access } from '../../proto/acl/access.ts';
-import { canReadEvent, canReadService, withReadableServices } from '../../proto/acl/event-access.ts';
-import { compileEventFilter, compileNameFilter, everyEvent } from '../../proto/filter/event-filter.ts';
+import { canReadEvent, canReadService, readableEvent } from '../../proto/acl/event-access.ts';
+import { compileEventFilter, compileNameFilter } from '../../proto/filter/event-filter.ts';
 import { compileSearch } from '../../proto/filter/word-search.ts';
 import type { EventSearch, FoundEvents } from '../../proto/rpc/rpc.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import { runPromptly, runSliced, type Work } from '../../proto/runtime/slices/scheduler.ts';
-import { labelsOf } from '../../proto/schema/check-labels.ts';
+import type { State } from '../state/fsm/state.ts';
+import { catalogLookups } from './catalog-lookups.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import { shownCheckName } from '../../proto/text/plain-words.ts';
 import type { Catalog } from '../state/catalog/catalog.ts';
@@ -37,7 +38,7 @@ const eventsPerStep = 1_024;
 export interface SearchPorts {
   readonly index: EventIndex;
   readonly clock: Clock;
-  catalog(): Catalog;
+  state(): Readonly<State>;
 }
 
 /**
@@ -45,40 +46,42 @@ export interface SearchPorts {
  * invalid filter.
  */
 export async function searchEvents(
-  { index, clock, catalog }: SearchPorts,
+  { index, clock, state }: SearchPorts,
   search: EventSearch,
   access: Access,
 ): Promise<Omit<FoundEvents, 'logId' | 'gaps'>> {
   const { filter, text, limit, sinceWallMs } = search;
-  const hasExpression = compileEventFilter({ ...everyEvent, expression: filter.expression }, () => undefined);
+  const isWanted = compileEventFilter(filter, ...catalogLookups(state));
   const hasWords = compileSearch(text);
   await index.catchUp();
   const { columns, last: offset } = index;
   const countMax = filter.expression === '' && text === '' && sinceWallMs === undefined ? limit : examinedMax;
   const bounded = { ...search, before: Math.min(search.before ?? offset + 1, offset + 1) };
-  const offsets = await runSliced(
+  const { offsets, isComplete } = await runSliced(
     clock,
-    candidates(columns, bounded, catalog(), access, countMax + 1),
+    candidates(columns, bounded, state, access, countMax + 1),
     'reads',
   );
   const events: FoundEvents['events'][number][] = [];
   let usedMs = 0;
   let examined = 0;
-  for await (const event of readAll(index, offsets.slice(0, countMax))) {
+  // If the candidates reach their limit, the last one only shows that there are more.
+  for await (const stored of readAll(index, isComplete ? offsets : offsets.slice(0, -1))) {
     examined += 1;
-    if (event === undefined || !canReadEvent(access, event)) continue;
+    const event = stored && readableEvent(access, stored);
+    if (!event) continue;
     if (sinceWallMs !== undefined && Date.parse(event.Time) < sinceWallMs) continue;
-    const checkName = checkNameOf(catalog(), event, access);
+    const checkName = checkNameOf(state().catalog, event, access);
     const { Node, Service, ServiceName, Check, Output, Kind } = event;
     const texts = [Node, Service, ServiceName, Check, checkName, Output, Kind];
     const matches = () => {
       const beganMs = clock.nowMs();
-      const isMatch = hasExpression(event) && hasWords(texts);
+      const isMatch = isWanted(event) && hasWords(texts);
       usedMs += clock.nowMs() - beganMs;
       return isMatch;
     };
     if (await runPromptly(clock, matches, 'reads'))
-      events.push({ event: withReadableServices(access, event), checkName });
+      events.push({ event, checkName });
     if (events.length === limit || usedMs >= computingMsMax) break;
   }
   const before = examined < offsets.length ? offsets[examined - 1]! : 0;
@@ -89,29 +92,31 @@ export async function searchEvents(
 
 /**
  * Returns the offsets of the readable events that match the filter apart from its expression, newest first.
+ * The index does not know what an alert stands for, so all alerts that stand for something are included.
  */
 function* candidates(
   columns: IndexColumns,
   { filter, after, before, sinceWallMs }: EventSearch & { readonly before: number },
-  catalog: Catalog,
+  state: SearchPorts['state'],
   access: Access,
   countMax: number,
-): Work<number[]> {
-  const matches = compileNameFilter(
-    filter,
-    (node, id) => catalog.service(node, id),
-    (node, check) => labelsOf(catalog.check(node, check)),
-  );
+): Work<{ offsets: number[]; isComplete: boolean }> {
+  const matches = compileNameFilter(filter, ...catalogLookups(state));
+  const wantsAlerts = filter.kinds.length === 0 || filter.kinds.some((kind) => kind.startsWith('alert.'));
+  const hasLarger = wantsAlerts && columns.lastLargerOffset > Math.max(after, columns.first - 1);
+  const isOfNode = filter.nodes.length === 1 && !hasLarger;
   const offsets: number[] = [];
-  let count = 0;
-  for (const event of filter.nodes.length === 1 ? columns.ofNode(filter.nodes[0]!) : columns.upTo(before)) {
-    if (event.Offset <= after || offsets.length === countMax) break;
-    const mayBeRecent = sinceWallMs === undefined || columns.mayBeWrittenSince(event.Offset, sinceWallMs);
-    if (event.Offset < before && mayBeRecent && matches(event) && canReadEvent(access, event))
-      offsets.push(event.Offset);
+  let [count, matched] = [0, 0];
+  for (const event of isOfNode ? columns.ofNode(filter.nodes[0]!) : columns.upTo(before)) {
+    if (event.Offset <= after) break;
     if (++count % eventsPerStep === 0) yield;
+    const mayBeRecent = sinceWallMs === undefined || columns.mayBeWrittenSince(event.Offset, sinceWallMs);
+    if (event.Offset >= before || !mayBeRecent) continue;
+    if (matches(event) && canReadEvent(access, event)) matched += 1;
+    else if (!(wantsAlerts && event.isLarger)) continue;
+    if (offsets.push(event.Offset) > examinedMax || matched === countMax) return { offsets, isComplete: false };
   }
-  return offsets;
+  return { offsets, isComplete: true };
 }
 
 /**

@@ -16,7 +16,7 @@ import type { Problem, ProblemNotifications } from '../../proto/schema/rpc/probl
 import { durationText } from '../../proto/text/duration.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { storedCheckId } from '../../proto/text/plain-words.ts';
-import { hasParent } from '../state/fsm/problems/dependencies.ts';
+import { parentVerdictMs } from '../state/fsm/problems/parent-wait.ts';
 import { missingInstances } from '../state/fsm/problems/missing-instances.ts';
 import { nodesOf } from '../state/fsm/problems/services.ts';
 import { durationsOf, isFailing } from '../state/fsm/problems/state.ts';
@@ -26,7 +26,7 @@ import { recordsOf } from '../state/fsm/tables/notify.ts';
 import { causingLinkOf } from '../state/reads/link-causes.ts';
 import { instanceSubjects } from './instance-subjects.ts';
 import { type Now, never } from './now.ts';
-import { beforeParentMs, notifiedCause, progressOf, readyClusterMsOf } from './reconcile/due.ts';
+import { notifiedCause, progressOf, readyClusterMsOf } from './reconcile/due.ts';
 import { IncidentIndex } from './reconcile/incident-index.ts';
 import { KnownProblems } from './reconcile/known-problems.ts';
 import { Pass } from './reconcile/pass.ts';
@@ -204,7 +204,7 @@ export function explain(
   const row = state.catalog.check(node, check);
   const subject = knownSubject(state, node, check);
   const routes = config?.routes ?? [];
-  const parentMs = hasParent(state.catalog, subject) ? beforeParentMs : 0;
+  const parentMs = parentVerdictMs(state, subject);
   const severities = subject.check === '' ? (['critical'] as const) : (['critical', 'warning'] as const);
   const receivers = severities.flatMap((severity) => {
     const recipients = recipientsOf(routes, subject, severity);

@@ -6,6 +6,8 @@ export interface EventSelection {
   /** Event kinds, such as `check.changed` or `node.*`. */
   readonly kinds?: readonly string[];
   readonly nodes?: readonly string[];
+  /** Sites, each with all that belongs to it. */
+  readonly sites?: readonly string[];
   /** Ids or names of services. */
   readonly services?: readonly string[];
   readonly checks?: readonly string[];
@@ -20,10 +22,11 @@ export interface EventSelection {
 }
 
 export function selectionQuery(selection: EventSelection): Query {
-  const { kinds, nodes, services, checks, statuses, tags, labels, filter } = selection;
+  const { kinds, nodes, sites, services, checks, statuses, tags, labels, filter } = selection;
   const lists = {
     kind: kinds,
     node: nodes,
+    site: sites,
     service: services,
     check: checks,
     status: statuses,

@@ -66,6 +66,7 @@ export function command(io: Io): Command {
     .addOption(
       new Option('--local', 'events seen by gossip; works without servers, may be incomplete').conflicts([
         'after',
+        'site',
         'tag',
         'label',
         'cursor',
@@ -112,6 +113,7 @@ export function command(io: Io): Command {
       collect,
     )
     .option('--node <name>', 'only events of this node; repeatable', collect)
+    .option('--site <name>', 'only events of this site and of what belongs to it; repeatable', collect)
     .option('--service <id>', 'only events of this service; repeatable', collect)
     .option(
       '--check <id>',

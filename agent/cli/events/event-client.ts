@@ -91,12 +91,12 @@ export async function* withExitErrors<Item>({ base }: Api, items: AsyncIterable<
  */
 export async function* searchLog(
   api: Api,
-  { kind, node, service, check, status, tag, label, filter }: SelectionOptions,
+  { kind, node, site, service, check, status, tag, label, filter }: SelectionOptions,
   limit: number,
   { before = 0, sinceWallMs }: { before?: number; sinceWallMs?: number | undefined } = {},
 ): AsyncGenerator<ApiFoundEvents> {
   const since = sinceWallMs === undefined ? undefined : new Date(Math.max(0, sinceWallMs)).toISOString();
-  const query = { kind, node, service, check, status, tag, label, filter, since, limit: String(limit) };
+  const query = { kind, node, site, service, check, status, tag, label, filter, since, limit: String(limit) };
   do {
     const found = await api.json('/v1/events/search', { ...query, before: String(before) });
     yield found;
@@ -118,6 +118,7 @@ export function readLocal(
 export interface SelectionOptions {
   readonly kind?: readonly string[];
   readonly node?: readonly string[];
+  readonly site?: readonly string[];
   readonly service?: readonly string[];
   readonly check?: readonly string[];
   readonly status?: readonly string[];
@@ -127,10 +128,11 @@ export interface SelectionOptions {
 }
 
 export function selectionOf(options: SelectionOptions): EventSelection {
-  const { kind, node, service, check, status, tag, label, filter } = options;
+  const { kind, node, site, service, check, status, tag, label, filter } = options;
   const given = {
     kinds: kind,
     nodes: node,
+    sites: site,
     services: service,
     checks: check,
     statuses: status,

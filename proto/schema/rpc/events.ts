@@ -11,6 +11,7 @@ const names = z.array(z.string().max(1_000)).max(1_000).readonly();
 export const eventFilter = z.object({
   kinds: names,
   nodes: names,
+  sites: names.exactOptional(),
   services: names,
   checks: names,
   statuses: names,

@@ -8,7 +8,7 @@ import { announcementOf, endWithoutProblem, suppressedText } from '../../notify/
 import { namesOf, serverProblem } from '../../state/fsm/problems/servers.ts';
 import { plannedOf } from '../../state/fsm/silences/planned-suppression.ts';
 import type { State } from '../../state/fsm/state.ts';
-import type { Announcement } from '../../state/fsm/tables/announcements.ts';
+import { type Announcement, affectsLevel } from '../../state/fsm/tables/announcements.ts';
 import { openWarnings, type ServerWarning } from '../../state/fsm/tables/server-warnings.ts';
 import { isTooShort } from './warning-sender.ts';
 
@@ -18,11 +18,14 @@ export function warningAnnouncements(state: Readonly<State>, wallMs: number): An
     const problem = serverProblem(state, warning, wallMs);
     const planned = plannedForWarning(state, warning, wallMs);
     const suppressed = planned === null ? '' : suppressedText(problem, planned);
+    const alert = announcementOf(`alert ${problem.id}`, problem, problem.severity);
+    // This warning stands for all remote hosts, and receivers get it whatever their routes are.
+    if (warning.kind === 'remote' && state.level >= affectsLevel) alert.subject!.Evidence.AffectsMore = true;
     return [
       announcementOf(`problem ${problem.id}`, problem, problem.severity, suppressed),
       ...(isTooShort(warning, wallMs)
         ? []
-        : [announcementOf(`alert ${problem.id}`, problem, problem.severity)]),
+        : [alert]),
     ];
   });
   const ends: Announcement[] = [];

@@ -22,7 +22,7 @@ import type { Notice } from '../records.ts';
 import { confirmedMembers, spansLoss } from '../suppression/lost-history.ts';
 import { causeLines, commonMeta, problemLines } from '../text/context-text.ts';
 import { downMsOf, isAboutNode } from '../text/message-text.ts';
-import { beforeParentMs } from './due.ts';
+import { beforeParentMs, parentVerdictMs } from '../../state/fsm/problems/parent-wait.ts';
 import type { Pass } from './pass.ts';
 import type { NewNotice } from './types.ts';
 
@@ -121,12 +121,14 @@ export function contentOf(kind: NotificationKind, members: readonly Member[]): C
 
 /**
  * Whether a dependency of the problem is down, and has been for as long as the problem has lasted. The
- * failure of the dependency may have been detected up to 10 s later.
+ * failure of the dependency may have been detected later.
  */
 function isCausedByParent(pass: Pass, problem: Problem | undefined): boolean {
   const parent = problem && pass.suppression(problem)?.parent;
   const row = parent && pass.input.state.problems.get(parent.node)?.get(parent.check);
-  return row !== undefined && pass.unchangedMs(row.id) + beforeParentMs >= problem!.failingMs;
+  if (row === undefined) return false;
+  const laterMs = Math.max(beforeParentMs, parentVerdictMs(pass.input.state, problem!));
+  return pass.unchangedMs(row.id) + laterMs >= problem!.failingMs;
 }
 
 /** Builds the content of a `firing` or `outage` notification, including what is known about the cause. */

@@ -3,6 +3,7 @@
  * and that the receiver has not been told about yet. The code calls such a problem "due".
  */
 
+import { beforeParentMs, isParentInDoubt, parentVerdictMs } from '../../state/fsm/problems/parent-wait.ts';
 import { afterParentMs } from '../../../proto/schema/constants.ts';
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
@@ -14,12 +15,6 @@ import { isBeforeLoss } from '../suppression/lost-history.ts';
 import type { IndexedIncident, Membership } from './incident-index.ts';
 import type { Pass } from './pass.ts';
 import type { Due, Progress, ReceiverInput } from './types.ts';
-
-/**
- * Minimum delay before notifying the problem of a check or node that has `depends_on`. The failure of the
- * dependency would suppress the notification, but may be detected some seconds later.
- */
-export const beforeParentMs = 10_000;
 
 /** An open incident of the receiver, and the current state of the failure in that incident. */
 export interface KnownFailure extends Pick<Membership, 'incident' | 'member'> {
@@ -314,9 +309,19 @@ function delayLeftMs(pass: Pass, problem: Problem, recipient: Recipient, severit
 /**
  * Returns how long the problem must last before it is clear that nothing in its `depends_on` has failed too.
  */
-export function parentWaitMs({ input }: Pass, problem: Problem): number {
-  const isFailing = problem.ended === null && problem.paused === '';
-  return isFailing && hasParent(input.state.catalog, problem) ? beforeParentMs : 0;
+export function parentWaitMs(pass: Pass, problem: Problem): number {
+  const { state } = pass.input;
+  if (problem.ended !== null || problem.paused !== '') return 0;
+  if (problem.kind === 'service') {
+    // A whole service is held back if all its causes are, so it waits with them for a remote parent.
+    const waitMs = earliest(pass.causes(problem), (cause) => parentWaitMs(pass, cause));
+    return waitMs > beforeParentMs && waitMs !== never ? waitMs : 0;
+  }
+  const waitMs = parentVerdictMs(state, problem);
+  // The extra time has a limit, so that a parent with a bad link cannot hide the problem.
+  return waitMs > beforeParentMs && isParentInDoubt(state, problem)
+    ? Math.min(Math.max(waitMs, problem.failingMs + beforeParentMs), 3 * waitMs)
+    : waitMs;
 }
 
 /**

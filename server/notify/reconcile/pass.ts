@@ -19,7 +19,7 @@ import {
   selectsInstances,
   serviceRecipientsOf,
 } from '../routing.ts';
-import { hostSubjects, siteRecipientsOf } from '../site-subjects.ts';
+import { withInherited } from './inherited-recipients.ts';
 import { type Flap, lastingMs, updateFlap } from '../suppression/flapping.ts';
 import { needsConfirmation } from '../suppression/lost-history.ts';
 import {
@@ -63,6 +63,7 @@ export class Pass {
   #lastStartWallMs: number | null = null;
   readonly #problems = new Map<StoredProblem, Problem>();
   readonly #combinedRecipients = new Map<Problem, readonly Recipient[]>();
+  readonly #inherited = new Map<Problem, readonly Recipient[]>();
   readonly #suppressions = new Map<Problem, Suppression | null>();
   readonly #dependencies: Inputs = { nodes: new Set(), nodeSettings: new Set(), services: new Set() };
 
@@ -82,6 +83,7 @@ export class Pass {
     this.inputs.clear();
     // A remembered suppression would hide from the next key which inputs that suppression has.
     this.#suppressions.clear();
+    this.#inherited.clear();
   }
 
   /**
@@ -156,20 +158,19 @@ export class Pass {
     const recipients =
       problem.kind === 'service' && selectsInstances(routes)
         ? this.#recipientsOfService(problem)
-        : (this.#recipientsOfSite(problem) ?? this.before.problems.recipients(routes, problem, severity));
+        : this.#withInherited(problem, severity);
     for (const { route } of recipients)
       if (route.hours !== null) this.inputs.add(inputOf('hours', routes.indexOf(route)));
     return recipients;
   }
 
-  /** Returns null if the problem is not that of a site. */
-  #recipientsOfSite(problem: Problem): readonly Recipient[] | null {
+  #withInherited(problem: Problem, severity: Severity): readonly Recipient[] {
     const { state, config } = this.input;
-    if (!isSite(state.catalog.node(problem.node))) return null;
+    const own = this.before.problems.recipients(config.routes, problem, severity);
+    if (severity === 'warning') return own;
     const recipients =
-      this.#combinedRecipients.get(problem) ??
-      siteRecipientsOf(config.routes, state, problem, hostSubjects(state, problem.node), this.now.wallMs);
-    this.#combinedRecipients.set(problem, recipients);
+      this.#inherited.get(problem) ?? withInherited(this, problem, own, isSite(state.catalog.node(problem.node)));
+    this.#inherited.set(problem, recipients);
     return recipients;
   }
 

@@ -1,4 +1,5 @@
 /** The secondary indexes of the catalog. They are derived from its rows, so snapshots do not contain them. */
+import { Dependents } from './dependents.ts';
 import type { CheckRow, NodeRow, ServiceRow } from '../../../proto/schema/catalog.ts';
 import { metaOf } from '../../../proto/schema/consul-shapes.ts';
 import { SiteCounts } from './site-counts.ts';
@@ -29,6 +30,7 @@ export class Lookups {
   readonly checkStatus = new ValueIndex();
   /** Nodes by the service names of their checks; a node check has the service name ''. */
   readonly checkService = new ValueIndex();
+  readonly dependents = new Dependents();
   #namesByState: Record<NodeRow['state'], readonly string[]> | null = null;
 
   /** Returns the node names grouped by state. The same object is returned until a node changes its state. */
@@ -46,8 +48,9 @@ export class Lookups {
     this.siteCounts.replace(before, after);
     this.hostFailedWith.replace(name, before?.remote && before.failedWith, after?.remote && after.failedWith);
     this.nodeAddress.replace(name, before?.address, after?.address);
-    if (before?.meta !== after?.meta)
-      this.nodeMeta.replaceAll(name, metaPairs(before?.meta), metaPairs(after?.meta));
+    if (before?.meta !== after?.meta) {
+this.dependents.updateNode(name, before, after);
+      this.nodeMeta.replaceAll(name, metaPairs(before?.meta), metaPairs(after?.meta));}
   }
 
   updateService(node: string, before: ServiceRow | undefined, after: ServiceRow | undefined): void {
@@ -58,6 +61,7 @@ export class Lookups {
   }
 
   updateCheck(node: string, before: CheckRow | undefined, after: CheckRow | undefined): void {
+    this.dependents.updateCheck(node, before, after);
     this.checkStatus.replace(node, before?.status, after?.status);
     this.checkService.replace(node, before?.serviceName, after?.serviceName);
   }

@@ -3,6 +3,10 @@
  * one failure.
  */
 
+import { openWarnings } from '../fsm/tables/server-warnings.ts';
+import { isRemoteHost, isSite } from '../../../proto/schema/catalog.ts';
+import { causeOf } from '../fsm/problems/dependencies.ts';
+import { beforeParentMs, parentVerdictMs } from '../fsm/problems/parent-wait.ts';
 import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
@@ -13,11 +17,22 @@ import { lastChangeWallMs } from '../fsm/tables/clock.ts';
 
 const serversLinkCheck = namesOf({ kind: 'remote', node: '', subject: '' }).check;
 
-/** Returns the site or `serversLink` whose failure has caused this problem, or null. */
+/** Returns the site, remote host or `serversLink` whose failure has caused this problem, or null. */
 export function causingLinkOf(state: Readonly<State>, problem: Problem): string | null {
   // A check that failed on a remote host or on a target before the link did is a failure of its own.
   const mayBeBehindLink = problem.status === 'failed' || hasBegunAsStale(state, problem);
-  return mayBeBehindLink ? linkParentOf(state, problem) : null;
+  if (mayBeBehindLink) return linkParentOf(state, problem);
+  if (problem.kind !== 'check' || problem.status === 'stale') return null;
+  const cause = causeOf(state, problem);
+  if (cause === null || cause.check !== '' || cause.dependency.node === problem.node) return null;
+  const row = state.catalog.node(cause.node);
+  const isServers = cause.node === serversLink;
+  if (!(isServers || isSite(row) || isRemoteHost(row)) || linkParentOf(state, problem) !== null) return null;
+  const link = isServers
+    ? openWarnings(state).find(({ kind }) => kind === 'remote')
+    : state.problems.get(cause.node)?.get('');
+  const laterMs = Math.max(beforeParentMs, parentVerdictMs(state, problem));
+  return link !== undefined && problem.sinceWallMs + laterMs >= link.sinceWallMs ? cause.node : null;
 }
 
 /**
@@ -30,8 +45,8 @@ function hasBegunAsStale(state: Readonly<State>, problem: Problem): boolean {
 }
 
 /**
- * Returns a function that gives the keys of a problem's causes. A failed remote host and a stale target have
- * the problem of their site or `_server_remote` as their cause, if that is among the `open` problems.
+ * Returns a function that gives the keys of a problem's causes. What has failed behind a link, such as a host,
+ * a stale target or a late cron job, has the problem of that link as its cause, if that is among `open`.
  */
 export function* linkCauses(
   state: Readonly<State>,

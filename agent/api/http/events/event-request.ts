@@ -27,7 +27,7 @@ export interface EventRequest extends EventStreamRequest {
 
 /**
  * Parses `after=N` or `last=N`, `log=ID`, `cursor=NAME`, one `filter`, and any number of `kind`, `node`,
- * `service`, `check`, `status`, `tag` and `label`. The `Last-Event-ID` header overrides `after`, because a
+ * `site`, `service`, `check`, `status`, `tag` and `label`. The `Last-Event-ID` header overrides `after`: a
  * browser reconnects with the old URL and puts its new position in that header. Throws BAD_REQUEST.
  */
 export function parseEventRequest(request: ApiRequest): EventRequest {
@@ -57,6 +57,7 @@ export function parseEventFilter(request: ApiRequest): EventFilter {
   const filter: EventFilter = {
     kinds: request.all('kind'),
     nodes: request.all('node'),
+    ...(request.has('site') && { sites: request.all('site') }),
     services: request.all('service'),
     checks: request.all('check'),
     statuses: request.all('status'),

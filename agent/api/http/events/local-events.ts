@@ -104,6 +104,7 @@ function compileFilter(request: ApiRequest): (event: LocalEvent) => boolean {
   if (filter.labels?.length) {
     throw new ExpectedError('BAD_REQUEST', 'Invalid label: local events cannot be filtered by labels');
   }
+  if (filter.sites) throw new ExpectedError('BAD_REQUEST', 'Invalid site: remote hosts have no local events');
   const unknown = filter.kinds.find((pattern) => !kindsOf(pattern).some((kind) => localKinds.includes(kind)));
   if (unknown !== undefined) {
     throw new ExpectedError(

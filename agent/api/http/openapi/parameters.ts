@@ -25,6 +25,7 @@ export const catalogRead = {
 export const eventFilter = {
   kind: 'Only events of this kind, such as `check.changed`. Repeatable.',
   node: 'Only events of the node with this name. Repeatable.',
+  site: 'Only events of this site and of what belongs to it. Repeatable.',
   service: 'Only events of the service with this id. Repeatable.',
   check: 'Only events of the check with this id. Repeatable.',
   status: 'Only events with this new status or state. Repeatable.',

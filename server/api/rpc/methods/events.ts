@@ -1,11 +1,11 @@
 /** Subscriptions to the event log over RPC. */
 
-import { canReadEvent, requireEventRead, withReadableServices } from '../../../../proto/acl/event-access.ts';
+import { catalogLookups } from '../../../events/catalog-lookups.ts';
+import { readableEvent, requireEventRead } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { compileSubscription } from '../../../../proto/filter/problem-ends.ts';
 import type { EventSearch, FoundEvents, RpcCalls, RpcStreams } from '../../../../proto/rpc/rpc.ts';
 import { runPromptly } from '../../../../proto/runtime/slices/scheduler.ts';
-import { labelsOf } from '../../../../proto/schema/check-labels.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import { eventRpc } from '../../../../proto/schema/rpc/events.ts';
 import { positionOf } from '../../../../proto/schema/stream-position.ts';
@@ -81,7 +81,7 @@ async function searchWholeLog(
       if (!isExpected(error)) throw error;
     }
   }
-  const ports = { index: history.index, clock: context.clock, catalog: () => fsm.state.catalog };
+  const ports = { index: history.index, clock: context.clock, state: () => fsm.state };
   const found = await searchEvents(ports, search, caller.access());
   const reason = 'these events are missing on the server that answered';
   const lacking = missing === null ? [] : [{ from: missing.from, to: events.first - 1, reason }];
@@ -119,15 +119,12 @@ async function subscribeHere(
   signal: AbortSignal,
   progress?: CursorProgress,
 ): Promise<AsyncIterable<SubscriptionItem>> {
-  const serviceOf = (node: string, id: string) => consensus.fsm.state.catalog.service(node, id);
-  const compile = () =>
-    compileSubscription(filter, serviceOf, (node, check) =>
-      labelsOf(consensus.fsm.state.catalog.check(node, check)),
-    );
+  const compile = () => compileSubscription(filter, ...catalogLookups(() => consensus.fsm.state));
   const isWanted = await runPromptly(context.clock, compile);
   const selects = (event: HealthEvent) => {
     const access = caller.access();
-    if (canReadEvent(access, event)) return isWanted(withReadableServices(access, event));
+    const shown = readableEvent(access, event);
+    if (shown !== null) return isWanted(shown);
     // If the token has lost its permission to read events, end the stream instead of silently skipping the
     // event.
     requireEventRead(access);
@@ -150,7 +147,9 @@ async function subscribeHere(
 }
 
 function recordOf(item: SubscriptionItem, caller: Caller): Read['item'] {
-  return 'event' in item ? withReadableServices(caller.access(), item.event.event) : item.notice;
+  if (!('event' in item)) return item.notice;
+  // The rights of the token may have changed since the event was selected.
+  return readableEvent(caller.access(), item.event.event) ?? { Position: item.event.offset };
 }
 
 /**

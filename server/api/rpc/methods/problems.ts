@@ -3,12 +3,12 @@
  * that is, stop expecting it back.
  */
 
+import { catalogLookups } from '../../../events/catalog-lookups.ts';
 import type { Access } from '../../../../proto/acl/access.ts';
 import {
-  canReadEvent,
   canReadService,
   requireEventRead,
-  withReadableServices,
+  readableEvent,
 } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { compileEventFilter } from '../../../../proto/filter/event-filter.ts';
@@ -55,12 +55,14 @@ export const problemMethods = defineMethods(problemsRpc, {
       const position = { offset: events.last, logId: events.logId };
       // What was opened before a loss of history is opened again when it is confirmed.
       const opened = [...announced.values()]
-        .filter(({ Offset }) => Offset > lostHistory.offset)
-        .map((event) => withReadableServices(access, event));
+        .filter(({ Offset }) => Offset > lostHistory.offset);
       const kinds = filter.kinds.length > 0 ? filter.kinds : ['problem.*'];
-      const matches = compileEventFilter({ ...filter, kinds }, () => undefined);
-      const wanted = filterSliced(opened, (event) => canReadEvent(access, event) && matches(event));
-      return { events: await runSliced(context.clock, wanted, 'reads'), ...position };
+      const matches = compileEventFilter({ ...filter, kinds }, ...catalogLookups(() => consensus.fsm.state));
+      const wanted = mapSliced(opened, (event) => {
+        const shown = readableEvent(access, event);
+        return shown !== null && matches(shown) ? [shown] : [];
+      });
+      return { events: (await runSliced(context.clock, wanted, 'reads')).flat(), ...position };
     },
   },
   'node.retire': {

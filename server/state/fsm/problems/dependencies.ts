@@ -3,6 +3,7 @@
  * failure is not notified.
  */
 
+import { nodeDependenciesKey } from '../../catalog/dependents.ts';
 import { type CheckRow, isSite } from '../../../../proto/schema/catalog.ts';
 import { affectsDiscovery, type Dependency, dependenciesOf } from '../../../../proto/schema/check-labels.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
@@ -15,9 +16,6 @@ import type { ProblemsState } from './state.ts';
 type DependencyState = Readonly<
   Pick<CoreState, 'catalog' | 'index'> & Pick<ProblemsState, 'absentNodes'> & LinkState
 >;
-
-/** Node metadata key whose value lists the nodes that this node depends on, separated by commas. */
-export const nodeDependenciesKey = 'depends_on';
 
 /**
  * Maximum number of failed dependencies that are examined for one failure. If no root cause is found within
@@ -160,7 +158,7 @@ function keyOf({ node, check }: Failure): string {
  * Returns what the failed node or check depends on. Besides its own `depends_on`, a check depends on its node
  * and on that node's dependencies.
  */
-function dependenciesOfFailure(catalog: Catalog, { node, check }: Failure): readonly Dependency[] {
+export function dependenciesOfFailure(catalog: Catalog, { node, check }: Failure): readonly Dependency[] {
   const row = catalog.node(node);
   const names = (row?.meta?.[nodeDependenciesKey] ?? '')
     .split(',', entriesPerNodeMax)

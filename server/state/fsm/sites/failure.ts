@@ -11,7 +11,7 @@ import { failureFields } from '../catalog/node-event-fields.ts';
 import type { NodeExitsState } from '../catalog/node-exits.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
-import { nodeDependenciesKey } from '../problems/dependencies.ts';
+import { nodeDependenciesKey } from '../../catalog/dependents.ts';
 import { commandList, count, eventEvidence } from '../table.ts';
 import { putFailedWith, putSite, type SiteChange } from './rows.ts';
 import { hostsOfSite, missedRecovery } from './state.ts';

@@ -8,6 +8,9 @@ import type { EventDraft, HealthEvent, ProblemEvidence } from '../../../../proto
 import type { Change } from '../change.ts';
 import type { SkippedIndexesState } from './skipped-indexes.ts';
 
+/** The command level from which `Evidence` may have `Site`, `Affects` and `AffectsMore`. */
+export const affectsLevel = 3;
+
 export interface Announcement extends Pick<EventDraft, 'Output' | 'ObservedAt'> {
   /** `problem ID` or `alert ID`. The first word is also that of the kinds of the events. */
   readonly name: string;

@@ -1,0 +1,12 @@
+import type { LabelLookup, ServiceLookup, SiteLookup } from '../../proto/filter/event-filter.ts';
+import { labelsOf } from '../../proto/schema/check-labels.ts';
+import type { State } from '../state/fsm/state.ts';
+
+/** Returns the functions with which an event filter finds the current tags, labels and sites. */
+export function catalogLookups(state: () => Readonly<State>): [ServiceLookup, LabelLookup, SiteLookup] {
+  return [
+    (node, id) => state().catalog.service(node, id),
+    (node, check) => labelsOf(state().catalog.check(node, check)),
+    (node) => siteOf(state(), node),
+  ];
+}

@@ -1,0 +1,50 @@
+/** Says how much later than a failure the servers may notice that a parent in its `depends_on` has failed. */
+import { isExpectedToAnswer } from '../../catalog/site-counts.ts';
+import { isRemoteHost, type RemoteRow } from '../../../../proto/schema/catalog.ts';
+import { hostsOfSite } from '../sites/state.ts';
+import type { State } from '../state.ts';
+import { dependenciesOfFailure, type Failure, hasParent } from './dependencies.ts';
+
+/** The time that gossip or the check of a parent may need. */
+export const beforeParentMs = 10_000;
+
+/** Returns the time in milliseconds, which is 0 without `depends_on`. */
+export function parentVerdictMs(state: Readonly<State>, failure: Failure): number {
+  if (!hasParent(state.catalog, failure)) return 0;
+  return remoteParents(state, failure).reduce(
+    (longestMs, { remote }) => Math.max(longestMs, remote.failedAfterMs + beforeParentMs),
+    beforeParentMs,
+  );
+}
+
+/** Whether a remote parent is silent and has no verdict yet. An election, for example, delays that verdict. */
+export function isParentInDoubt(state: Readonly<State>, failure: Failure): boolean {
+  const { remoteSilentMs } = state;
+  return remoteSilentMs.size > 0 && remoteParents(state, failure).some(({ name }) => remoteSilentMs.has(name));
+}
+
+/** Maximum number of the hosts of a service that are examined. */
+const hostsMax = 100;
+
+/** Returns the remote hosts whose silence would make a parent fail. */
+function remoteParents({ catalog }: Readonly<State>, failure: Failure): RemoteRow[] {
+  const ownSite = catalog.node(failure.node)?.remote?.site;
+  const names = dependenciesOfFailure(catalog, failure).flatMap(({ node, service }) => {
+    if (node !== '' || service === '') return node;
+    const hosts: string[] = [];
+    for (const name of catalog.lookups.serviceName.nodes(service).keys())
+      if (hosts.push(name) === hostsMax) break;
+    return hosts;
+  });
+  return [...new Set(names)].flatMap((name) => {
+    // A result from a remote host shows that this host and its site are reachable.
+    if (name === failure.node || name === ownSite) return [];
+    const row = catalog.node(name);
+    if (isRemoteHost(row)) return row.remote.sleeps || row.state === 'left' ? [] : row;
+    // The host with the shortest time decides when its site fails.
+    return hostsOfSite(catalog, name)
+      .filter(isExpectedToAnswer)
+      .sort((a, b) => a.remote.failedAfterMs - b.remote.failedAfterMs)
+      .slice(0, 1);
+  });
+}
