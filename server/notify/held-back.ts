@@ -77,7 +77,7 @@ function* dependentsOf(
   const { catalog } = state;
   const { node, check } = failure;
   const [nodeRow, row] = [catalog.node(node), catalog.check(node, check)];
-  if (nodeRow === undefined || nodeRow.state === 'left') return;
+  if (nodeRow === undefined || (nodeRow.state === 'left' && nodeRow.failedWith === undefined)) return;
   const parents: Array<Partial<Dependency>> = check === '' ? [] : [{ node, check }];
   const isNodeDown = check === '' || (nodeRow.external && row?.serviceId === '' && affectsDiscovery(row));
   if (isNodeDown) parents.push({ node });

@@ -6,6 +6,7 @@ import { type HeldBack, heldBackBy, instancesLostWith } from '../held-back.ts';
 import { activeRecipient, differentlyRouted, type Recipient, recipientsOf } from '../routing.ts';
 import { inputOf } from './inputs.ts';
 import type { Pass } from './pass.ts';
+import { withSite } from '../../state/fsm/sites/members.ts';
 
 /** Returns `own`, which are the recipients by the problem's own routes, and the inherited ones. */
 export function withInherited(
@@ -31,7 +32,7 @@ export function withInherited(
   const routed = (subjects: readonly ProblemSubject[]) =>
     differentlyRouted(
       config.routes,
-      subjects.filter((each) => plannedOf(state, namedOf(each), pass.now.wallMs) === null),
+      subjects.map((each) => withSite(state, each)).filter((each) => plannedOf(state, namedOf(each), pass.now.wallMs) === null),
     ).flatMap((each) => inherit(recipientsOf(config.routes, each, 'critical')));
   const cutOff = held.filter(({ isCutOff }) => isCutOff);
   const instances = cutOff.flatMap((each) => instancesLostWith(state, each));

@@ -34,6 +34,7 @@ import { inputOf } from './inputs.ts';
 import { isRow, type KnownProblems, oldestFirst, problemAt, type StoredProblem } from './known-problems.ts';
 import { StepBudget } from './steps.ts';
 import type { NewNotice, Notified, Progress, ReconcileInput } from './types.ts';
+import { withSite } from '../../state/fsm/sites/members.ts';
 
 /** The problems, and what the receivers were told before this step. */
 export interface Known extends Pick<Notified, 'progress' | 'flap'> {
@@ -166,7 +167,7 @@ export class Pass {
 
   #withInherited(problem: Problem, severity: Severity): readonly Recipient[] {
     const { state, config } = this.input;
-    const own = this.before.problems.recipients(config.routes, problem, severity);
+    const own = this.before.problems.recipients(config.routes, withSite(state, problem), severity);
     if (severity === 'warning') return own;
     const recipients =
       this.#inherited.get(problem) ?? withInherited(this, problem, own, isSite(state.catalog.node(problem.node)));
@@ -179,7 +180,7 @@ export class Pass {
     this.inputs.add(inputOf('services', problem.serviceName));
     const recipients =
       this.#combinedRecipients.get(problem) ??
-      serviceRecipientsOf(config.routes, problem, [
+      serviceRecipientsOf(config.routes, withSite(state, problem), [
         ...this.before.problems.routedInstances(config.routes, state, problem),
         ...formerSubjects(state, problem),
       ]);

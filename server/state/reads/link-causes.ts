@@ -14,13 +14,14 @@ import { linkParentOf, serversLink } from '../fsm/problems/link-parents.ts';
 import { namesOf } from '../fsm/problems/servers.ts';
 import type { State } from '../fsm/state.ts';
 import { lastChangeWallMs } from '../fsm/tables/clock.ts';
+import { hostsOfSite } from '../fsm/sites/state.ts';
 
 const serversLinkCheck = namesOf({ kind: 'remote', node: '', subject: '' }).check;
 
 /** Returns the site, remote host or `serversLink` whose failure has caused this problem, or null. */
 export function causingLinkOf(state: Readonly<State>, problem: Problem): string | null {
   // A check that failed on a remote host or on a target before the link did is a failure of its own.
-  const mayBeBehindLink = problem.status === 'failed' || hasBegunAsStale(state, problem);
+  const mayBeBehindLink = problem.kind === 'node' || hasBegunAsStale(state, problem);
   if (mayBeBehindLink) return linkParentOf(state, problem);
   if (problem.kind !== 'check' || problem.status === 'stale') return null;
   const cause = causeOf(state, problem);
@@ -32,7 +33,9 @@ export function causingLinkOf(state: Readonly<State>, problem: Problem): string 
     ? openWarnings(state).find(({ kind }) => kind === 'remote')
     : state.problems.get(cause.node)?.get('');
   const laterMs = Math.max(beforeParentMs, parentVerdictMs(state, problem));
-  return link !== undefined && problem.sinceWallMs + laterMs >= link.sinceWallMs ? cause.node : null;
+  // A site whose hosts were shut down fails only after their `missing_after`.
+  const offMs = hostsOfSite(state.catalog, cause.node).reduce((ms, { name }) => Math.max(ms, state.absentNodes.get(name)?.missingAfterMs ?? 0), 0);
+  return link !== undefined && problem.sinceWallMs + laterMs + offMs >= link.sinceWallMs ? cause.node : null;
 }
 
 /**
