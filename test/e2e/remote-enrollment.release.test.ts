@@ -19,6 +19,7 @@ import { libfaketime } from '../peers.ts';
 import { SeededRandom } from '../sim/machine/random.ts';
 import { freePorts } from './agents.ts';
 import { type EnrolledHost, EnrolledHosts } from './enrolled-hosts.ts';
+import { documentedBlock } from '../hosts/documents.ts';
 
 const dayMs = 86_400_000;
 const hosts = new EnrolledHosts();
@@ -124,6 +125,28 @@ test('a host enrolls through a proxy, whose password stays private', async () =>
   expect(statSync(join(till.home, 'data/enrollment/proxy')).mode & 0o077).toBe(0);
   for (const name of ['gossip.key', 'ca-key.pem', 'servers'])
     expect(existsSync(join(till.home, 'data/enrollment', name))).toBe(false);
+});
+
+test('the site closes by the guide', async () => {
+  const outputs: string[] = [];
+  for (const heading of ['Set the closing hours', 'Close once']) {
+    const block = documentedBlock('docs/how-to/close-a-site-for-the-night.md', heading, 'sh');
+    for (const line of block.trim().split('\n')) {
+      const words = line.match(/'[^']*'|\S+/g)!.map((word) => word.replaceAll("'", ''));
+      outputs.push(await server.runInProcess(...words.slice(2)));
+    }
+  }
+  expect(outputs).toEqual([
+    expect.stringMatching(/^0 Silence .* applies to 2 nodes/),
+    expect.stringMatching(/^0 Maintenance mode of the site lisbon is on/),
+    expect.stringContaining('till-1'),
+  ]);
+  expect(outputs[2]).not.toContain('s1');
+  expect(await server.runInProcess('maint', '--node', 'till-1')).toContain('site lisbon is in maintenance');
+  expect(await server.runInProcess('checks', '--site', 'lisbon')).toMatch(/^0 (?!.*\bs1\b).*till-1/s);
+  expect(await server.runInProcess('problems', '--site', 'lisbn')).toMatch(/^1 .*"lisbon"/);
+  expect(await server.runInProcess('silence', 'remove', outputs[0]!.split(' ')[2]!)).toMatch(/^0 /);
+  expect(await server.runInProcess('maint', '--disable', '--site', 'lisbon')).toMatch(/^0 /);
 });
 
 test('after a restart without a server, its own token and a token that it has verified still work', async () => {

@@ -13,9 +13,11 @@ const silenceOf = (match: object, more = {}) => ({
 });
 
 async function startedShop(serverFile = {}, others = {}) {
-  const till = { site: 'lisbon', file: { missing_after: '2m' } };
+  const services = [{ name: 'pos', min_passing: 2, check: { tcp: 'drawer:80', interval: '10s' } }];
+  const till = { site: 'lisbon', services: ['pos'], file: { missing_after: '2m', services } };
   const context = await started({ servers: 1, hosts: { 'till-1': till, 'till-2': till, ...others }, serverFile });
   const { cluster, system, observer } = context;
+  system.devices.add('drawer');
   const slow = { interval: '10s' };
   await apply(system, {
     targets: [
@@ -53,11 +55,12 @@ async function startedShop(serverFile = {}, others = {}) {
     callLeader(system, 'agent.maintenance', { node: 'lisbon', service: '', enable: true, reason: 'closed', durationMs });
   await run(20_000);
   observer.mark();
-  return { ...context, run, tills, job, switchOff, switchOn, close };
+  return { ...context, run, job, switchOff, switchOn, close };
 }
 
 test.each(['stop', 'power', 'link'])('a night sends nothing and is no down time: %s', async (how) => {
   const { system, observer, run, switchOff, switchOn, close, job } = await startedShop();
+  const { wallMs: sinceWallMs } = await callLeader(system, 'leader.time', {});
   await close();
   await switchOff(how);
   job.isRunning = false;
@@ -71,11 +74,11 @@ test.each(['stop', 'power', 'link'])('a night sends nothing and is no down time:
   expect(observer.told()).toEqual([]);
   const { rows } = await callLeader(system, 'availability.report', {
     ...{ site: 'lisbon', names: [], text: '', offset: 0, limit: null },
-    ...{ sinceWallMs: 0, untilWallMs: null, dayStartsWallMs: [], withIncidents: false },
+    ...{ sinceWallMs, untilWallMs: null, dayStartsWallMs: [], withIncidents: false },
     kind: '',
   });
   expect(rows.map(({ name, figures }) => [name, figures.downMs, Math.round(figures.maintenanceMs / minuteMs)]).sort()).toEqual(
-    ['lisbon', 'printer', 'router', 'scale', 'shop', 'sync', 'till-1', 'till-2'].map((name) => [name, 0, 5]),
+    ['lisbon', 'pos', 'printer', 'router', 'scale', 'sync', 'till-1', 'till-2'].map((name) => [name, 0, 5]),
   );
 });
 
@@ -124,16 +127,16 @@ test.each([{ node: 'lisbon' }, { labels: { site: 'lis*' } }])('the silence %j an
     { match: { site: 'lisbon', severity: 'critical' }, receiver: 'ops' },
     { match: { site: '!lisbon' }, receiver: 'others' },
   ];
-  const { system, observer, run, tills, job } = await startedShop({ notify: { receivers: [webhook('ops'), webhook('others')], routes } });
+  const { system, observer, run, job } = await startedShop({ notify: { receivers: [webhook('ops'), webhook('others')], routes } });
   const silence = silenceOf(match, { durationMs: 110_000 });
   expect(await callLeader(system, 'silence.put', { silence })).toMatchObject({ nodes: 7 });
-  for (const till of tills) till.programs[0]!.isUp = false;
+  system.devices.set('drawer', false);
   system.devices.set('printer', false);
   job.isRunning = false;
   await run(100_000);
   expect(observer.told()).toEqual([]);
   await run(30_000);
-  expect(observer.told('ops').sort()).toEqual(['printer/port', 'sync/run', 'till-1/shop', 'till-2/shop'].map((name) => `firing ${name}`));
+  expect(observer.told('ops').sort()).toEqual(['printer/port', 'sync/run', 'till-1/service:pos', 'till-2/service:pos'].map((name) => `firing ${name}`));
   expect(observer.told('others')).toEqual([]);
 });
 

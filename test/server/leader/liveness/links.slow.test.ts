@@ -188,15 +188,15 @@ test('a host that has failed before its site stays a problem of its own', async 
   expect(cluster.told()).toEqual(['ops firing lisbon-1', 'ops firing lisbon']);
 });
 
-test('hosts that sleep never make a site fail, but their answer shows that the link works', async () => {
+test('hosts that sleep neither keep a site alive nor make it fail', async () => {
   const { cluster } = await withSite({}, { sleeps: true });
   cluster.powerOff('lisbon-1');
   await cluster.run(65);
-  cluster.cutOff('lisbon-2');
+  cluster.cutOff(...(await cluster.add('porto', { sleeps: true })));
   await cluster.run(65);
-  expect([cluster.told(), cluster.states('lisbon', 'lisbon-2')]).toEqual([
-    ['ops firing lisbon-1'],
-    ['alive', 'left'],
+  expect([cluster.told(), cluster.states('lisbon', 'porto', 'porto-1')]).toEqual([
+    ['ops firing lisbon'],
+    ['failed', 'alive', 'left'],
   ]);
 });
 
