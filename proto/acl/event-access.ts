@@ -2,8 +2,9 @@
  * Decides which events a token may read. The rules apply both to the servers' event log and to events that an
  * agent received by gossip.
  */
-import { joinNames } from '../text/join-names.ts';
+
 import type { Affected, HealthEvent, ProblemEvidence } from '../schema/event.ts';
+import { joinNames } from '../text/join-names.ts';
 import type { Access } from './access.ts';
 
 type NamesOfEvent = Pick<HealthEvent, 'Node' | 'Service' | 'ServiceName'> & {
@@ -39,7 +40,9 @@ export function readableEvent(access: Access, event: HealthEvent): HealthEvent |
   const { ID, Kind, Since, Affects = [], AffectsMore = false } = Evidence;
   const isListed = (name: string) => Evidence.Affects?.some((each) => each.ServiceName === name) ?? true;
   if (Evidence.Services)
-    Evidence.Services = Evidence.Services.filter((name) => access.allows('service:read', name) && isListed(name));
+    Evidence.Services = Evidence.Services.filter(
+      (name) => access.allows('service:read', name) && isListed(name),
+    );
   if (isReadable) return { ...event, Evidence };
   if (Affects.length === 0 && !(AffectsMore && access.allowsAny('node:read'))) return null;
   const names = joinNames([...new Set(Affects.map(({ Node, ServiceName }) => Node || ServiceName))]);

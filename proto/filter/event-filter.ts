@@ -147,9 +147,7 @@ export function compileNameFilter(
   addNames(filter.statuses, (event) => event.To);
   if (filter.services.length > 0) {
     const services = new Set(filter.services);
-    tests.push((event) =>
-services.has(event.Service) || services.has(event.ServiceName),
-    );
+    tests.push((event) => services.has(event.Service) || services.has(event.ServiceName));
   }
   if (filter.tags.length > 0) {
     const wanted = [...new Set(filter.tags.map((tag) => tag.toLowerCase()))];

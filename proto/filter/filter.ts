@@ -150,7 +150,10 @@ class Parser {
  * Returns false only if no event with these possible values can match. A field that is not listed can have
  * any value, and a part under `not` is assumed to match.
  */
-export function canMatch(expression: Expression, event: Readonly<Record<string, readonly string[]>>): boolean {
+export function canMatch(
+  expression: Expression,
+  event: Readonly<Record<string, readonly string[]>>,
+): boolean {
   if (expression.kind === 'not') return true;
   if (expression.kind === 'condition') {
     const name = expression.condition.field.path.join('.');
@@ -161,4 +164,3 @@ export function canMatch(expression: Expression, event: Readonly<Record<string, 
     ? expression.parts.every(canPartMatch)
     : expression.parts.some(canPartMatch);
 }
-

@@ -32,7 +32,12 @@ export function compileSubscription(
   const effort = new RegexEffort();
   const matches = compileEventFilter(filter, serviceOf, labelsOf, siteOf, effort);
   if (filter.statuses.length === 0 && filter.expression === '') return matches;
-  const hasNames = compileEventFilter({ ...filter, statuses: [], expression: '' }, serviceOf, labelsOf, siteOf);
+  const hasNames = compileEventFilter(
+    { ...filter, statuses: [], expression: '' },
+    serviceOf,
+    labelsOf,
+    siteOf,
+  );
   const expression = parseFilter(filter.expression, eventFields);
   return (event) => {
     // One limit covers the event and its earlier states, because they are all tested without a pause.

@@ -83,7 +83,9 @@ const problemEvidence = z.strictObject({
   AffectsMore: z
     .boolean()
     .exactOptional()
-    .describe('True if the alert stands for more than it can list. It then matches all names, tags and labels.'),
+    .describe(
+      'True if the alert stands for more than it can list. It then matches all names, tags and labels.',
+    ),
   Earlier: z
     .array(
       z.strictObject({

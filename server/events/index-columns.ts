@@ -117,7 +117,11 @@ export class IndexColumns {
     block.nodes[at] = this.#nodes.use(Node, Node, Offset);
     const subjectKey = JSON.stringify([Service, ServiceName, Check]);
     block.subjects[at] = this.#subjects.use(subjectKey, { Service, ServiceName, Check }, Offset);
-    block.changes[at] = this.#changes.use(JSON.stringify([Kind, From, To, isLarger]), { Kind, From, To, isLarger }, Offset);
+    block.changes[at] = this.#changes.use(
+      JSON.stringify([Kind, From, To, isLarger]),
+      { Kind, From, To, isLarger },
+      Offset,
+    );
     block.timesWallMs[at] = Date.parse(ObservedAt || Time);
     block.writtenWallMsMax = Math.max(block.writtenWallMsMax, Date.parse(Time));
   }

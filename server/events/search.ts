@@ -9,11 +9,11 @@ import { compileSearch } from '../../proto/filter/word-search.ts';
 import type { EventSearch, FoundEvents } from '../../proto/rpc/rpc.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import { runPromptly, runSliced, type Work } from '../../proto/runtime/slices/scheduler.ts';
-import type { State } from '../state/fsm/state.ts';
-import { catalogLookups } from './catalog-lookups.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import { shownCheckName } from '../../proto/text/plain-words.ts';
 import type { Catalog } from '../state/catalog/catalog.ts';
+import type { State } from '../state/fsm/state.ts';
+import { catalogLookups } from './catalog-lookups.ts';
 import type { EventIndex } from './event-index.ts';
 import type { IndexColumns } from './index-columns.ts';
 
@@ -80,8 +80,7 @@ export async function searchEvents(
       usedMs += clock.nowMs() - beganMs;
       return isMatch;
     };
-    if (await runPromptly(clock, matches, 'reads'))
-      events.push({ event, checkName });
+    if (await runPromptly(clock, matches, 'reads')) events.push({ event, checkName });
     if (events.length === limit || usedMs >= computingMsMax) break;
   }
   const before = examined < offsets.length ? offsets[examined - 1]! : 0;
@@ -114,7 +113,8 @@ function* candidates(
     if (event.Offset >= before || !mayBeRecent) continue;
     if (matches(event) && canReadEvent(access, event)) matched += 1;
     else if (!(wantsAlerts && event.isLarger)) continue;
-    if (offsets.push(event.Offset) > examinedMax || matched === countMax) return { offsets, isComplete: false };
+    if (offsets.push(event.Offset) > examinedMax || matched === countMax)
+      return { offsets, isComplete: false };
   }
   return { offsets, isComplete: true };
 }

@@ -16,8 +16,8 @@ import type { Problem, ProblemNotifications } from '../../proto/schema/rpc/probl
 import { durationText } from '../../proto/text/duration.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { storedCheckId } from '../../proto/text/plain-words.ts';
-import { parentVerdictMs } from '../state/fsm/problems/parent-wait.ts';
 import { missingInstances } from '../state/fsm/problems/missing-instances.ts';
+import { parentVerdictMs } from '../state/fsm/problems/parent-wait.ts';
 import { nodesOf } from '../state/fsm/problems/services.ts';
 import { durationsOf, isFailing } from '../state/fsm/problems/state.ts';
 import { serviceSubject, subjectOf } from '../state/fsm/problems/subject.ts';

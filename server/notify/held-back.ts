@@ -40,13 +40,16 @@ export function heldBackBy(state: Readonly<State>, problem: Problem): HeldBack[]
   };
   add(problem.node, problem.check, true);
   const lost = new Set<string>();
+  const isTarget = (node: string) => state.catalog.node(node)?.appliedAs === 'targets';
   let steps = 0;
   // The loop also visits what it adds to `found`.
   for (const failure of found.values()) {
     for (const { node, check } of cutOffWith(state, failure)) add(node, check, failure.isCutOff);
+    // A stale target holds back only other targets.
+    const isStale = failure.isCutOff && isTarget(failure.node) && problem.status !== 'critical';
     for (const [node, check] of dependentsOf(state, failure, lost)) {
       if (++steps > (node === problem.node ? ownStepsMax : stepsMax)) break;
-      add(node, check, false);
+      if (!isStale || isTarget(node)) add(node, check, false);
     }
   }
   return [...found.values()].slice(1);
@@ -81,7 +84,9 @@ function* dependentsOf(
   const parents: Array<Partial<Dependency>> = check === '' ? [] : [{ node, check }];
   const isNodeDown = check === '' || (nodeRow.external && row?.serviceId === '' && affectsDiscovery(row));
   if (isNodeDown) parents.push({ node });
-  const services = isNodeDown ? catalog.servicesOf(node) : (catalog.service(node, row?.serviceId ?? '') ?? []);
+  const services = isNodeDown
+    ? catalog.servicesOf(node)
+    : (catalog.service(node, row?.serviceId ?? '') ?? []);
   for (const { id, name: service } of [services].flat()) {
     lost.add(`${node}/${id}`);
     parents.push({ node, service });

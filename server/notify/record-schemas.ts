@@ -106,7 +106,17 @@ export const announcement = z.object({
         Tags: list(text),
         Labels: texts,
         Services: list(text).exactOptional(),
-        Affects: list(z.object({ Node: text, Service: text, ServiceName: text, Check: text, Site: text, Tags: list(text), Labels: texts })).exactOptional(),
+        Affects: list(
+          z.object({
+            Node: text,
+            Service: text,
+            ServiceName: text,
+            Check: text,
+            Site: text,
+            Tags: list(text),
+            Labels: texts,
+          }),
+        ).exactOptional(),
         AffectsMore: flag.exactOptional(),
       }),
     })

@@ -290,7 +290,7 @@ async function warnOfUnknownServices(api: Api, options: Options, io: Io): Promis
  * added later.
  */
 async function warnOfUnknownNames(api: Api, options: Options, io: Io): Promise<void> {
-  for (const name of options.node ?? []) {
+  for (const name of [...(options.node ?? []), ...(options.site ?? [])]) {
     await requireNode(api, name).catch((error) => io.printError(`rollcall: ${messageOf(error)}\n`));
   }
   await warnOfUnknownServices(api, options, io);

@@ -23,9 +23,7 @@ export function warningAnnouncements(state: Readonly<State>, wallMs: number): An
     if (warning.kind === 'remote' && state.level >= affectsLevel) alert.subject!.Evidence.AffectsMore = true;
     return [
       announcementOf(`problem ${problem.id}`, problem, problem.severity, suppressed),
-      ...(isTooShort(warning, wallMs)
-        ? []
-        : [alert]),
+      ...(isTooShort(warning, wallMs) ? [] : [alert]),
     ];
   });
   const ends: Announcement[] = [];

@@ -7,6 +7,7 @@ import { groupBy } from '../../../proto/runtime/group-by.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { causeLength } from '../../../proto/text/check-output.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
+import { beforeParentMs, parentVerdictMs } from '../../state/fsm/problems/parent-wait.ts';
 import type { Incident, Member } from '../../state/fsm/tables/notify.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import {
@@ -22,7 +23,6 @@ import type { Notice } from '../records.ts';
 import { confirmedMembers, spansLoss } from '../suppression/lost-history.ts';
 import { causeLines, commonMeta, problemLines } from '../text/context-text.ts';
 import { downMsOf, isAboutNode } from '../text/message-text.ts';
-import { beforeParentMs, parentVerdictMs } from '../../state/fsm/problems/parent-wait.ts';
 import type { Pass } from './pass.ts';
 import type { NewNotice } from './types.ts';
 

@@ -44,7 +44,8 @@ export function withInherited(
     ...routed([...cutOff.map(({ node, check }) => subjectOf(state.catalog, node, check)), ...services]),
   ];
   // These add only receivers, so that they do not shorten the `delay` of a route for the problem itself.
-  const addNew = (more: readonly Recipient[]) => all.push(...more.filter((each) => isNew(each.receiver, all)));
+  const addNew = (more: readonly Recipient[]) =>
+    all.push(...more.filter((each) => isNew(each.receiver, all)));
   // `kind: service` asks for whole services, and not for their instances.
   addNew(routed(instances).filter(({ route }) => route.match.kind === undefined));
   for (const dependent of pass.suppression(problem) === null ? openProblemsOf(pass, held) : []) {

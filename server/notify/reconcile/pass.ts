@@ -19,7 +19,6 @@ import {
   selectsInstances,
   serviceRecipientsOf,
 } from '../routing.ts';
-import { withInherited } from './inherited-recipients.ts';
 import { type Flap, lastingMs, updateFlap } from '../suppression/flapping.ts';
 import { needsConfirmation } from '../suppression/lost-history.ts';
 import {
@@ -30,6 +29,7 @@ import {
   suppressionOf,
 } from '../suppression/suppression.ts';
 import type { IncidentIndex, Membership } from './incident-index.ts';
+import { withInherited } from './inherited-recipients.ts';
 import { inputOf } from './inputs.ts';
 import { isRow, type KnownProblems, oldestFirst, problemAt, type StoredProblem } from './known-problems.ts';
 import { StepBudget } from './steps.ts';
@@ -169,7 +169,8 @@ export class Pass {
     const own = this.before.problems.recipients(config.routes, problem, severity);
     if (severity === 'warning') return own;
     const recipients =
-      this.#inherited.get(problem) ?? withInherited(this, problem, own, isSite(state.catalog.node(problem.node)));
+      this.#inherited.get(problem) ??
+      withInherited(this, problem, own, isSite(state.catalog.node(problem.node)));
     this.#inherited.set(problem, recipients);
     return recipients;
   }

@@ -2,11 +2,13 @@
  * Lists in an alert what it stands for. The list is written once, so a filter selects the beginning and the
  * end of an alert together, also in a replay after the catalog has changed.
  */
+
 import type { Affected, ProblemEvidence } from '../../../proto/schema/event.ts';
 import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import type { ProblemRow } from '../../state/fsm/problems/state.ts';
 import { subjectOf } from '../../state/fsm/problems/subject.ts';
 import { namedOf, plannedOf } from '../../state/fsm/silences/planned-suppression.ts';
+import { siteOf } from '../../state/fsm/sites/members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { affectsLevel } from '../../state/fsm/tables/announcements.ts';
 import { heldBackBy, instancesLostWith } from '../held-back.ts';
@@ -15,7 +17,7 @@ import { instanceSubjects } from '../instance-subjects.ts';
 /** Maximum number of characters in the list, which is enough for about 1,000 entries. */
 const lengthMax = 128 * 1024;
 /** The same for the entries of one node, so that one host cannot fill the list. */
-const nodeLengthMax = 16 * 1024;
+const nodeLengthMax = 32 * 1024;
 const servicesMax = 100;
 
 /** Leaves out what is silenced or in maintenance at `wallMs` (Unix milliseconds). */
@@ -31,7 +33,15 @@ export function affectedBy(
     const { node: Node, service: Service, serviceName: ServiceName, check: Check, labels: Labels } = subject;
     const nodeLength = lengths.get(Node) ?? 0;
     if (nodeLength > nodeLengthMax || plannedOf(state, namedOf(subject), wallMs) !== null) continue;
-    const entry = { Node, Service, ServiceName, Check, Site: siteOf(state, Node), Tags: [...subject.tags], Labels };
+    const entry = {
+      Node,
+      Service,
+      ServiceName,
+      Check,
+      Site: siteOf(state, Node),
+      Tags: [...subject.tags],
+      Labels,
+    };
     const text = JSON.stringify(entry);
     if (entries.has(text)) continue;
     length += text.length;
@@ -40,7 +50,9 @@ export function affectedBy(
     entries.set(text, entry);
   }
   const Affects = [...entries.values()];
-  const instances = Affects.filter(({ Node, Service, Check }) => Node !== '' && Service !== '' && Check === '');
+  const instances = Affects.filter(
+    ({ Node, Service, Check }) => Node !== '' && Service !== '' && Check === '',
+  );
   const Services = [...new Set(instances.map(({ ServiceName }) => ServiceName))].slice(0, servicesMax);
   const mayList = state.level >= affectsLevel;
   return {
@@ -68,7 +80,10 @@ function* subjectsBehind(state: Readonly<State>, problem: Problem): Generator<Pr
     // Of the checks of a service, only the causes of its problem are notified in its place.
     if (name === problem.serviceName && ![row.key, ...row.causes].includes(problem.key)) continue;
     if (!variants.has(row))
-      variants.set(row, new Map([...instanceSubjects(state, row.subject)].map((each) => [variantOf(each), each])));
+      variants.set(
+        row,
+        new Map([...instanceSubjects(state, row.subject)].map((each) => [variantOf(each), each])),
+      );
     for (const [variant, subject] of variants.get(row)!) if (!listed.has(variant)) yield subject;
   }
 }

@@ -4,10 +4,10 @@
  * alert.
  */
 import { defaultRoutesTo } from '../../../proto/schema/notify/settings.ts';
-import { affectedBy } from './affected.ts';
 import type { Announcement } from '../../state/fsm/tables/announcements.ts';
 import type { Incident } from '../../state/fsm/tables/notify.ts';
 import type { Pass } from '../reconcile/pass.ts';
+import { affectedBy } from './affected.ts';
 import { announcementOf, endOf, endWithoutProblem } from './event-content.ts';
 
 /** The name of the event log as a receiver. No configured receiver can have this name. */

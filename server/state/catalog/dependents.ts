@@ -22,7 +22,9 @@ export class Dependents {
       dependenciesOf(row).flatMap((parent) => {
         if (parent.service !== '') return keyOf({ ...parent, check: '' });
         // A check is also down while its node is.
-        return parent.node === '' ? keyOf({ ...parent, node }) : [keyOf(parent), keyOf({ node: parent.node })];
+        return parent.node === ''
+          ? keyOf({ ...parent, node })
+          : [keyOf(parent), keyOf({ node: parent.node })];
       });
     this.#index.replaceAll(JSON.stringify([node, (after ?? before)!.id]), keysOf(before), keysOf(after));
   }

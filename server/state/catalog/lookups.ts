@@ -1,7 +1,8 @@
 /** The secondary indexes of the catalog. They are derived from its rows, so snapshots do not contain them. */
-import { Dependents } from './dependents.ts';
+
 import type { CheckRow, NodeRow, ServiceRow } from '../../../proto/schema/catalog.ts';
 import { metaOf } from '../../../proto/schema/consul-shapes.ts';
+import { Dependents } from './dependents.ts';
 import { SiteCounts } from './site-counts.ts';
 import { ValueIndex } from './value-index.ts';
 
@@ -49,8 +50,9 @@ export class Lookups {
     this.hostFailedWith.replace(name, before?.remote && before.failedWith, after?.remote && after.failedWith);
     this.nodeAddress.replace(name, before?.address, after?.address);
     if (before?.meta !== after?.meta) {
-this.dependents.updateNode(name, before, after);
-      this.nodeMeta.replaceAll(name, metaPairs(before?.meta), metaPairs(after?.meta));}
+      this.dependents.updateNode(name, before, after);
+      this.nodeMeta.replaceAll(name, metaPairs(before?.meta), metaPairs(after?.meta));
+    }
   }
 
   updateService(node: string, before: ServiceRow | undefined, after: ServiceRow | undefined): void {

@@ -3,17 +3,17 @@
  * one failure.
  */
 
-import { openWarnings } from '../fsm/tables/server-warnings.ts';
-import { isRemoteHost, isSite } from '../../../proto/schema/catalog.ts';
-import { causeOf } from '../fsm/problems/dependencies.ts';
-import { beforeParentMs, parentVerdictMs } from '../fsm/problems/parent-wait.ts';
 import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
+import { isRemoteHost, isSite } from '../../../proto/schema/catalog.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { causeOf } from '../fsm/problems/dependencies.ts';
 import { linkParentOf, serversLink } from '../fsm/problems/link-parents.ts';
+import { beforeParentMs, parentVerdictMs } from '../fsm/problems/parent-wait.ts';
 import { namesOf } from '../fsm/problems/servers.ts';
 import type { State } from '../fsm/state.ts';
 import { lastChangeWallMs } from '../fsm/tables/clock.ts';
+import { openWarnings } from '../fsm/tables/server-warnings.ts';
 
 const serversLinkCheck = namesOf({ kind: 'remote', node: '', subject: '' }).check;
 

@@ -5,12 +5,13 @@ import type { EventFilter, EventSearch } from '../../../proto/rpc/rpc.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { EventIndex } from '../../../server/events/event-index.ts';
 import { searchEvents } from '../../../server/events/search.ts';
-import { Catalog } from '../../../server/state/catalog/catalog.ts';
+import { emptyState } from '../../../server/state/fsm/state.ts';
 import { realClock } from '../../agent/api/http/real-clock.ts';
 import { syntheticLog, timeOf } from './synthetic-log.ts';
 
 /** A search ends after a second of computing, which a busy machine must not cause here. */
 const clock = { ...realClock, nowMs: () => 0 };
+const state = emptyState('log');
 
 async function indexed(last: number, fieldsOf: (offset: number) => Partial<HealthEvent>) {
   const log = syntheticLog(last, fieldsOf);
@@ -26,7 +27,7 @@ async function indexed(last: number, fieldsOf: (offset: number) => Partial<Healt
       limit: 10,
       ...more,
     };
-    const found = await searchEvents({ index, clock, catalog: () => new Catalog() }, query, fullAccess);
+    const found = await searchEvents({ index, clock, state: () => state }, query, fullAccess);
     return { ...found, offsets: found.events.map(({ event }) => event.Offset) };
   };
   return { log, search };
@@ -71,11 +72,7 @@ test('a search that computes for too long ends, and says where to continue', asy
   let nowMs = 0;
   const slowClock = { ...clock, nowMs: () => (nowMs += 100) };
   const search = { filter: everyEvent, text: 'nothing', after: 0, before: null, limit: 10 };
-  const found = await searchEvents(
-    { index, clock: slowClock, catalog: () => new Catalog() },
-    search,
-    fullAccess,
-  );
+  const found = await searchEvents({ index, clock: slowClock, state: () => state }, search, fullAccess);
   expect(found).toMatchObject({ events: [], before: 91, since: timeOf(91) });
 });
 

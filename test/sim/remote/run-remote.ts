@@ -1,8 +1,9 @@
 /** One simulated run of remote hosts and sites, with random faults on both sides. See README.md. */
+
 import type { Violation } from '../checkers/violations.ts';
 import { SeededRandom } from '../machine/random.ts';
 import { type SystemFaultKind, SystemFaults } from '../system/faults.ts';
-import { cloudCheck, RemoteCluster, type RemoteHostOptions, siteOf } from './cluster.ts';
+import { cloudCheck, RemoteCluster, type RemoteHostOptions, siteOf, webhook } from './cluster.ts';
 import { falseFailures, falseRecoveries, lateFailures, type Run, wrongReasons } from './event-rules.ts';
 import { RemoteFaults } from './faults.ts';
 import {
@@ -11,6 +12,7 @@ import {
   untoldFailures,
   wrongSiteReasons,
 } from './notification-rules.ts';
+import { selections, subscribersDifference } from './subscriber-rules.ts';
 import { RemoteTruth } from './truth.ts';
 
 export interface RemoteRunOptions {
@@ -61,7 +63,16 @@ export async function runRemoteSeed({ seed, minutes }: RemoteRunOptions): Promis
     servers: random.pick([3, 3, 3, 5]),
     isDirect,
     hosts: Object.fromEntries(Object.entries(hosts).map(([name, host]) => [name, completed(name, host)])),
-    serverFile: { notify: { routes: [{ receiver: 'ops', flapping: false }], outage: { min: 1_000 } } },
+    serverFile: {
+      notify: {
+        receivers: ['ops', ...selections.map(({ receiver }) => receiver)].map(webhook),
+        routes: [
+          { receiver: 'ops', flapping: false },
+          ...selections.map(({ receiver, match }) => ({ receiver, match })),
+        ],
+        outage: { min: 1_000 },
+      },
+    },
   });
   const { system } = cluster;
   system.note(
@@ -177,7 +188,7 @@ class RemoteRun {
       if (isWrong) return `${site} is ${catalog[site]}, and its hosts are ${states.join(', ')}`;
     }
     const failed = new Set(Object.keys(catalog).filter((name) => catalog[name] === 'failed'));
-    return openProblemsDifference(this.#observed(), failed);
+    return openProblemsDifference(this.#observed(), failed) || subscribersDifference(observer);
   }
 
   #observed(): Run {
@@ -186,7 +197,7 @@ class RemoteRun {
     return {
       truth: this.#truth,
       events,
-      messages,
+      messages: messages.filter(({ receiver }) => receiver === 'ops'),
       failedAfterMs: this.#failedAfterMs,
       nowMs: system.clock.nowMs(),
     };

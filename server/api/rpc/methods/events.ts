@@ -1,6 +1,5 @@
 /** Subscriptions to the event log over RPC. */
 
-import { catalogLookups } from '../../../events/catalog-lookups.ts';
 import { readableEvent, requireEventRead } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { compileSubscription } from '../../../../proto/filter/problem-ends.ts';
@@ -10,6 +9,7 @@ import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import { eventRpc } from '../../../../proto/schema/rpc/events.ts';
 import { positionOf } from '../../../../proto/schema/stream-position.ts';
 import { fetchFromPeers } from '../../../events/backfill.ts';
+import { catalogLookups } from '../../../events/catalog-lookups.ts';
 import { searchEvents } from '../../../events/search.ts';
 import { type SubscriptionItem, subscribe } from '../../../events/subscription.ts';
 import type { CursorProgress } from '../../../leader/cursor-progress.ts';

@@ -3,13 +3,8 @@
  * that is, stop expecting it back.
  */
 
-import { catalogLookups } from '../../../events/catalog-lookups.ts';
 import type { Access } from '../../../../proto/acl/access.ts';
-import {
-  canReadService,
-  requireEventRead,
-  readableEvent,
-} from '../../../../proto/acl/event-access.ts';
+import { canReadService, readableEvent, requireEventRead } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { compileEventFilter } from '../../../../proto/filter/event-filter.ts';
 import { filterSliced, mapSliced, sortSliced } from '../../../../proto/runtime/slices/lists.ts';
@@ -25,6 +20,7 @@ import {
   problemsRpc,
 } from '../../../../proto/schema/rpc/problems.ts';
 import type { NodeState } from '../../../../proto/schema/status.ts';
+import { catalogLookups } from '../../../events/catalog-lookups.ts';
 import { notificationsOf } from '../../../notify/explain.ts';
 import type { NodeSet } from '../../../state/catalog/value-index.ts';
 import { fleetNodeError } from '../../../state/fsm/catalog/nodes.ts';
@@ -54,8 +50,7 @@ export const problemMethods = defineMethods(problemsRpc, {
       const { announced, events, lostHistory } = consensus.fsm.state;
       const position = { offset: events.last, logId: events.logId };
       // What was opened before a loss of history is opened again when it is confirmed.
-      const opened = [...announced.values()]
-        .filter(({ Offset }) => Offset > lostHistory.offset);
+      const opened = [...announced.values()].filter(({ Offset }) => Offset > lostHistory.offset);
       const kinds = filter.kinds.length > 0 ? filter.kinds : ['problem.*'];
       const matches = compileEventFilter({ ...filter, kinds }, ...catalogLookups(() => consensus.fsm.state));
       const wanted = mapSliced(opened, (event) => {

@@ -3,10 +3,10 @@
  * failure is not notified.
  */
 
-import { nodeDependenciesKey } from '../../catalog/dependents.ts';
 import { type CheckRow, isSite } from '../../../../proto/schema/catalog.ts';
 import { affectsDiscovery, type Dependency, dependenciesOf } from '../../../../proto/schema/check-labels.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
+import { nodeDependenciesKey } from '../../catalog/dependents.ts';
 import type { CoreState } from '../core-state.ts';
 import { maintenanceReason } from '../silences/maintenance.ts';
 import type { Inputs } from './change-feed.ts';

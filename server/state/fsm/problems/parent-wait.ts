@@ -1,6 +1,7 @@
 /** Says how much later than a failure the servers may notice that a parent in its `depends_on` has failed. */
-import { isExpectedToAnswer } from '../../catalog/site-counts.ts';
+
 import { isRemoteHost, type RemoteRow } from '../../../../proto/schema/catalog.ts';
+import { isExpectedToAnswer } from '../../catalog/site-counts.ts';
 import { hostsOfSite } from '../sites/state.ts';
 import type { State } from '../state.ts';
 import { dependenciesOfFailure, type Failure, hasParent } from './dependencies.ts';
@@ -20,7 +21,9 @@ export function parentVerdictMs(state: Readonly<State>, failure: Failure): numbe
 /** Whether a remote parent is silent and has no verdict yet. An election, for example, delays that verdict. */
 export function isParentInDoubt(state: Readonly<State>, failure: Failure): boolean {
   const { remoteSilentMs } = state;
-  return remoteSilentMs.size > 0 && remoteParents(state, failure).some(({ name }) => remoteSilentMs.has(name));
+  return (
+    remoteSilentMs.size > 0 && remoteParents(state, failure).some(({ name }) => remoteSilentMs.has(name))
+  );
 }
 
 /** Maximum number of the hosts of a service that are examined. */

@@ -3,9 +3,11 @@
  * open. Nothing is decided here: see `server/notify/subscribers/`. An announcement states how a problem is
  * now, so repeating it writes no second event.
  */
+
 import { earlierStatesMax } from '../../../../proto/schema/constants.ts';
 import type { EventDraft, HealthEvent, ProblemEvidence } from '../../../../proto/schema/event.ts';
 import type { Change } from '../change.ts';
+import { type MemberState, siteOf } from '../sites/members.ts';
 import type { SkippedIndexesState } from './skipped-indexes.ts';
 
 /** The command level from which `Evidence` may have `Site`, `Affects` and `AffectsMore`. */
@@ -33,7 +35,7 @@ export interface AnnouncementsState {
 
 /** Writes the events that bring subscribers from what they know to what `announcement` says. */
 export function announce(
-  change: Change<AnnouncementsState & SkippedIndexesState>,
+  change: Change<AnnouncementsState & SkippedIndexesState & MemberState>,
   announcement: Announcement,
 ): void {
   const { name, subject, To, Output, Suppressed, ObservedAt } = announcement;
@@ -78,7 +80,8 @@ export function announce(
     announced.delete(name);
   }
   if (To === 'passing' || subject === null) return;
-  emit('opened', subject, {});
+  const Site = change.state.level >= affectsLevel ? siteOf(change.state, subject.Node) : '';
+  emit('opened', subject, Site === '' ? {} : { Evidence: { ...subject.Evidence, Site } });
   announced.set(name, change.events.at(-1)!);
 }
 

@@ -98,7 +98,8 @@ function packSubject({ Node, Service, ServiceName, Check, Evidence }: Subject) {
 }
 
 function unpackSubject(packed: ReturnType<typeof packSubject>): Subject {
-  const [Node, Service, ServiceName, Check, ID, Kind, Since, Tags, Labels, Services, Affects, AffectsMore] = packed;
+  const [Node, Service, ServiceName, Check, ID, Kind, Since, Tags, Labels, Services, Affects, AffectsMore] =
+    packed;
   const Evidence: ProblemEvidence = { ID, Kind, Since, Tags, Labels };
   if (Services !== undefined) Evidence.Services = Services;
   if (Affects !== undefined) Evidence.Affects = Affects;

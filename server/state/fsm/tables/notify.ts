@@ -10,6 +10,7 @@ import { healthEvent } from '../../../../proto/schema/event.ts';
 import type { Change, StepOf } from '../change.ts';
 import { withMovedTimes } from '../move-times.ts';
 import type { ApplyResult } from '../outcome.ts';
+import type { MemberState } from '../sites/members.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
 import { type Announcement, type AnnouncementsState, announce } from './announcements.ts';
 import type { SkippedIndexesState } from './skipped-indexes.ts';
@@ -168,7 +169,7 @@ export interface RecordBatch {
 }
 
 function applyNotifySave(
-  change: Change<NotifyState & SkippedIndexesState>,
+  change: Change<NotifyState & SkippedIndexesState & MemberState>,
   { put, remove, announcements }: RecordBatch,
 ): ApplyResult {
   const { state } = change;

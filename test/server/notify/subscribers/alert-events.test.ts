@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Access } from '../../../../proto/acl/access.ts';
-import { withReadableServices } from '../../../../proto/acl/event-access.ts';
+import { readableEvent } from '../../../../proto/acl/event-access.ts';
 import { compileEventFilter, everyEvent } from '../../../../proto/filter/event-filter.ts';
 import { silenceCommand } from '../../../sim/histories/commands.ts';
 import { Scenario } from '../scenario.ts';
@@ -84,11 +84,14 @@ test('a filter by service gets the alert of a host with that service, if its tok
   scenario.seconds(30);
   scenario.fsm.alive('web');
   scenario.seconds(30);
+  const accessOf = (mayRead: boolean) =>
+    ({
+      allows: (right: string) => mayRead || right === 'node:read',
+      readsWhole: () => mayRead,
+    }) as unknown as Access;
   const kindsFor = (service: string, mayRead: boolean) =>
     scenario.fsm.log
-      .map((event) =>
-        withReadableServices({ readsAll: false, allows: () => mayRead } as unknown as Access, event),
-      )
+      .flatMap((event) => readableEvent(accessOf(mayRead), event) ?? [])
       .filter(compileEventFilter({ ...everyEvent, kinds: ['alert.*'], services: [service] }, () => undefined))
       .map(({ Kind }) => Kind);
   expect(kindsFor('shop', true)).toEqual(['alert.opened', 'alert.resolved']);

@@ -76,6 +76,10 @@ test('notify.save is read from the Raft log as it was written, with and without 
       announcements: [
         announcement,
         { ...announcement, subject: null },
+        {
+          ...announcement,
+          subject: { ...subject, Evidence: { ...subject.Evidence, Affects: [], AffectsMore: true } },
+        },
         { ...announcement, subject: { ...subject, Evidence: { ...subject.Evidence, Services: ['shop'] } } },
       ],
     },

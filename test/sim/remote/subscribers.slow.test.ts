@@ -1,0 +1,126 @@
+/** A subscriber with a filter hears of the same failures as a receiver with the same route. */
+import { expect, onTestFinished, test } from 'vitest';
+import { everyEvent } from '../../../proto/filter/event-filter.ts';
+import type { EventFilter } from '../../../proto/rpc/rpc.ts';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { apply, callLeader, targetOf } from '../system/applying.ts';
+import { siteOf, webhook } from './cluster.ts';
+import { between, minuteMs, started } from './scenario.ts';
+
+const selections: Record<string, [match: object, filter: Partial<EventFilter>]> = {
+  host: [{ node: 'lisbon-2' }, { nodes: ['lisbon-2'] }],
+  service: [{ service: 'till' }, { services: ['till'] }],
+  tag: [{ tag: 'lisbon' }, { tags: ['lisbon'] }],
+  label: [{ labels: { team: 'money' } }, { labels: ['team=money'] }],
+  check: [{ check: 'run' }, { checks: ['run'] }],
+  site: [{ meta: { site: 'lisbon' } }, { sites: ['lisbon'] }],
+  expression: [{ node: 'print*' }, { expression: 'Node matches "^print" and To == "critical"' }],
+  dependent: [{ node: 'vpn' }, { nodes: ['vpn'] }],
+  elsewhere: [
+    { node: 'r1', service: 'till' },
+    { nodes: ['r1'], services: ['till'] },
+  ],
+};
+
+/** The service `till` also runs on `r1`. The servers check the target `vpn`, which depends on `parent`. */
+async function startedShop(parent: object) {
+  const till = (tag: string) => ({ services: ['till'], file: { services: [{ name: 'till', tags: [tag] }] } });
+  const context = await started({
+    servers: 1,
+    hosts: {
+      ...siteOf('lisbon', 2),
+      'lisbon-1': { site: 'lisbon', ...till('lisbon') },
+      r1: till('r1'),
+      r2: {},
+    },
+    serverFile: {
+      notify: {
+        receivers: Object.keys(selections).map(webhook),
+        routes: Object.entries(selections).map(([receiver, [match]]) => ({ receiver, match })),
+      },
+    },
+  });
+  await apply(context.system, {
+    targets: [
+      targetOf(context.system, 'printer', { from: { agents: 2, select: { meta: { site: 'lisbon' } } } }),
+      targetOf(context.system, 'vpn', { from: { agents: 1 }, depends_on: [parent] }),
+    ],
+    cron_jobs: [
+      { name: 'backup', every: '90s', grace: '10s', meta: { site: 'lisbon' }, labels: { team: 'money' } },
+    ],
+  });
+  await context.run(10_000);
+  return context;
+}
+
+function lineOf({ Kind, Node, Check }: HealthEvent): string {
+  return `${Kind === 'alert.opened' ? 'firing' : 'resolved'} ${Node}${Check && `/${Check}`}`;
+}
+
+test.each([
+  ['lisbon', { node: 'lisbon' }],
+  ['s1/_server_remote', { node: 'lisbon-1', service: 'till' }],
+])('every way to select a part of the shop hears once of %s', async (subject, parent) => {
+  const { cluster, system, observer, run } = await startedShop(parent);
+  const stop = new AbortController();
+  onTestFinished(() => stop.abort());
+  const subscribers = Object.entries(selections).map(([name, [, parts]]) => {
+    const filter = { ...everyEvent, kinds: ['alert.*'], ...parts };
+    const heard: string[] = [];
+    const request = { after: 0, logId: '', filter };
+    void (async () => {
+      for await (const record of system.leader!.api!.rpc.stream('events.read', request, stop))
+        if ('Kind' in record) heard.push(lineOf(record));
+    })();
+    const isTold = name !== 'elsewhere' || subject !== 'lisbon';
+    return { name, filter, heard, lines: isTold ? [`firing ${subject}`, `resolved ${subject}`] : [] };
+  });
+  const setLink = (isUp: boolean) => {
+    system.devices.set('vpn', isUp);
+    if (subject === 'lisbon') cluster.link('lisbon').isUp = isUp;
+    else cluster.internet.isServersLinkUp = isUp;
+  };
+  setLink(false);
+  await run(2 * minuteMs);
+  for (const { name, filter, lines } of subscribers) {
+    const { events } = await callLeader(system, 'problems.opened', { filter });
+    expect(events.map(lineOf), name).toEqual(lines.slice(0, 1));
+  }
+  const { problems } = await callLeader(system, 'problems.list', {});
+  expect(problems.map(({ node }) => node)).toEqual(expect.arrayContaining(['backup', 'vpn', 'printer']));
+  expect(problems.filter(({ causes }) => causes.length === 0)).toMatchObject([
+    { node: subject.split('/')[0] },
+  ]);
+
+  const secret = (await callLeader(system, 'cron.secrets', {})).secrets[0]![1];
+  void system.leader!.api!.cronReports.submit({
+    secret,
+    body: '',
+    runId: '',
+    isPost: false,
+    signal: 'success',
+  });
+  setLink(true);
+  await run(minuteMs);
+  for (const { name, filter, heard, lines } of subscribers) {
+    const found = await callLeader(system, 'events.search', {
+      filter,
+      text: '',
+      after: 0,
+      before: null,
+      limit: 9,
+    });
+    expect({ told: observer.told(name), heard }, name).toEqual({ told: lines, heard: lines });
+    // A search applies `To == "critical"` to each event by itself.
+    const searched = name === 'expression' ? lines.slice(0, 1) : lines;
+    expect(found.events.map(({ event }) => lineOf(event)).reverse(), name).toEqual(searched);
+  }
+});
+
+test('a check that depends on a remote host is notified once that host would have failed', async () => {
+  const { system, observer, run } = await startedShop({ node: 'r2' });
+  observer.mark();
+  system.devices.set('vpn', false);
+  await run(90_000);
+  expect(observer.message('firing vpn/port').seconds).toEqual(between(70, 85));
+});
