@@ -7,12 +7,13 @@ import { isReservedCheckId, isReservedServiceId } from '../../proto/schema/built
 import { isRemoteHost, isSite } from '../../proto/schema/catalog.ts';
 import { affectsDiscovery, type Dependency } from '../../proto/schema/check-labels.ts';
 import type { Problem, ProblemSubject } from '../../proto/schema/rpc/problems.ts';
+import { isExpectedToAnswer } from '../state/catalog/site-counts.ts';
 import { cronCheckId } from '../state/fsm/fleet/state.ts';
 import type { Failure } from '../state/fsm/problems/dependencies.ts';
 import { reportingNodeOf } from '../state/fsm/problems/link-parents.ts';
-import { serviceSubject } from '../state/fsm/problems/subject.ts';
+import { serviceSubject, subjectOf } from '../state/fsm/problems/subject.ts';
+import { hostsOfSite } from '../state/fsm/sites/state.ts';
 import type { State } from '../state/fsm/state.ts';
-import { hostSubjects } from './site-subjects.ts';
 
 /** A node or a check whose failure would be held back. */
 export interface HeldBack extends Failure {
@@ -29,9 +30,14 @@ const instancesMax = 100;
 
 /**
  * Returns what the problem holds back, directly or through others: what is cut off with a site, the cron jobs
- * of a remote host, and what has the problem in its `depends_on`. This is the reverse of `causeOf`.
+ * of a remote host, and what has the problem in its `depends_on`. This is the reverse of `causeOf`. Calls
+ * `onRead` with each service whose health the result depends on.
  */
-export function heldBackBy(state: Readonly<State>, problem: Problem): HeldBack[] {
+export function heldBackBy(
+  state: Readonly<State>,
+  problem: Problem,
+  onRead?: (service: string) => void,
+): HeldBack[] {
   if (problem.node === '' || problem.severity !== 'critical') return [];
   const found = new Map<string, HeldBack>();
   const add = (node: string, check: string, isCutOff: boolean) => {
@@ -47,12 +53,19 @@ export function heldBackBy(state: Readonly<State>, problem: Problem): HeldBack[]
     for (const { node, check } of cutOffWith(state, failure)) add(node, check, failure.isCutOff);
     // A stale target holds back only other targets.
     const isStale = failure.isCutOff && isTarget(failure.node) && problem.status !== 'critical';
-    for (const [node, check] of dependentsOf(state, failure, lost)) {
+    for (const [node, check] of dependentsOf(state, failure, lost, onRead)) {
       if (++steps > (node === problem.node ? ownStepsMax : stepsMax)) break;
       if (!isStale || isTarget(node)) add(node, check, false);
     }
   }
   return [...found.values()].slice(1);
+}
+
+/** Returns the hosts for which the problem of a site stands. */
+export function hostSubjects({ catalog }: Readonly<State>, site: string): ProblemSubject[] {
+  return hostsOfSite(catalog, site)
+    .filter(isExpectedToAnswer)
+    .map(({ name }) => subjectOf(catalog, name));
 }
 
 /** For a site: its hosts, the checks of the targets that only these hosts check, and its cron jobs. */
@@ -76,6 +89,7 @@ function* dependentsOf(
   state: Readonly<State>,
   failure: Failure,
   lost: Set<string>,
+  onRead?: (service: string) => void,
 ): Generator<[node: string, check: string]> {
   const { catalog } = state;
   const { node, check } = failure;
@@ -90,9 +104,11 @@ function* dependentsOf(
   for (const { id, name: service } of [services].flat()) {
     lost.add(`${node}/${id}`);
     parents.push({ node, service });
+    if (!catalog.lookups.dependents.has({ service })) continue;
+    onRead?.(service);
     const up = catalog.discovery.of(service)?.up ?? new Set<never>();
-    if (up.size <= lost.size && catalog.lookups.dependents.has({ service }))
-      if ([...up].every(({ row }) => lost.has(`${row.node}/${row.id}`))) parents.push({ service });
+    if (up.size <= lost.size && [...up].every(({ row }) => lost.has(`${row.node}/${row.id}`)))
+      parents.push({ service });
   }
   if (check === '' && isRemoteHost(nodeRow)) for (const job of jobsOf(state, node)) yield [job, cronCheckId];
   for (const parent of parents) {

@@ -7,9 +7,9 @@ import { groupBy } from '../../../proto/runtime/group-by.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { causeLength } from '../../../proto/text/check-output.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
-import { beforeParentMs, parentVerdictMs } from '../../state/fsm/problems/parent-wait.ts';
 import type { Incident, Member } from '../../state/fsm/tables/notify.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
+import { beforeParentMs, parentVerdictMs } from '../../state/reads/parent-wait.ts';
 import {
   alertsPerHost,
   hostOfAlert,

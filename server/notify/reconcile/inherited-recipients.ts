@@ -1,12 +1,23 @@
-/** Finds the receivers that are told about a problem because their routes select something that it holds back. */
+/** Finds the receivers that are told about a problem because their routes select what it holds back. */
 import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import { subjectOf } from '../../state/fsm/problems/subject.ts';
 import { namedOf, plannedOf } from '../../state/fsm/silences/planned-suppression.ts';
+import { withSite } from '../../state/fsm/sites/members.ts';
 import { type HeldBack, heldBackBy, instancesLostWith } from '../held-back.ts';
 import { activeRecipient, differentlyRouted, type Recipient, recipientsOf } from '../routing.ts';
+import type { Suppression } from '../suppression/suppression.ts';
 import { inputOf } from './inputs.ts';
-import type { Pass } from './pass.ts';
-import { withSite } from '../../state/fsm/sites/members.ts';
+import type { ReconcileInput } from './types.ts';
+
+/** What these rules need of the class `Pass`, which calls them. */
+interface Pass extends Pick<ReconcileInput, 'now'> {
+  readonly input: ReconcileInput;
+  readonly inputs: Set<string>;
+  problem(id: string): Problem | undefined;
+  recipients(problem: Problem): readonly Recipient[];
+  suppression(problem: Problem): Suppression | null;
+  hasReached(atClusterMs: number): boolean;
+}
 
 /** Returns `own`, which are the recipients by the problem's own routes, and the inherited ones. */
 export function withInherited(
@@ -20,8 +31,8 @@ export function withInherited(
     activeRecipient(known, receiver, pass.now.wallMs) === undefined;
   const hasOthers = config.routes.some(({ receivers }) => receivers.some((name) => isNew(name, own)));
   if (!isSite && (!hasOthers || pass.suppression(problem) !== null)) return own;
-  if (problem.serviceName !== '') pass.inputs.add(inputOf('services', problem.serviceName));
-  const held = heldBackBy(state, problem);
+  pass.inputs.add(inputOf('dependents', ''));
+  const held = heldBackBy(state, problem, (service) => pass.inputs.add(inputOf('services', service)));
   if (held.length === 0) return own;
   // The notification names the problem. Each thing behind it still has its own first route, which a copy of
   // the problem stands for.
@@ -32,7 +43,9 @@ export function withInherited(
   const routed = (subjects: readonly ProblemSubject[]) =>
     differentlyRouted(
       config.routes,
-      subjects.map((each) => withSite(state, each)).filter((each) => plannedOf(state, namedOf(each), pass.now.wallMs) === null),
+      subjects
+        .map((each) => withSite(state, each))
+        .filter((each) => plannedOf(state, namedOf(each), pass.now.wallMs) === null),
     ).flatMap((each) => inherit(recipientsOf(config.routes, each, 'critical')));
   const cutOff = held.filter(({ isCutOff }) => isCutOff);
   const instances = cutOff.flatMap((each) => instancesLostWith(state, each));
@@ -68,7 +81,10 @@ function openProblemsOf(pass: Pass, held: readonly HeldBack[]): Problem[] {
   const rows = dependents.map(({ node, check }) => problems.get(node)?.get(check));
   for (const node of new Set(dependents.map((each) => each.node))) {
     pass.inputs.add(inputOf('nodes', node));
-    for (const { name } of catalog.servicesOf(node)) rows.push(problems.get('')?.get(name));
+    for (const { name } of catalog.servicesOf(node)) {
+      pass.inputs.add(inputOf('services', name));
+      rows.push(problems.get('')?.get(name));
+    }
   }
   return [...new Set(rows)].flatMap((row) => {
     if (row === undefined) return [];

@@ -20,10 +20,11 @@ import { MultiMap } from './multi-map.ts';
 
 /**
  * Returns the name of an input. Besides the kinds of `Inputs`, there are `key` for the problems and members
- * with another key, `failedStarts` for those of a service, and `hours` for the route with that number.
+ * with another key, `failedStarts` for those of a service, `hours` for the route with that number, and
+ * `dependents` for all entries of `depends_on`.
  */
 export function inputOf(
-  kind: keyof Inputs | 'key' | 'failedStarts' | 'hours',
+  kind: keyof Inputs | 'key' | 'failedStarts' | 'hours' | 'dependents',
   name: string | number,
 ): string {
   return `${kind} ${name}`;

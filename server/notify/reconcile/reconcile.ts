@@ -84,6 +84,7 @@ export class Reconciler {
   readonly #silences = new SilenceTracker();
   readonly #acknowledgements = new AcknowledgementTracker();
   #outagesIndex = -1;
+  #dependentsVersion = 0;
   readonly #keyDeadlines = new Deadlines<string>();
   readonly #incidentDeadlines = new Deadlines<IndexedIncident>();
   /** The keys that the current pass still has to evaluate, or the next pass if none is running. */
@@ -258,6 +259,9 @@ export class Reconciler {
       ...inputKinds.flatMap((kind) => [...changes[kind]].map((name) => inputOf(kind, name))),
       ...this.#hours.changedInputs(now.wallMs),
     ];
+    const { version } = state.catalog.lookups.dependents;
+    if (version !== this.#dependentsVersion) inputs.push(inputOf('dependents', ''));
+    this.#dependentsVersion = version;
     for (const input of inputs) this.#markReaders(input, keys);
     for (const key of this.#silences.changedKeys(state, this.#problems, now.wallMs)) this.#mark(key, keys);
     for (const key of this.#acknowledgements.changedKeys(state, this.#problems, this.#incidents))

@@ -8,7 +8,7 @@ import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems
 import type { ProblemRow } from '../../state/fsm/problems/state.ts';
 import { subjectOf } from '../../state/fsm/problems/subject.ts';
 import { namedOf, plannedOf } from '../../state/fsm/silences/planned-suppression.ts';
-import { siteOf } from '../../state/fsm/sites/members.ts';
+import { siteOf, withSite } from '../../state/fsm/sites/members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { affectsLevel } from '../../state/fsm/tables/announcements.ts';
 import { heldBackBy, instancesLostWith } from '../held-back.ts';
@@ -38,7 +38,7 @@ export function affectedBy(
       Service,
       ServiceName,
       Check,
-      Site: siteOf(state, Node),
+      Site: subject.site ?? siteOf(state, Node),
       Tags: [...subject.tags],
       Labels,
     };
@@ -64,12 +64,12 @@ export function affectedBy(
 
 function* subjectsBehind(state: Readonly<State>, problem: Problem): Generator<ProblemSubject> {
   const services = new Set([problem.serviceName]);
-  const listed = new Set(problem.kind === 'service' ? [] : [variantOf(problem)]);
+  const listed = new Set(problem.kind === 'service' ? [] : [variantOf(withSite(state, problem))]);
   for (const failure of [problem, ...heldBackBy(state, problem)]) {
     const own = failure === problem ? [] : [subjectOf(state.catalog, failure.node, failure.check)];
     for (const subject of [...own, ...instancesLostWith(state, failure)]) {
       services.add(subject.serviceName);
-      listed.add(variantOf(subject));
+      listed.add(variantOf(withSite(state, subject)));
       yield subject;
     }
   }
@@ -88,9 +88,9 @@ function* subjectsBehind(state: Readonly<State>, problem: Problem): Generator<Pr
   }
 }
 
-/** The instances of a failed service that differ in tags or labels. Thousands of alerts can need them at once. */
+/** The instances of a failed service that differ in tags, labels or site. Many alerts need them at once. */
 const variants = new WeakMap<ProblemRow, ReadonlyMap<string, ProblemSubject>>();
 
-function variantOf({ serviceName, tags, labels }: ProblemSubject): string {
-  return JSON.stringify([serviceName, tags, labels]);
+function variantOf({ serviceName, tags, labels, site = '' }: ProblemSubject): string {
+  return JSON.stringify([serviceName, tags, labels, site]);
 }

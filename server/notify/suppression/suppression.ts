@@ -21,8 +21,8 @@ import {
 } from '../../state/fsm/silences/planned-suppression.ts';
 import type { State } from '../../state/fsm/state.ts';
 import type { Incident, Member } from '../../state/fsm/tables/notify.ts';
+import { hostSubjects } from '../held-back.ts';
 import { instanceSubjects } from '../instance-subjects.ts';
-import { hostSubjects } from '../site-subjects.ts';
 
 export interface Suppression {
   readonly kind: 'silence' | 'maintenance' | 'start_period' | 'parent' | 'unconfirmed';
@@ -97,7 +97,8 @@ function silenceOfService(
   inputs?: Inputs,
 ): Suppression | null {
   const silence = plannedOf(state, namedOf(problem), nowWallMs);
-  if (silence === null) return problem.causes.length === 0 ? silenceOfSites(state, problem, nowWallMs, inputs) : null;
+  if (silence === null)
+    return problem.causes.length === 0 ? silenceOfSites(state, problem, nowWallMs, inputs) : null;
   // A silence that needs no tag or label covers all instances, so thousands of them need not be read.
   const byName = { ...namedOf(problem), tags: [], labels: {}, datacenter: '' };
   if (plannedOf(state, byName, nowWallMs) !== null) return silence;
@@ -111,7 +112,12 @@ function silenceOfService(
  * A service has no causes while its instances wait for their first results, as when a shop opens. It is then
  * silenced if the sites of all these instances are.
  */
-function silenceOfSites(state: Readonly<State>, problem: Problem, nowWallMs: number, inputs?: Inputs): Suppression | null {
+function silenceOfSites(
+  state: Readonly<State>,
+  problem: Problem,
+  nowWallMs: number,
+  inputs?: Inputs,
+): Suppression | null {
   inputs?.services.add(problem.serviceName);
   let found: Suppression | null = null;
   for (const instance of instanceSubjects(state, problem, ['down'])) {

@@ -8,12 +8,18 @@ export const nodeDependenciesKey = 'depends_on';
 
 export class Dependents {
   readonly #index = new ValueIndex();
+  #version = 0;
+
+  /** Rises with each change. It differs between servers. */
+  get version(): number {
+    return this.#version;
+  }
 
   updateNode(node: string, ...rows: [before: NodeRow | undefined, after: NodeRow | undefined]): void {
     const [before = [], after = []] = rows.map((row) =>
       row?.meta?.[nodeDependenciesKey]?.split(',').map((name) => keyOf({ node: name.trim() })),
     );
-    this.#index.replaceAll(JSON.stringify([node, '']), before, after);
+    this.#replace(node, '', before, after);
   }
 
   updateCheck(node: string, before: CheckRow | undefined, after: CheckRow | undefined): void {
@@ -26,7 +32,13 @@ export class Dependents {
           ? keyOf({ ...parent, node })
           : [keyOf(parent), keyOf({ node: parent.node })];
       });
-    this.#index.replaceAll(JSON.stringify([node, (after ?? before)!.id]), keysOf(before), keysOf(after));
+    this.#replace(node, (after ?? before)!.id, keysOf(before), keysOf(after));
+  }
+
+  #replace(node: string, check: string, before: readonly string[], after: readonly string[]): void {
+    if (before.join() === after.join()) return;
+    this.#index.replaceAll(JSON.stringify([node, check]), before, after);
+    this.#version += 1;
   }
 
   has(parent: Partial<Dependency>): boolean {

@@ -1,10 +1,10 @@
 /** Says how much later than a failure the servers may notice that a parent in its `depends_on` has failed. */
 
-import { isRemoteHost, type RemoteRow } from '../../../../proto/schema/catalog.ts';
-import { isExpectedToAnswer } from '../../catalog/site-counts.ts';
-import { hostsOfSite } from '../sites/state.ts';
-import type { State } from '../state.ts';
-import { dependenciesOfFailure, type Failure, hasParent } from './dependencies.ts';
+import { isRemoteHost, type RemoteRow } from '../../../proto/schema/catalog.ts';
+import { isExpectedToAnswer } from '../catalog/site-counts.ts';
+import { dependenciesOfFailure, type Failure, hasParent } from '../fsm/problems/dependencies.ts';
+import { hostsOfSite } from '../fsm/sites/state.ts';
+import type { State } from '../fsm/state.ts';
 
 /** The time that gossip or the check of a parent may need. */
 export const beforeParentMs = 10_000;
