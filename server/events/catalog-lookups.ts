@@ -1,6 +1,6 @@
 import type { LabelLookup, ServiceLookup, SiteLookup } from '../../proto/filter/event-filter.ts';
 import { labelsOf } from '../../proto/schema/check-labels.ts';
-import { siteOf } from '../state/fsm/sites/members.ts';
+import { siteOf } from '../state/fsm/site-members.ts';
 import type { State } from '../state/fsm/state.ts';
 
 /** Returns the functions with which an event filter finds the current tags, labels and sites. */

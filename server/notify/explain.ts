@@ -21,7 +21,7 @@ import { parentVerdictMs } from '../state/fsm/problems/parent-wait.ts';
 import { nodesOf } from '../state/fsm/problems/services.ts';
 import { durationsOf, isFailing } from '../state/fsm/problems/state.ts';
 import { serviceSubject, subjectOf } from '../state/fsm/problems/subject.ts';
-import { withSite } from '../state/fsm/sites/members.ts';
+import { withSite } from '../state/fsm/site-members.ts';
 import type { State } from '../state/fsm/state.ts';
 import { recordsOf } from '../state/fsm/tables/notify.ts';
 import { causingLinkOf } from '../state/reads/link-causes.ts';

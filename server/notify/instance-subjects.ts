@@ -11,7 +11,7 @@ import type { Instance } from '../state/catalog/discovery.ts';
 import { missingInstances } from '../state/fsm/problems/missing-instances.ts';
 import { byPlace } from '../state/fsm/problems/services.ts';
 import { serviceSubject } from '../state/fsm/problems/subject.ts';
-import { siteOf } from '../state/fsm/sites/members.ts';
+import { siteOf } from '../state/fsm/site-members.ts';
 import type { State } from '../state/fsm/state.ts';
 
 /**

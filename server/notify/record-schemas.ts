@@ -79,7 +79,7 @@ const problem = z.object({
   isMarked: flag,
   causes: list(text),
   ended: z.object({ atWallMs: number, status: text, output: text }).nullable(),
-} satisfies ShapeOf<Problem>);
+} satisfies ShapeOf<Omit<Problem, 'site'>>);
 
 const due = z.object({
   receiver: text,

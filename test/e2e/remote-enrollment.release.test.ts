@@ -15,11 +15,11 @@ import { makeRpcHost } from '../../proto/rpc/client.ts';
 import { handshake } from '../../proto/rpc/handshake/handshake.ts';
 import { tlsNetwork } from '../../proto/rpc/tls.ts';
 import { hostClock } from '../../proto/runtime/host-clock.ts';
+import { documentedBlock } from '../hosts/documents.ts';
 import { libfaketime } from '../peers.ts';
 import { SeededRandom } from '../sim/machine/random.ts';
 import { freePorts } from './agents.ts';
 import { type EnrolledHost, EnrolledHosts } from './enrolled-hosts.ts';
-import { documentedBlock } from '../hosts/documents.ts';
 
 const dayMs = 86_400_000;
 const hosts = new EnrolledHosts();

@@ -44,7 +44,10 @@ export function command(io: Io): Command {
           return await printFailedCheck(api, node, options, io);
         }
         // The liveness check has a warning while all hosts of a site are shut down.
-        const warning = checks.find(({ CheckID, Status }) => CheckID === builtInChecks.reachability.id || (isLivenessCheckId(CheckID) && Status === 'warning'));
+        const warning = checks.find(
+          ({ CheckID, Status }) =>
+            CheckID === builtInChecks.reachability.id || (isLivenessCheckId(CheckID) && Status === 'warning'),
+        );
         await printFromLog(
           await io.progress('Searching the event log', () => readHistory(api, node)),
           warning,

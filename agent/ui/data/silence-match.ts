@@ -11,7 +11,11 @@ import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
  */
 export function findSilence(
   all: readonly ApiSilence[],
-  { node, site = '', check }: { readonly node: string; readonly site?: string; readonly check: ListedCheck | undefined },
+  {
+    node,
+    site = '',
+    check,
+  }: { readonly node: string; readonly site?: string; readonly check: ListedCheck | undefined },
 ): ApiSilence | undefined {
   const matches = (pattern: string, names: readonly string[]) =>
     pattern === '' || names.some((name) => name !== '' && matchesGlob(pattern, name));

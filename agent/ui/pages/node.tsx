@@ -91,7 +91,11 @@ function Summary({ node }: { node: ListedNode }) {
       </p>
       {(node.Status === 'shutdown' || node.Status === 'missing') && <Absence node={node} />}
       <MaintenanceBanner of={node} />
-      <SilenceNote node={Name} site={node.Kind === 'host' ? node.Remote?.Site : Meta.site} check={undefined} />
+      <SilenceNote
+        node={Name}
+        site={node.Kind === 'host' ? node.Remote?.Site : Meta.site}
+        check={undefined}
+      />
       <Actions
         node={Name}
         isMaintained={Maintenance !== null}

@@ -17,7 +17,15 @@ export function EndSilence({ id, children }: { id: string; children: ComponentCh
   );
 }
 
-export function SilenceNote({ node, site, check }: { node: string; site?: string; check: ListedCheck | undefined }) {
+export function SilenceNote({
+  node,
+  site,
+  check,
+}: {
+  node: string;
+  site?: string;
+  check: ListedCheck | undefined;
+}) {
   const silence = findSilence(silences.value, { node, site, check });
   // The button would delete the closing hours of every night.
   if (silence === undefined || silence.Maintenance) return null;

@@ -19,10 +19,10 @@ import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import { maintenanceEndWallMs } from '../../state/fsm/catalog/maintenance-limits.ts';
 import type { AbsentNode } from '../../state/fsm/problems/state.ts';
-import { siteOf } from '../../state/fsm/sites/members.ts';
+import { siteMaintenanceReason } from '../../state/fsm/silences/maintenance.ts';
+import { siteOf } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { worstStatus } from './page.ts';
-import { siteMaintenanceReason } from '../../state/fsm/silences/maintenance.ts';
 
 export interface Host {
   readonly node: Pick<NodeRow, 'name' | 'address' | 'meta' | 'state' | 'appliedAs'>;
@@ -101,7 +101,15 @@ export function hostsOf(
     } else if (row !== undefined && (row.state !== 'left' || services.length + checks.length > 0)) {
       // A node that has left for good is skipped. The catalog keeps its row only to remember which of its
       // agent's changes were applied.
-      hosts.push({ node: row, services, checks, absence: null, remote, isSiteInMaintenance, maintenanceLimits });
+      hosts.push({
+        node: row,
+        services,
+        checks,
+        absence: null,
+        remote,
+        isSiteInMaintenance,
+        maintenanceLimits,
+      });
     }
   }
   return access.readsAll ? hosts : readable(hosts, access);

@@ -24,7 +24,7 @@ import { parsed, parsedOrNull, unreadableText } from '../../state/fsm/fleet/defi
 import { type CronRun, cronCheckId, type StartedRun } from '../../state/fsm/fleet/state.ts';
 import { reportingNodeOf } from '../../state/fsm/problems/link-parents.ts';
 import { siteMaintenanceReason } from '../../state/fsm/silences/maintenance.ts';
-import { siteOf } from '../../state/fsm/sites/members.ts';
+import { siteOf } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { mayStateDurations, unconfirmedMs } from '../../state/fsm/unconfirmed-stop.ts';
 import type { LeaderContext } from '../context.ts';

@@ -21,7 +21,7 @@ import { recipientsOf, serviceRecipientsOf } from '../../notify/routing.ts';
 import { allRules, findingTexts } from '../../notify/rules.ts';
 import { cronCheckId } from '../../state/fsm/fleet/state.ts';
 import { subjectOf } from '../../state/fsm/problems/subject.ts';
-import { withSite } from '../../state/fsm/sites/members.ts';
+import { withSite } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { cronCheckName, type Plan } from './plan.ts';
 

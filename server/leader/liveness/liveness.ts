@@ -21,6 +21,8 @@ import type { GossipChange } from '../../gossip-view.ts';
 import { isEnrolledAgent } from '../../state/catalog/verified-address.ts';
 import { reportTransitMs } from '../../state/fsm/catalog/node-exits.ts';
 import type { Body, CommandBody } from '../../state/fsm/command.ts';
+import { siteMaintenanceReason } from '../../state/fsm/silences/maintenance.ts';
+import { siteOf } from '../../state/fsm/site-members.ts';
 import { lastChangeWallMs } from '../../state/fsm/tables/clock.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import { admitName } from './admit.ts';
@@ -315,6 +317,8 @@ export class Liveness {
     // No node is removed while many hosts are down at once (an outage), because most of them return when the
     // outage ends.
     if (exit?.life !== life || servers.has(id) || outages.size > 0) return false;
+    // The hosts of a shop that is closed for a holiday return too.
+    if (siteMaintenanceReason(state(), siteOf(state(), name)) !== undefined) return false;
     return clusterMs() - exit.clusterMs >= (limits.reconnectTimeoutMs ?? defaults.reconnectTimeoutMs);
   }
 

@@ -19,7 +19,7 @@ import type { TargetUpdate } from '../../state/fsm/fleet/commands.ts';
 import { agentNodes, parsedOrNull } from '../../state/fsm/fleet/definitions.ts';
 import type { FleetRow } from '../../state/fsm/fleet/state.ts';
 import { linkParentOf } from '../../state/fsm/problems/link-parents.ts';
-import { siteOf } from '../../state/fsm/sites/members.ts';
+import { siteOf } from '../../state/fsm/site-members.ts';
 import type { LeaderContext } from '../context.ts';
 import { type Assignment, type AvailableAgent, planMoves } from './assign.ts';
 import { Reports } from './reports.ts';

@@ -2,11 +2,11 @@
 import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import { subjectOf } from '../../state/fsm/problems/subject.ts';
 import { namedOf, plannedOf } from '../../state/fsm/silences/planned-suppression.ts';
+import { withSite } from '../../state/fsm/site-members.ts';
 import { type HeldBack, heldBackBy, instancesLostWith } from '../held-back.ts';
 import { activeRecipient, differentlyRouted, type Recipient, recipientsOf } from '../routing.ts';
 import { inputOf } from './inputs.ts';
 import type { Pass } from './pass.ts';
-import { withSite } from '../../state/fsm/sites/members.ts';
 
 /** Returns `own`, which are the recipients by the problem's own routes, and the inherited ones. */
 export function withInherited(
@@ -32,7 +32,9 @@ export function withInherited(
   const routed = (subjects: readonly ProblemSubject[]) =>
     differentlyRouted(
       config.routes,
-      subjects.map((each) => withSite(state, each)).filter((each) => plannedOf(state, namedOf(each), pass.now.wallMs) === null),
+      subjects
+        .map((each) => withSite(state, each))
+        .filter((each) => plannedOf(state, namedOf(each), pass.now.wallMs) === null),
     ).flatMap((each) => inherit(recipientsOf(config.routes, each, 'critical')));
   const cutOff = held.filter(({ isCutOff }) => isCutOff);
   const instances = cutOff.flatMap((each) => instancesLostWith(state, each));

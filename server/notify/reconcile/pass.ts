@@ -9,6 +9,7 @@ import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { type Inputs, inputKinds } from '../../state/fsm/problems/change-feed.ts';
 import { endClusterMsOf } from '../../state/fsm/problems/start-period.ts';
+import { withSite } from '../../state/fsm/site-members.ts';
 import type { Member } from '../../state/fsm/tables/notify.ts';
 import { formerSubjects } from '../instance-subjects.ts';
 import { earliest, type Now, never } from '../now.ts';
@@ -34,7 +35,6 @@ import { inputOf } from './inputs.ts';
 import { isRow, type KnownProblems, oldestFirst, problemAt, type StoredProblem } from './known-problems.ts';
 import { StepBudget } from './steps.ts';
 import type { NewNotice, Notified, Progress, ReconcileInput } from './types.ts';
-import { withSite } from '../../state/fsm/sites/members.ts';
 
 /** The problems, and what the receivers were told before this step. */
 export interface Known extends Pick<Notified, 'progress' | 'flap'> {

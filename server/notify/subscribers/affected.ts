@@ -8,7 +8,7 @@ import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems
 import type { ProblemRow } from '../../state/fsm/problems/state.ts';
 import { subjectOf } from '../../state/fsm/problems/subject.ts';
 import { namedOf, plannedOf } from '../../state/fsm/silences/planned-suppression.ts';
-import { siteOf } from '../../state/fsm/sites/members.ts';
+import { siteOf } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { affectsLevel } from '../../state/fsm/tables/announcements.ts';
 import { heldBackBy, instancesLostWith } from '../held-back.ts';

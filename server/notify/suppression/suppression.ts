@@ -19,6 +19,7 @@ import {
   plannedOf,
   silencedHosts,
 } from '../../state/fsm/silences/planned-suppression.ts';
+import { siteOf } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import type { Incident, Member } from '../../state/fsm/tables/notify.ts';
 import { instanceSubjects } from '../instance-subjects.ts';
@@ -97,7 +98,10 @@ function silenceOfService(
   inputs?: Inputs,
 ): Suppression | null {
   const silence = plannedOf(state, namedOf(problem), nowWallMs);
-  if (silence === null) return problem.causes.length === 0 ? silenceOfSites(state, problem, nowWallMs, inputs) : null;
+  if (silence === null)
+    return problem.causes.length === 0 && problem.ended === null
+      ? silenceOfSites(state, problem, nowWallMs, inputs)
+      : null;
   // A silence that needs no tag or label covers all instances, so thousands of them need not be read.
   const byName = { ...namedOf(problem), tags: [], labels: {}, datacenter: '' };
   if (plannedOf(state, byName, nowWallMs) !== null) return silence;
@@ -108,13 +112,24 @@ function silenceOfService(
 }
 
 /**
- * A service has no causes while its instances wait for their first results, as when a shop opens. It is then
- * silenced if the sites of all these instances are.
+ * A service has no causes while its instances are shut down or wait for their first results, as when a shop
+ * closes or opens. It is then silenced if the sites of all these instances are.
  */
-function silenceOfSites(state: Readonly<State>, problem: Problem, nowWallMs: number, inputs?: Inputs): Suppression | null {
+function silenceOfSites(
+  state: Readonly<State>,
+  problem: Problem,
+  nowWallMs: number,
+  inputs?: Inputs,
+): Suppression | null {
+  if (state.catalog.lookups.nodeSite.counts().length === 0) return null;
   inputs?.services.add(problem.serviceName);
   let found: Suppression | null = null;
-  for (const instance of instanceSubjects(state, problem, ['down'])) {
+  const stopped = [...state.absentNodes].flatMap(([node, { instances }]) =>
+    instances
+      .filter(({ subject }) => subject.serviceName === problem.serviceName)
+      .map(({ subject }) => ({ ...subject, site: siteOf(state, node) })),
+  );
+  for (const instance of [...instanceSubjects(state, problem, ['down']), ...stopped]) {
     found = instance.site ? plannedOf(state, namedOf(instance), nowWallMs) : null;
     if (found === null) break;
   }

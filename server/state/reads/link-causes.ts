@@ -11,9 +11,9 @@ import { causeOf } from '../fsm/problems/dependencies.ts';
 import { linkParentOf, serversLink } from '../fsm/problems/link-parents.ts';
 import { beforeParentMs, parentVerdictMs } from '../fsm/problems/parent-wait.ts';
 import { namesOf } from '../fsm/problems/servers.ts';
+import { hostsOfSite } from '../fsm/sites/state.ts';
 import type { State } from '../fsm/state.ts';
 import { lastChangeWallMs } from '../fsm/tables/clock.ts';
-import { hostsOfSite } from '../fsm/sites/state.ts';
 import { openWarnings } from '../fsm/tables/server-warnings.ts';
 
 const serversLinkCheck = namesOf({ kind: 'remote', node: '', subject: '' }).check;
@@ -34,7 +34,10 @@ export function causingLinkOf(state: Readonly<State>, problem: Problem): string 
     : state.problems.get(cause.node)?.get('');
   const laterMs = Math.max(beforeParentMs, parentVerdictMs(state, problem));
   // A site whose hosts were shut down fails only after their `missing_after`.
-  const offMs = hostsOfSite(state.catalog, cause.node).reduce((ms, { name }) => Math.max(ms, state.absentNodes.get(name)?.missingAfterMs ?? 0), 0);
+  const offMs = hostsOfSite(state.catalog, cause.node).reduce(
+    (ms, { name }) => Math.max(ms, state.absentNodes.get(name)?.missingAfterMs ?? 0),
+    0,
+  );
   return link !== undefined && problem.sinceWallMs + laterMs + offMs >= link.sinceWallMs ? cause.node : null;
 }
 

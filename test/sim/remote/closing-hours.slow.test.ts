@@ -15,7 +15,11 @@ const silenceOf = (match: object, more = {}) => ({
 async function startedShop(serverFile = {}, others = {}) {
   const services = [{ name: 'pos', min_passing: 2, check: { tcp: 'drawer:80', interval: '10s' } }];
   const till = { site: 'lisbon', services: ['pos'], file: { missing_after: '2m', services } };
-  const context = await started({ servers: 1, hosts: { 'till-1': till, 'till-2': till, ...others }, serverFile });
+  const context = await started({
+    servers: 1,
+    hosts: { 'till-1': till, 'till-2': till, ...others },
+    serverFile,
+  });
   const { cluster, system, observer } = context;
   system.devices.add('drawer');
   const slow = { interval: '10s' };
@@ -52,7 +56,13 @@ async function startedShop(serverFile = {}, others = {}) {
     for (const host of tills.slice(0, count)) if (!host.up) host.start();
   };
   const close = (durationMs = nightMs) =>
-    callLeader(system, 'agent.maintenance', { node: 'lisbon', service: '', enable: true, reason: 'closed', durationMs });
+    callLeader(system, 'agent.maintenance', {
+      node: 'lisbon',
+      service: '',
+      enable: true,
+      reason: 'closed',
+      durationMs,
+    });
   await run(20_000);
   observer.mark();
   return { ...context, run, job, switchOff, switchOn, close };
@@ -77,7 +87,11 @@ test.each(['stop', 'power', 'link'])('a night sends nothing and is no down time:
     ...{ sinceWallMs, untilWallMs: null, dayStartsWallMs: [], withIncidents: false },
     kind: '',
   });
-  expect(rows.map(({ name, figures }) => [name, figures.downMs, Math.round(figures.maintenanceMs / minuteMs)]).sort()).toEqual(
+  expect(
+    rows
+      .map(({ name, figures }) => [name, figures.downMs, Math.round(figures.maintenanceMs / minuteMs)])
+      .sort(),
+  ).toEqual(
     ['lisbon', 'pos', 'printer', 'router', 'scale', 'sync', 'till-1', 'till-2'].map((name) => [name, 0, 5]),
   );
 });
@@ -113,32 +127,42 @@ test('a site whose hosts are shut down is not healthy and is one message, althou
   expect(await cluster.catalog()).toMatchObject({ 'lisbon/serfHealth': 'warning' });
   expect(observer.told()).toEqual([]);
   await run(minuteMs);
-  expect(observer.message('firing lisbon').text).toContain('All 2 hosts of site lisbon were shut down and have not returned: till-1, till-2.');
+  expect(observer.message('firing lisbon').text).toContain(
+    'All 2 hosts of site lisbon were shut down and have not returned: till-1, till-2.',
+  );
   const { problems } = await callLeader(system, 'problems.list', {});
   expect(problems.filter(({ causes }) => causes.length === 0).map(({ node }) => node)).toEqual(['lisbon']);
   switchOn();
   await run(90_000);
   expect(observer.told()).toEqual(['firing lisbon', 'resolved lisbon']);
-console.log(JSON.stringify(['firing lisbon', 'resolved lisbon'].map((l)=>[observer.message(l).title,observer.message(l).text])));
 });
 
-test.each([{ node: 'lisbon' }, { labels: { site: 'lis*' } }])('the silence %j and a route cover the whole site', async (match) => {
-  const routes = [
-    { match: { site: 'lisbon', severity: 'critical' }, receiver: 'ops' },
-    { match: { site: '!lisbon' }, receiver: 'others' },
-  ];
-  const { system, observer, run, job } = await startedShop({ notify: { receivers: [webhook('ops'), webhook('others')], routes } });
-  const silence = silenceOf(match, { durationMs: 110_000 });
-  expect(await callLeader(system, 'silence.put', { silence })).toMatchObject({ nodes: 7 });
-  system.devices.set('drawer', false);
-  system.devices.set('printer', false);
-  job.isRunning = false;
-  await run(100_000);
-  expect(observer.told()).toEqual([]);
-  await run(30_000);
-  expect(observer.told('ops').sort()).toEqual(['printer/port', 'sync/run', 'till-1/service:pos', 'till-2/service:pos'].map((name) => `firing ${name}`));
-  expect(observer.told('others')).toEqual([]);
-});
+test.each([{ node: 'lisbon' }, { labels: { site: 'lis*' } }])(
+  'the silence %j and a route cover the whole site',
+  async (match) => {
+    const routes = [
+      { match: { site: 'lisbon', severity: 'critical' }, receiver: 'ops' },
+      { match: { site: '!lisbon' }, receiver: 'others' },
+    ];
+    const { system, observer, run, job } = await startedShop({
+      notify: { receivers: [webhook('ops'), webhook('others')], routes },
+    });
+    const silence = silenceOf(match, { durationMs: 110_000 });
+    expect(await callLeader(system, 'silence.put', { silence })).toMatchObject({ nodes: 7 });
+    system.devices.set('drawer', false);
+    system.devices.set('printer', false);
+    job.isRunning = false;
+    await run(100_000);
+    expect(observer.told()).toEqual([]);
+    await run(30_000);
+    expect(observer.told('ops').sort()).toEqual(
+      ['printer/port', 'sync/run', 'till-1/service:pos', 'till-2/service:pos'].map(
+        (name) => `firing ${name}`,
+      ),
+    );
+    expect(observer.told('others')).toEqual([]);
+  },
+);
 
 test('closing hours repeat, join each other, end with their silence, and do not blame the servers', async () => {
   const sites = ['shop-a', 'shop-b', 'shop-c'];
@@ -146,7 +170,10 @@ test('closing hours repeat, join each other, end with their silence, and do not 
   const { cluster, system, observer, run } = await started({ servers: 1, hosts });
   const add = (id: string, cron: string) => {
     const times = { id, durationMs: minuteMs, recurring: { cron, timezone: 'UTC', endWallMs: null } };
-    return callLeader(system, 'silence.put', { silence: silenceOf({ labels: { site: 'shop-*' } }, times), isMaintenance: true });
+    return callLeader(system, 'silence.put', {
+      silence: silenceOf({ labels: { site: 'shop-*' } }, times),
+      isMaintenance: true,
+    });
   };
   await add('even', '*/2 * * * *');
   await run(4 * minuteMs);
@@ -157,9 +184,14 @@ test('closing hours repeat, join each other, end with their silence, and do not 
   for (const host of cluster.remotes) host.end('power');
   await run(150_000);
   expect([observer.logged(/^maintenance/), observer.told()]).toEqual([[], []]);
-  const opening = callLeader(system, 'agent.maintenance', { node: 'shop-a', service: '', enable: false, reason: '' });
+  const opening = callLeader(system, 'agent.maintenance', {
+    node: 'shop-a',
+    service: '',
+    enable: false,
+    reason: '',
+  });
   await expect(opening).rejects.toThrow('is in its closing hours');
   for (const id of ['even', 'odd']) await callLeader(system, 'silence.remove', { id });
-  await run(10_000);
+  await run(20_000);
   expect(observer.told().sort()).toEqual(sites.map((site) => `firing ${site}`));
 });

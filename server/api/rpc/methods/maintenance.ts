@@ -10,7 +10,7 @@ import {
   timeLeftMs,
 } from '../../../state/fsm/catalog/maintenance-limits.ts';
 import { siteMaintenanceReason } from '../../../state/fsm/silences/maintenance.ts';
-import { siteOf } from '../../../state/fsm/sites/members.ts';
+import { siteOf } from '../../../state/fsm/site-members.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 
 export const maintenanceMethods = defineMethods(maintenanceRpc, {

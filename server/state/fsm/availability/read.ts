@@ -15,7 +15,7 @@ import { filterSliced, sortSliced } from '../../../../proto/runtime/slices/lists
 import type { Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import { consulServiceName } from '../../../../proto/schema/constants.ts';
 import { nodeKindOf, reportKinds } from '../../../../proto/schema/node-kind.ts';
-import { type MemberState, membersOf } from '../sites/members.ts';
+import { type MemberState, membersOf } from '../site-members.ts';
 import type { Status } from './periods.ts';
 import { type AvailabilityState, subjectKinds, trackOf } from './state.ts';
 import { Subject } from './subject.ts';

@@ -11,7 +11,7 @@ import { forgetCauses } from '../problems/dependencies.ts';
 import { isDownAfterRemoval } from '../problems/removed-instances.ts';
 import type { AbsentNode, ProblemsState } from '../problems/state.ts';
 import { isAbsentInMaintenance, siteMaintenanceReason } from '../silences/maintenance.ts';
-import { isShutDown, siteOf } from '../sites/members.ts';
+import { isShutDown, siteOf } from '../site-members.ts';
 import { type AppliedTargets, affectedDependents, healthGivenParents } from './failed-parents.ts';
 import { type Health, healthOfParts, type PartHealth } from './health.ts';
 import { type AvailabilityState, type CountedNode, type Part, putTrack, trackOf } from './state.ts';

@@ -27,7 +27,7 @@ import type { CoreState } from '../core-state.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
 import { fleetCheckOf, isRemovedFleetCheck } from '../fleet-selection.ts';
 import { type ApplyResult, reject } from '../outcome.ts';
-import { siteOf, wholeSiteLevel } from '../sites/members.ts';
+import { siteOf, wholeSiteLevel } from '../site-members.ts';
 import { commandList, count, eventEvidence } from '../table.ts';
 import { newCronRun, rescheduled } from './cron-commands.ts';
 import {

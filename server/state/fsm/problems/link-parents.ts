@@ -3,9 +3,9 @@
  * the servers.
  */
 import { isRemoteHost, isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
-import type { MemberState } from '../sites/members.ts';
+import type { MemberState } from '../site-members.ts';
+import { isShutDown } from '../site-members.ts';
 import type { Inputs } from './change-feed.ts';
-import { isShutDown } from '../sites/members.ts';
 
 /** What these rules read of the tables of sites, targets and cron jobs. */
 export interface LinkState extends MemberState {

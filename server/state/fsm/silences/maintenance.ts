@@ -1,6 +1,6 @@
 /** Finds the maintenance mode that applies to a node or a service instance. */
 import { nodeMaintenance, serviceMaintenancePrefix } from '../../../../proto/schema/constants.ts';
-import { type MemberState, siteOf, wholeSiteLevel } from '../sites/members.ts';
+import { type MemberState, siteOf, wholeSiteLevel } from '../site-members.ts';
 
 interface AbsentNode {
   readonly maintenance: Readonly<Record<string, string>>;

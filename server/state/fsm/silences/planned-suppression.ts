@@ -6,7 +6,7 @@ import { labelsOf } from '../../../../proto/schema/check-labels.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import type { Silence } from '../../../../proto/schema/rpc/silences.ts';
-import { siteOf, wholeSiteLevel } from '../sites/members.ts';
+import { siteOf, wholeSiteLevel } from '../site-members.ts';
 import type { State } from '../state.ts';
 import { maintenanceReason, siteMaintenanceReason } from './maintenance.ts';
 import { activeUntil, covers, type Subject } from './match.ts';

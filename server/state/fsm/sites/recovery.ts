@@ -11,7 +11,7 @@ import { serversLinkSentence } from '../../../../proto/text/failure-sentence.ts'
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { end, momentOf } from '../problems/lifecycle.ts';
 import { rowsOf } from '../problems/state.ts';
-import { wholeSiteLevel } from './members.ts';
+import { wholeSiteLevel } from '../site-members.ts';
 import { putFailedWith, putSite, type SiteChange } from './rows.ts';
 import { hostsOfSite, type Returns } from './state.ts';
 import { endedChecksText, lostChangesText, siteRecoveryText } from './texts.ts';

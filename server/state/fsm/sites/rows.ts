@@ -4,7 +4,7 @@ import type { NodeExitsState } from '../catalog/node-exits.ts';
 import { deleteNode, updateSerfHealth } from '../catalog/nodes.ts';
 import type { Change } from '../change.ts';
 import type { ProblemsState } from '../problems/state.ts';
-import type { MemberState } from './members.ts';
+import type { MemberState } from '../site-members.ts';
 import { hostsOfSite, type SitesState } from './state.ts';
 
 export type SiteChange = Change<SitesState & ProblemsState & NodeExitsState & MemberState>;

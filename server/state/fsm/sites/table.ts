@@ -4,9 +4,9 @@
  */
 import { z } from 'zod';
 import { isSite } from '../../../../proto/schema/catalog.ts';
+import { membersOf, wholeSiteLevel } from '../site-members.ts';
 import { defineTable, sortedEntries } from '../table.ts';
 import { applyFailedAlone, applyLinkFailed, failedAloneBody, linkFailedBody } from './failure.ts';
-import { membersOf, wholeSiteLevel } from './members.ts';
 import {
   applyLinkRecovered,
   applySiteResolved,

@@ -7,7 +7,7 @@
 import { earlierStatesMax } from '../../../../proto/schema/constants.ts';
 import type { EventDraft, HealthEvent, ProblemEvidence } from '../../../../proto/schema/event.ts';
 import type { Change } from '../change.ts';
-import { type MemberState, siteOf } from '../sites/members.ts';
+import { type MemberState, siteOf } from '../site-members.ts';
 import type { SkippedIndexesState } from './skipped-indexes.ts';
 
 /** The command level from which `Evidence` may have `Site`, `Affects` and `AffectsMore`. */

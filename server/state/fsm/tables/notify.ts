@@ -10,7 +10,7 @@ import { healthEvent } from '../../../../proto/schema/event.ts';
 import type { Change, StepOf } from '../change.ts';
 import { withMovedTimes } from '../move-times.ts';
 import type { ApplyResult } from '../outcome.ts';
-import type { MemberState } from '../sites/members.ts';
+import type { MemberState } from '../site-members.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
 import { type Announcement, type AnnouncementsState, announce } from './announcements.ts';
 import type { SkippedIndexesState } from './skipped-indexes.ts';

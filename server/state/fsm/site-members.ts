@@ -2,12 +2,12 @@
  * Decides what belongs to a site: its hosts with their services, and the targets and cron jobs that depend on
  * it. Maintenance, silences, routes, filters and reports all ask here.
  */
-import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
-import { isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
-import { dependenciesOf } from '../../../../proto/schema/check-labels.ts';
-import { serfHealth } from '../../../../proto/schema/constants.ts';
-import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
-import type { Catalog } from '../../catalog/catalog.ts';
+import { isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
+import { isSite, type NodeRow } from '../../../proto/schema/catalog.ts';
+import { dependenciesOf } from '../../../proto/schema/check-labels.ts';
+import { serfHealth } from '../../../proto/schema/constants.ts';
+import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
+import type { Catalog } from '../catalog/catalog.ts';
 
 export interface MemberState {
   readonly catalog: Catalog;
