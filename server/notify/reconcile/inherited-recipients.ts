@@ -2,7 +2,7 @@
 import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import { subjectOf } from '../../state/fsm/problems/subject.ts';
 import { namedOf, plannedOf } from '../../state/fsm/silences/planned-suppression.ts';
-import { withSite } from '../../state/fsm/sites/members.ts';
+import { withSite } from '../../state/fsm/site-members.ts';
 import { type HeldBack, heldBackBy, instancesLostWith } from '../held-back.ts';
 import { activeRecipient, differentlyRouted, type Recipient, recipientsOf } from '../routing.ts';
 import type { Suppression } from '../suppression/suppression.ts';
