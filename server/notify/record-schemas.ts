@@ -79,7 +79,7 @@ const problem = z.object({
   isMarked: flag,
   causes: list(text),
   ended: z.object({ atWallMs: number, status: text, output: text }).nullable(),
-} satisfies ShapeOf<Problem>);
+} satisfies ShapeOf<Omit<Problem, 'site'>>);
 
 const due = z.object({
   receiver: text,
@@ -106,6 +106,18 @@ export const announcement = z.object({
         Tags: list(text),
         Labels: texts,
         Services: list(text).exactOptional(),
+        Affects: list(
+          z.object({
+            Node: text,
+            Service: text,
+            ServiceName: text,
+            Check: text,
+            Site: text,
+            Tags: list(text),
+            Labels: texts,
+          }),
+        ).exactOptional(),
+        AffectsMore: flag.exactOptional(),
       }),
     })
     .nullable(),

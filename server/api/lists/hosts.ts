@@ -19,6 +19,8 @@ import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import { maintenanceEndWallMs } from '../../state/fsm/catalog/maintenance-limits.ts';
 import type { AbsentNode } from '../../state/fsm/problems/state.ts';
+import { siteMaintenanceReason } from '../../state/fsm/silences/maintenance.ts';
+import { siteOf } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { worstStatus } from './page.ts';
 
@@ -30,6 +32,7 @@ export interface Host {
   readonly absence: Absence | null;
   /** Set for a host that runs a remote agent. */
   readonly remote?: RemoteHost | undefined;
+  readonly isSiteInMaintenance?: boolean;
   readonly maintenanceLimits?: ReturnType<State['maintenanceLimits']['get']>;
 }
 
@@ -55,7 +58,7 @@ type HostSelection = Pick<ListQuery, 'node' | 'service' | 'kind'> & {
   readonly names?: readonly string[];
   /** Only remote hosts. Default: false. */
   readonly remote?: boolean;
-  /** Only the remote hosts of this site. Default: '', for no such restriction. */
+  /** Only this site and what belongs to it. Default: '', for no such restriction. */
   readonly site?: string;
 };
 
@@ -80,10 +83,11 @@ export function hostsOf(
     const row = catalog.node(name);
     if (kind && nodeKindOf(row) !== kind) continue;
     const remote = remoteOf(state, name, row);
-    if ((onlyRemote && remote === undefined) || (site !== '' && remote?.Site !== site)) continue;
+    if ((onlyRemote && remote === undefined) || (site !== '' && siteOf(state, name) !== site)) continue;
     const [services, checks] = [catalog.servicesOf(name), catalog.checksOf(name)];
     const absent = row === undefined || row.state === 'left' ? state.absentNodes.get(name) : undefined;
     const maintenanceLimits = state.maintenanceLimits.get(name);
+    const isSiteInMaintenance = siteMaintenanceReason(state, siteOf(state, name)) !== undefined;
     if (absent !== undefined) {
       const absence = { ...absenceOf(state, absent), maintenance: absent.maintenance[nodeMaintenance] };
       const nodeState = absence.status === 'failed' ? 'failed' : 'left';
@@ -93,11 +97,19 @@ export function hostsOf(
         meta: absent.subject.meta,
         state: nodeState,
       } as const;
-      hosts.push({ node: known, services, checks, absence, remote, maintenanceLimits });
+      hosts.push({ node: known, services, checks, absence, remote, isSiteInMaintenance, maintenanceLimits });
     } else if (row !== undefined && (row.state !== 'left' || services.length + checks.length > 0)) {
       // A node that has left for good is skipped. The catalog keeps its row only to remember which of its
       // agent's changes were applied.
-      hosts.push({ node: row, services, checks, absence: null, remote, maintenanceLimits });
+      hosts.push({
+        node: row,
+        services,
+        checks,
+        absence: null,
+        remote,
+        isSiteInMaintenance,
+        maintenanceLimits,
+      });
     }
   }
   return access.readsAll ? hosts : readable(hosts, access);
@@ -212,6 +224,7 @@ export function nodeSinceOf({ checks, absence }: Host): string {
 
 /** Status of a node with all its checks. */
 export function nodeStatus(host: Host): string {
+  if (host.isSiteInMaintenance) return 'maintenance';
   if (host.absence !== null) return host.absence.status;
   if (host.node.state !== 'alive') return host.node.state;
   return maintenanceOf(host, '') === null ? worstOf(host.checks, () => true) : 'maintenance';
@@ -221,6 +234,7 @@ export function nodeStatus(host: Host): string {
  * Returns the status of a service instance, derived from its own checks and its node's checks, as in Consul.
  */
 export function instanceStatus(host: Host, id: string): string {
+  if (host.isSiteInMaintenance) return 'maintenance';
   if (host.node.state !== 'alive') return host.node.state;
   // This service is shown as "Servers". A server keeps working when a check of its host fails, such as that
   // of a disk.

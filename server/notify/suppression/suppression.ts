@@ -10,7 +10,7 @@ import { hostSilenceLimits } from '../../../proto/schema/rpc/silences.ts';
 import { ackKey, releasedOffset } from '../../state/fsm/problems/acknowledgements.ts';
 import type { Inputs } from '../../state/fsm/problems/change-feed.ts';
 import { causeOf, type Failure } from '../../state/fsm/problems/dependencies.ts';
-import { linkParentOf, serversLink } from '../../state/fsm/problems/link-parents.ts';
+import { isNodeDown, linkParentOf, serversLink } from '../../state/fsm/problems/link-parents.ts';
 import {
   isSilencedByHost,
   maintenanceOf,
@@ -19,10 +19,11 @@ import {
   plannedOf,
   silencedHosts,
 } from '../../state/fsm/silences/planned-suppression.ts';
+import { siteOf } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import type { Incident, Member } from '../../state/fsm/tables/notify.ts';
+import { hostSubjects } from '../held-back.ts';
 import { instanceSubjects } from '../instance-subjects.ts';
-import { hostSubjects } from '../site-subjects.ts';
 
 export interface Suppression {
   readonly kind: 'silence' | 'maintenance' | 'start_period' | 'parent' | 'unconfirmed';
@@ -54,7 +55,10 @@ export interface Suppression {
  */
 export const parentMaintenanceMsMax = hostSilenceLimits.durationMs;
 
-const starting: Suppression = { kind: 'start_period', reason: 'it or its agent has just started' };
+const starting: Suppression = {
+  kind: 'start_period',
+  reason: 'it or its agent has just started or reconnected',
+};
 
 /**
  * Returns the reason why the problem must not be notified: a silence, maintenance, a failed dependency, or
@@ -94,7 +98,10 @@ function silenceOfService(
   inputs?: Inputs,
 ): Suppression | null {
   const silence = plannedOf(state, namedOf(problem), nowWallMs);
-  if (silence === null) return null;
+  if (silence === null)
+    return problem.causes.length === 0 && problem.ended === null
+      ? silenceOfSites(state, problem, nowWallMs, inputs)
+      : null;
   // A silence that needs no tag or label covers all instances, so thousands of them need not be read.
   const byName = { ...namedOf(problem), tags: [], labels: {}, datacenter: '' };
   if (plannedOf(state, byName, nowWallMs) !== null) return silence;
@@ -102,6 +109,31 @@ function silenceOfService(
   for (const instance of instanceSubjects(state, problem, ['down']))
     if (plannedOf(state, namedOf(instance), nowWallMs) === null) return null;
   return silence;
+}
+
+/**
+ * A service has no causes while its instances are shut down or wait for their first results, as when a shop
+ * closes or opens. It is then silenced if the sites of all these instances are.
+ */
+function silenceOfSites(
+  state: Readonly<State>,
+  problem: Problem,
+  nowWallMs: number,
+  inputs?: Inputs,
+): Suppression | null {
+  if (state.catalog.lookups.nodeSite.counts().length === 0) return null;
+  inputs?.services.add(problem.serviceName);
+  let found: Suppression | null = null;
+  const stopped = [...state.absentNodes].flatMap(([node, { instances }]) =>
+    instances
+      .filter(({ subject }) => subject.serviceName === problem.serviceName)
+      .map(({ subject }) => ({ ...subject, site: siteOf(state, node) })),
+  );
+  for (const instance of [...instanceSubjects(state, problem, ['down']), ...stopped]) {
+    found = instance.site ? plannedOf(state, namedOf(instance), nowWallMs) : null;
+    if (found === null) break;
+  }
+  return found;
 }
 
 /**
@@ -156,7 +188,7 @@ function linkOf(
   if (node === null) return null;
   const isServers = node === serversLink;
   const name = isServers ? serversLinkName : `site ${node}`;
-  const isDown = isServers ? state.remoteOutage?.isOpen : state.catalog.node(node)?.state === 'failed';
+  const isDown = isServers ? state.remoteOutage?.isOpen : isNodeDown(state, state.catalog.node(node)!);
   const isSilenced =
     !isServers && plannedOf(state, namedFailure(state, { node, check: '' }), nowWallMs) !== null;
   return {

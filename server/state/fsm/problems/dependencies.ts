@@ -6,18 +6,16 @@
 import { type CheckRow, isSite } from '../../../../proto/schema/catalog.ts';
 import { affectsDiscovery, type Dependency, dependenciesOf } from '../../../../proto/schema/check-labels.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
+import { nodeDependenciesKey } from '../../catalog/dependents.ts';
 import type { CoreState } from '../core-state.ts';
 import { maintenanceReason } from '../silences/maintenance.ts';
 import type { Inputs } from './change-feed.ts';
-import { isOnlyLate, type LinkState, linkParentOf, reportingNodeOf } from './link-parents.ts';
+import { isNodeDown, isOnlyLate, type LinkState, linkParentOf, reportingNodeOf } from './link-parents.ts';
 import type { ProblemsState } from './state.ts';
 
 type DependencyState = Readonly<
-  Pick<CoreState, 'catalog' | 'index'> & Pick<ProblemsState, 'absentNodes'> & LinkState
+  Pick<CoreState, 'catalog' | 'index' | 'level'> & Pick<ProblemsState, 'absentNodes'> & LinkState
 >;
-
-/** Node metadata key whose value lists the nodes that this node depends on, separated by commas. */
-export const nodeDependenciesKey = 'depends_on';
 
 /**
  * Maximum number of failed dependencies that are examined for one failure. If no root cause is found within
@@ -160,7 +158,7 @@ function keyOf({ node, check }: Failure): string {
  * Returns what the failed node or check depends on. Besides its own `depends_on`, a check depends on its node
  * and on that node's dependencies.
  */
-function dependenciesOfFailure(catalog: Catalog, { node, check }: Failure): readonly Dependency[] {
+export function dependenciesOfFailure(catalog: Catalog, { node, check }: Failure): readonly Dependency[] {
   const row = catalog.node(node);
   const names = (row?.meta?.[nodeDependenciesKey] ?? '')
     .split(',', entriesPerNodeMax)
@@ -175,7 +173,7 @@ function dependenciesOfLateJob(state: DependencyState, { node }: Failure, inputs
   const parent = reportingNodeOf(state, node);
   if (parent === undefined || !isOnlyLate(state, node)) return [];
   inputs?.nodeSettings.add(parent.name);
-  return parent.state === 'failed' ? [{ node: parent.name, service: '', check: '' }] : [];
+  return isNodeDown(state, parent, inputs) ? [{ node: parent.name, service: '', check: '' }] : [];
 }
 
 /** Returns the failures that make the dependency count as down; [] while the dependency is up or unknown. */
@@ -235,7 +233,7 @@ function nodeFailures(state: DependencyState, name: string): readonly Failure[] 
   if (isInMaintenance(state, name, '')) return [{ node: name, check: '', isMaintenance: true }];
   const row = catalog.node(name);
   if (row === undefined) return [];
-  if (!row.external || isSite(row)) return row.state === 'failed' ? [{ node: name, check: '' }] : [];
+  if (!row.external || isSite(row)) return isNodeDown(state, row) ? [{ node: name, check: '' }] : [];
   const failed = catalog
     .checksOf(name)
     .find((check) => check.serviceId === '' && isDown(check) && affectsDiscovery(check));

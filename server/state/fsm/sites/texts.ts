@@ -3,6 +3,7 @@
  * reported.
  */
 import { serversLinkSentence } from '../../../../proto/text/failure-sentence.ts';
+import type { ProblemRow } from '../problems/state.ts';
 import type { Returns } from './state.ts';
 
 const namesMax = 10;
@@ -31,6 +32,19 @@ export function siteFailureText(
           'Its link or its power may have failed.',
         ];
   return `${lostContact} ${link === 'servers' ? serversLinkSentence : cause}`;
+}
+
+/** `hosts` are all hosts of the site that should run. At least one of them was shut down. */
+export function siteShutdownText(
+  site: string,
+  hosts: ReadonlyArray<{ readonly name: string; readonly state: string }>,
+): string {
+  const stopped = hosts.flatMap(({ name, state }) => (state === 'left' ? name : []));
+  const what =
+    stopped.length === 1 ? 'was shut down and has not returned' : 'were shut down and have not returned';
+  return stopped.length > 1 && stopped.length === hosts.length
+    ? `All ${hosts.length} hosts of site ${site} ${what}: ${listOf(stopped)}.`
+    : `No host of site ${site} is running. ${listOf(stopped)} ${what}.`;
 }
 
 /**
@@ -63,8 +77,12 @@ export function siteRecoveryText(returns: Returns, away: number): string {
   return sentences.join(' ');
 }
 
-/** Returns '' if there are no checks. */
-export function endedChecksText(checks: readonly string[]): string {
+/** Lists the checks that have failed after the event `offset` and have recovered. Returns '' if there are none. */
+export function endedChecksText(problems: readonly ProblemRow[], offset: number): string {
+  const checks = problems
+    .filter(({ ended, severityOffset }) => ended?.status === 'passing' && severityOffset > offset)
+    .map(({ subject }) => `${subject.node} (${subject.checkName})`)
+    .sort();
   return checks.length === 0 ? '' : `Checks that failed and recovered meanwhile: ${listOf(checks)}.`;
 }
 
