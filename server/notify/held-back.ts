@@ -9,7 +9,7 @@ import { affectsDiscovery, type Dependency } from '../../proto/schema/check-labe
 import type { Problem, ProblemSubject } from '../../proto/schema/rpc/problems.ts';
 import { cronCheckId } from '../state/fsm/fleet/state.ts';
 import type { Failure } from '../state/fsm/problems/dependencies.ts';
-import { reportingNodeOf } from '../state/fsm/problems/link-parents.ts';
+import { onlyAgentOf, reportingNodeOf } from '../state/fsm/problems/link-parents.ts';
 import { serviceSubject } from '../state/fsm/problems/subject.ts';
 import type { State } from '../state/fsm/state.ts';
 import { hostSubjects } from './site-subjects.ts';
@@ -52,10 +52,19 @@ export function heldBackBy(state: Readonly<State>, problem: Problem): HeldBack[]
   return [...found.values()].slice(1);
 }
 
-/** For a site: its hosts, the checks of the targets that only these hosts check, and its cron jobs. */
+/**
+ * For a site: its hosts, the checks of the targets that only these hosts check, and its cron jobs. For a remote
+ * host without a site: the checks of the targets that only this host checks.
+ */
 function cutOffWith(state: Readonly<State>, { node: site, check }: Failure): Failure[] {
   const { catalog, agentTargets, targetAgents } = state;
-  if (check !== '' || !isSite(catalog.node(site))) return [];
+  if (check !== '') return [];
+  const checksOf = (node: string) => catalog.checksOf(node).map(({ id }) => ({ node, check: id }));
+  if (!isSite(catalog.node(site)))
+    return [...(agentTargets.get(site) ?? [])]
+      .filter((target) => onlyAgentOf(state, target))
+      .sort()
+      .flatMap(checksOf);
   const hosts = new Set(hostSubjects(state, site).map(({ node }) => node));
   const targets = new Set([...hosts].flatMap((node) => [...(agentTargets.get(node) ?? [])]));
   return [
@@ -63,7 +72,7 @@ function cutOffWith(state: Readonly<State>, { node: site, check }: Failure): Fai
     ...[...targets]
       .filter((target) => targetAgents.get(target)?.every((node) => hosts.has(node)))
       .sort()
-      .flatMap((node) => catalog.checksOf(node).map(({ id }) => ({ node, check: id }))),
+      .flatMap(checksOf),
     ...[site, ...hosts].flatMap((name) => jobsOf(state, name)).map((node) => ({ node, check: cronCheckId })),
   ];
 }
@@ -81,7 +90,9 @@ function* dependentsOf(
   const parents: Array<Partial<Dependency>> = check === '' ? [] : [{ node, check }];
   const isNodeDown = check === '' || (nodeRow.external && row?.serviceId === '' && affectsDiscovery(row));
   if (isNodeDown) parents.push({ node });
-  const services = isNodeDown ? catalog.servicesOf(node) : (catalog.service(node, row?.serviceId ?? '') ?? []);
+  const services = isNodeDown
+    ? catalog.servicesOf(node)
+    : (catalog.service(node, row?.serviceId ?? '') ?? []);
   for (const { id, name: service } of [services].flat()) {
     lost.add(`${node}/${id}`);
     parents.push({ node, service });

@@ -537,3 +537,41 @@ test('a first failure that has not reached failures_before_critical confirms a c
   runner.correctSavedStatus('web', 'critical', 'refused');
   expect(runner.view('web')!.status).toBe('critical');
 });
+
+test('a run that began without a link and fails is repeated, but only once', async () => {
+  const { clock, checkTypes, runner } = host();
+  runner.put(every10s({ interval: '24h' }));
+  await clock.settleFor(3_000);
+  Object.assign(checkTypes, { status: 'critical', tookMs: 10_000 });
+  void runner.runNow('web');
+  await clock.settleFor(5_000);
+  for (const status of ['passing', 'critical']) {
+    runner.afterOutage(0);
+    await clock.settleFor(10_000);
+    expect(runner.view('web')).toMatchObject({ status });
+  }
+});
+
+test('after an outage, a check that has failed in it does not wait for a run that hangs', async () => {
+  const { clock, checkTypes, runner } = host();
+  checkTypes.status = 'critical';
+  runner.put(every10s({ interval: '24h' }));
+  await clock.settleFor(3_000);
+  checkTypes.tookMs = 60_000;
+  void runner.runNow('web');
+  await clock.settleFor(1_000);
+  runner.afterOutage(0);
+  Object.assign(checkTypes, { status: 'passing', tookMs: 20 });
+  await clock.settleFor(100);
+  expect(runner.view('web')).toMatchObject({ status: 'passing' });
+});
+
+test('a check that last failed before an outage keeps its schedule', async () => {
+  const { clock, checkTypes, runner } = host();
+  checkTypes.status = 'critical';
+  runner.put(every10s({ interval: '24h' }));
+  await clock.settleFor(60_000);
+  runner.afterOutage(30_000);
+  await clock.settleFor(60_000);
+  expect(checkTypes.starts).toHaveLength(1);
+});

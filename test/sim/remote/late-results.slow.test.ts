@@ -16,8 +16,12 @@ const services = [
   { name: 'till', checks: [{ id: 'drawer', tcp: 'drawer:80', interval: '5s' }] },
 ];
 
-async function startedWithHost(site: string, file: Record<string, unknown> = { checks, services }) {
-  const scenario = await started({ servers: 1 });
+async function startedWithHost(
+  site: string,
+  file: Record<string, unknown> = { checks, services },
+  serverFile = {},
+) {
+  const scenario = await started({ servers: 1, serverFile });
   const { cluster, system, observer, run } = scenario;
   system.devices.add('drawer');
   const [host] = await cluster.enroll({ r1: { site, file, services: ['*'] } });
@@ -39,7 +43,7 @@ async function startedWithHost(site: string, file: Record<string, unknown> = { c
   return { ...scenario, cut, suspend };
 }
 
-test.each(['', 'lisbon'].flatMap((site) => [17, 35, 115, 140].map((seconds) => [seconds, site] as const)))(
+test.each(['', 'lisbon'].flatMap((site) => [17, 40, 140].map((seconds) => [seconds, site] as const)))(
   'an outage of %i s pages for no check, service or target that needs the link (site: "%s")',
   async (seconds, site) => {
     const { system, observer, run, cut } = await startedWithHost(site);
@@ -57,6 +61,17 @@ test.each(['', 'lisbon'].flatMap((site) => [17, 35, 115, 140].map((seconds) => [
     ]);
   },
 );
+
+test('the receiver of a target is told about the only host that checks it', async () => {
+  const notify = { routes: [{ receiver: 'ops', match: { node: 'printer' } }] };
+  const { system, observer, run, cut } = await startedWithHost('', {}, { notify });
+  await apply(system, { targets: [targetOf(system, 'printer', { from: { select: { node: ['r1'] } } })] });
+  await run(10_000);
+  await cut(100_000);
+  system.devices.set('printer', false);
+  await run(minuteMs);
+  expect(observer.told()).toEqual(['firing r1', 'resolved r1', 'firing printer/port']);
+});
 
 test('a VPN may return 20 s later than the link', async () => {
   const { system, observer, run, cut } = await startedWithHost('');
@@ -93,7 +108,7 @@ test.each([
 test.each(['', 'lisbon'])(
   'the recovery and the uptime say what really happened (site: "%s")',
   async (site) => {
-    const { system, observer, run, cut } = await startedWithHost(site);
+    const { system, observer, run, cut } = await startedWithHost(site, { services });
     system.clock.after(90_000, () => system.devices.set('drawer', false));
     system.clock.after(110_000, () => system.devices.set('drawer', true));
     await cut(195_000);

@@ -4,13 +4,13 @@
  */
 
 import { nodeDependenciesKey } from '../../catalog/dependents.ts';
-import { type CheckRow, isSite } from '../../../../proto/schema/catalog.ts';
+import { type CheckRow, isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
 import { affectsDiscovery, type Dependency, dependenciesOf } from '../../../../proto/schema/check-labels.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import type { CoreState } from '../core-state.ts';
 import { maintenanceReason } from '../silences/maintenance.ts';
 import type { Inputs } from './change-feed.ts';
-import { isOnlyLate, type LinkState, linkParentOf, reportingNodeOf } from './link-parents.ts';
+import { isOnlyLate, type LinkState, linkParentOf, onlyAgentOf, reportingNodeOf } from './link-parents.ts';
 import type { ProblemsState } from './state.ts';
 
 type DependencyState = Readonly<
@@ -66,7 +66,9 @@ export function causeOf(
 ): Cause | null {
   const { catalog } = state;
   // Fast path for the usual case of no dependencies, because this function is called for every open problem.
-  const hasNoParent = !hasParent(catalog, failure) && reportingNodeOf(state, failure.node) === undefined;
+  const hasNoParent =
+    !hasParent(catalog, failure) &&
+    (reportingNodeOf(state, failure.node) ?? onlyAgentOf(state, failure.node)) === undefined;
   if (catalog.node(failure.node)?.state === 'alive' && hasNoParent) return null;
   if (caches.get(state)?.index !== state.index)
     caches.set(state, { index: state.index, serviceFailures: new Map() });
@@ -78,7 +80,7 @@ export function causeOf(
     if (link !== null)
       return [{ dependency: { node: link, service: '', check: '' }, causes: [{ node: link, check: '' }] }];
     const dependencies = isFollowed(each.node)
-      ? [...dependenciesOfFailure(catalog, each), ...dependenciesOfLateJob(state, each, inputs)]
+      ? [...dependenciesOfFailure(catalog, each), ...dependenciesOfMissingResult(state, each, inputs)]
       : [];
     entriesByNode.set(each.node, (entriesByNode.get(each.node) ?? 0) + dependencies.length);
     return dependencies
@@ -168,10 +170,21 @@ export function dependenciesOfFailure(catalog: Catalog, { node, check }: Failure
   return check === '' ? nodes : [...dependenciesOf(catalog.check(node, check)), ...nodes];
 }
 
-/** A late cron job depends on the remote host or site through which it reports, while that node is failed. */
-function dependenciesOfLateJob(state: DependencyState, { node }: Failure, inputs?: Inputs): Dependency[] {
-  const parent = reportingNodeOf(state, node);
-  if (parent === undefined || !isOnlyLate(state, node)) return [];
+/** Returns the remote host or site from which a late cron job or a stale target lacks a result. */
+function awaitedNodeOf(state: DependencyState, { node, check }: Failure): NodeRow | undefined {
+  if (isOnlyLate(state, node)) return reportingNodeOf(state, node);
+  const host = onlyAgentOf(state, node);
+  return host && state.catalog.check(node, check)?.status === 'stale' ? host : undefined;
+}
+
+/** A missing result depends on the node that should deliver it, while that node is down. */
+function dependenciesOfMissingResult(
+  state: DependencyState,
+  failure: Failure,
+  inputs?: Inputs,
+): Dependency[] {
+  const parent = awaitedNodeOf(state, failure);
+  if (parent === undefined) return [];
   inputs?.nodeSettings.add(parent.name);
   return parent.state === 'failed' ? [{ node: parent.name, service: '', check: '' }] : [];
 }

@@ -44,6 +44,16 @@ export function isOnlyLate({ cronRuns }: Readonly<LinkState>, job: string): bool
   return results.at(-1) === 'late' && results.findLast((result) => result !== 'late') !== 'failed';
 }
 
+/** Returns the remote host without a site that is the only agent of this target, if there is such a host. */
+export function onlyAgentOf(
+  { catalog, targetAgents }: Readonly<LinkState>,
+  target: string,
+): NodeRow | undefined {
+  const agents = targetAgents.get(target);
+  const host = agents?.length === 1 ? catalog.node(agents[0]!) : undefined;
+  return isRemoteHost(host) && host.remote.site === '' ? host : undefined;
+}
+
 /** Stands for the link of the servers where the name of a site is expected. No node has this name. */
 export const serversLink = '';
 
