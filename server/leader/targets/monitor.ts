@@ -18,7 +18,7 @@ import type { TargetResult } from '../../../proto/schema/rpc/fleet.ts';
 import type { TargetUpdate } from '../../state/fsm/fleet/commands.ts';
 import { agentNodes, parsedOrNull } from '../../state/fsm/fleet/definitions.ts';
 import type { FleetRow } from '../../state/fsm/fleet/state.ts';
-import { linkParentOf } from '../../state/fsm/problems/link-parents.ts';
+import { linkParentOf, onlyAgentOf } from '../../state/fsm/problems/link-parents.ts';
 import { siteOf } from '../../state/fsm/sites/members.ts';
 import type { LeaderContext } from '../context.ts';
 import { type Assignment, type AvailableAgent, planMoves } from './assign.ts';
@@ -165,9 +165,9 @@ export class TargetMonitor {
     const isBehindLink = (node: string) =>
       linkParentOf(state(), { node, check: '' }) !== null ||
       (state().catalog.node(node)?.state !== 'alive' && siteOf(state(), node) !== '');
-    const moves = planned.filter(
-      ([name, nodes]) => nodes.length > 0 || !state().targetAgents.get(name)?.every(isBehindLink),
-    );
+    const keepsAgents = (name: string) =>
+      onlyAgentOf(state(), name)?.state === 'failed' || state().targetAgents.get(name)?.every(isBehindLink);
+    const moves = planned.filter(([name, nodes]) => nodes.length > 0 || !keepsAgents(name));
     const wanted = new Map(assignments.map(({ target }) => [target.name, target.agents]));
     for (let at = 0; at < moves.length && !signal.aborted; at += movesMax) {
       const some = moves.slice(at, at + movesMax);

@@ -68,6 +68,7 @@ test('the receiver of a target is told about the only host that checks it', asyn
   await apply(system, { targets: [targetOf(system, 'printer', { from: { select: { node: ['r1'] } } })] });
   await run(10_000);
   await cut(100_000);
+  expect(observer.logged(/printer/)).toContain('check.changed printer/port stale');
   system.devices.set('printer', false);
   await run(minuteMs);
   expect(observer.told()).toEqual(['firing r1', 'resolved r1', 'firing printer/port']);
