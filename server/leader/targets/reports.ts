@@ -164,8 +164,8 @@ export class Reports {
     for (const [node, reporter] of this.#reporters) {
       reporter.silentMs += passedMs;
       const row = rowOf(node);
-      // A host that has failed with its link can stay assigned, but its results no longer count.
-      if (row?.failedWith !== undefined) this.#reporters.delete(node);
+      // A remote host that has failed can stay assigned, but its results no longer count.
+      if (row?.remote && row.state === 'failed') this.#reporters.delete(node);
       if (reporter.silentMs < reportTimeoutMs(row)) continue;
       this.#reporters.delete(node);
       if (assigned.has(node)) this.#silent.add(node);
