@@ -165,7 +165,7 @@ export class Reports {
       reporter.silentMs += passedMs;
       const row = rowOf(node);
       // A remote host that has failed can stay assigned, but its results no longer count.
-      if (row?.remote && row.state === 'failed') this.#reporters.delete(node);
+      if (row?.failedWith || (row?.remote && row.state === 'failed')) this.#reporters.delete(node);
       if (reporter.silentMs < reportTimeoutMs(row)) continue;
       this.#reporters.delete(node);
       if (assigned.has(node)) this.#silent.add(node);

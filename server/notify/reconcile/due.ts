@@ -7,8 +7,8 @@ import { afterParentMs } from '../../../proto/schema/constants.ts';
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { hasParent } from '../../state/fsm/problems/dependencies.ts';
-import { beforeParentMs, isParentInDoubt, parentVerdictMs } from '../../state/fsm/problems/parent-wait.ts';
 import type { Member } from '../../state/fsm/tables/notify.ts';
+import { beforeParentMs, isParentInDoubt, parentVerdictMs } from '../../state/reads/parent-wait.ts';
 import { earliest, never } from '../now.ts';
 import { activeRecipients, defaultDelayMs, groupOf, type Recipient, waitMsOf } from '../routing.ts';
 import { isBeforeLoss } from '../suppression/lost-history.ts';
@@ -67,7 +67,7 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
   const suppression = pass.suppression(problem);
   const earlier = before?.suppressedBy ?? (problem.isMarked && isUnseen(pass, problem) ? 'silence' : null);
   const isGone =
-    !isOpen || problem.paused === 'deregistered' || (problem.kind === 'service' && problem.paused !== '');
+    !isOpen || problem.paused === 'deregistered' || (problem.kind !== 'check' && problem.paused !== '');
   // If a problem was suppressed (by a silence, for example) until it ended or its check was deregistered,
   // keep it suppressed, so that it is not notified afterwards. A start period need not be remembered in this
   // way, because `problem.isStarting` stays true after the problem has ended.

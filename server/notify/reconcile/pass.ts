@@ -9,6 +9,7 @@ import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { type Inputs, inputKinds } from '../../state/fsm/problems/change-feed.ts';
 import { endClusterMsOf } from '../../state/fsm/problems/start-period.ts';
+import { withSite } from '../../state/fsm/site-members.ts';
 import type { Member } from '../../state/fsm/tables/notify.ts';
 import { formerSubjects } from '../instance-subjects.ts';
 import { earliest, type Now, never } from '../now.ts';
@@ -166,7 +167,7 @@ export class Pass {
 
   #withInherited(problem: Problem, severity: Severity): readonly Recipient[] {
     const { state, config } = this.input;
-    const own = this.before.problems.recipients(config.routes, problem, severity);
+    const own = this.before.problems.recipients(config.routes, withSite(state, problem), severity);
     if (severity === 'warning') return own;
     const recipients =
       this.#inherited.get(problem) ??
@@ -180,7 +181,7 @@ export class Pass {
     this.inputs.add(inputOf('services', problem.serviceName));
     const recipients =
       this.#combinedRecipients.get(problem) ??
-      serviceRecipientsOf(config.routes, problem, [
+      serviceRecipientsOf(config.routes, withSite(state, problem), [
         ...this.before.problems.routedInstances(config.routes, state, problem),
         ...formerSubjects(state, problem),
       ]);

@@ -10,7 +10,14 @@ import { nodeDependenciesKey } from '../../catalog/dependents.ts';
 import type { CoreState } from '../core-state.ts';
 import { maintenanceReason } from '../silences/maintenance.ts';
 import type { Inputs } from './change-feed.ts';
-import { isOnlyLate, type LinkState, linkParentOf, onlyAgentOf, reportingNodeOf } from './link-parents.ts';
+import {
+  isNodeDown,
+  isOnlyLate,
+  type LinkState,
+  linkParentOf,
+  onlyAgentOf,
+  reportingNodeOf,
+} from './link-parents.ts';
 import type { ProblemsState } from './state.ts';
 
 type DependencyState = Readonly<
@@ -186,7 +193,7 @@ function dependenciesOfMissingResult(
   const parent = awaitedNodeOf(state, failure);
   if (parent === undefined) return [];
   inputs?.nodeSettings.add(parent.name);
-  return parent.state === 'failed' ? [{ node: parent.name, service: '', check: '' }] : [];
+  return isNodeDown(state, parent, inputs) ? [{ node: parent.name, service: '', check: '' }] : [];
 }
 
 /** Returns the failures that make the dependency count as down; [] while the dependency is up or unknown. */
@@ -246,7 +253,7 @@ function nodeFailures(state: DependencyState, name: string): readonly Failure[] 
   if (isInMaintenance(state, name, '')) return [{ node: name, check: '', isMaintenance: true }];
   const row = catalog.node(name);
   if (row === undefined) return [];
-  if (!row.external || isSite(row)) return row.state === 'failed' ? [{ node: name, check: '' }] : [];
+  if (!row.external || isSite(row)) return isNodeDown(state, row) ? [{ node: name, check: '' }] : [];
   const failed = catalog
     .checksOf(name)
     .find((check) => check.serviceId === '' && isDown(check) && affectsDiscovery(check));
