@@ -10,7 +10,7 @@ import type { Problem, ProblemSubject } from '../../proto/schema/rpc/problems.ts
 import { isExpectedToAnswer } from '../state/catalog/site-counts.ts';
 import { cronCheckId } from '../state/fsm/fleet/state.ts';
 import type { Failure } from '../state/fsm/problems/dependencies.ts';
-import { reportingNodeOf } from '../state/fsm/problems/link-parents.ts';
+import { onlyAgentOf, reportingNodeOf } from '../state/fsm/problems/link-parents.ts';
 import { serviceSubject, subjectOf } from '../state/fsm/problems/subject.ts';
 import { hostsOfSite } from '../state/fsm/sites/state.ts';
 import type { State } from '../state/fsm/state.ts';
@@ -68,10 +68,19 @@ export function hostSubjects({ catalog }: Readonly<State>, site: string): Proble
     .map(({ name }) => subjectOf(catalog, name));
 }
 
-/** For a site: its hosts, the checks of the targets that only these hosts check, and its cron jobs. */
+/**
+ * For a site: its hosts, the checks of the targets that only these hosts check, and its cron jobs. For a
+ * remote host without a site: the checks of the targets that only this host checks.
+ */
 function cutOffWith(state: Readonly<State>, { node: site, check }: Failure): Failure[] {
   const { catalog, agentTargets, targetAgents } = state;
-  if (check !== '' || !isSite(catalog.node(site))) return [];
+  if (check !== '') return [];
+  const checksOf = (node: string) => catalog.checksOf(node).map(({ id }) => ({ node, check: id }));
+  if (!isSite(catalog.node(site)))
+    return [...(agentTargets.get(site) ?? [])]
+      .filter((target) => onlyAgentOf(state, target))
+      .sort()
+      .flatMap(checksOf);
   const hosts = new Set(hostSubjects(state, site).map(({ node }) => node));
   const targets = new Set([...hosts].flatMap((node) => [...(agentTargets.get(node) ?? [])]));
   return [
@@ -79,7 +88,7 @@ function cutOffWith(state: Readonly<State>, { node: site, check }: Failure): Fai
     ...[...targets]
       .filter((target) => targetAgents.get(target)?.every((node) => hosts.has(node)))
       .sort()
-      .flatMap((node) => catalog.checksOf(node).map(({ id }) => ({ node, check: id }))),
+      .flatMap(checksOf),
     ...[site, ...hosts].flatMap((name) => jobsOf(state, name)).map((node) => ({ node, check: cronCheckId })),
   ];
 }
