@@ -76,6 +76,9 @@ export interface ConnectionHost
   readonly ownToken?: () => string | undefined;
 }
 
+/** The shortest time between two signs of life on a remote connection while a large frame arrives. */
+const progressMs = 1_000;
+
 export class RpcConnection implements Rpc {
   readonly remote: Endpoint;
   /** Random ID of the remote process, which changes when it restarts; see `HandshakeHost.instance`. */
@@ -107,6 +110,7 @@ export class RpcConnection implements Rpc {
   #onUnusable: () => void = () => {};
   #lastId = 0;
   #receivedMs: number;
+  #nextProgressMs = 0;
 
   constructor(stream: ByteStream, side: Side, result: HandshakeResult, host: ConnectionHost) {
     this.remote = stream.remote;
@@ -299,6 +303,17 @@ export class RpcConnection implements Rpc {
     this.#calls.noteData();
     this.#reader.push(chunk);
     this.#drain();
+    if (this.#peer.isRemote && this.#reader.pendingBytes > 0) this.#confirmProgress();
+  }
+
+  /**
+   * On a slow link, the pings of an agent wait behind its large frame. Without any answer, the agent would
+   * replace the connection, and send the frame again.
+   */
+  #confirmProgress(): void {
+    if (this.#receivedMs < this.#nextProgressMs) return;
+    this.#nextProgressMs = this.#receivedMs + progressMs;
+    this.#send('pong', 0);
   }
 
   #drain(): void {

@@ -3,7 +3,7 @@
  * forever. Adds one of these checks to such an agent's node:
  * - `_agent_sync`: the agent does not sync, because port 8300 is blocked or its certificate or token is
  *   rejected. This check is added sooner if gossip shows a status change that the catalog lacks and the agent
- *   does not answer a call.
+ *   does not answer a call, or if the pings of a remote agent say that its results do not get through.
  * - `_agent_stalled`: the agent's main thread is blocked. The leader learns that from a gossip event. Any
  *   gossip member can send that event about any node, so the leader verifies it by calling the agent.
  *
@@ -12,7 +12,13 @@
  */
 
 import { isExpected, messageOf } from '../../proto/errors.ts';
-import { compareIntervalMs, remoteCompareIntervalMs, scaleFactor } from '../../proto/rpc/sync-interval.ts';
+import { pingMsMax } from '../../proto/remote/ping.ts';
+import {
+  compareIntervalMs,
+  remoteCompareIntervalMs,
+  scaleFactor,
+  syncDelayMsMax,
+} from '../../proto/rpc/sync-interval.ts';
 import { forEachSliced } from '../../proto/runtime/slices/lists.ts';
 import { runSliced, type Work } from '../../proto/runtime/slices/scheduler.ts';
 import { RunningClock } from '../../proto/runtime/tasks/running-time.ts';
@@ -54,6 +60,8 @@ export class AgentMonitor {
    * which shows that the announcement was outdated or false.
    */
   readonly #hints = new Map<string, { readonly hint: CheckHint; waitedMs: number | null }>();
+  /** By node name: for how long the pings of a remote agent have reported a delay, and when the last did. */
+  readonly #delays = new Map<string, { readonly countedMs: number; readonly lastMs: number }>();
   /** The nodes whose agent the leader is calling right now to verify that its main thread is blocked. */
   readonly #verifying = new Set<string>();
   /** The nodes whose agents have compared all their checks with the catalog in this term. */
@@ -77,6 +85,7 @@ export class AgentMonitor {
     this.#remainingMs.clear();
     this.#overdueTicks.clear();
     this.#hints.clear();
+    this.#delays.clear();
     this.#queued.clear();
     this.#compared.clear();
     void every({ clock, signal, intervalMs: tickMs }, () => runSliced(clock, this.#findUnsynced(signal)));
@@ -92,6 +101,7 @@ export class AgentMonitor {
     this.#remainingMs.delete(node);
     this.#overdueTicks.delete(node);
     this.#queued.delete(node);
+    this.#delays.delete(node);
     const missing = this.#hints.get(node);
     if (missing !== undefined) missing.waitedMs = null;
   }
@@ -103,6 +113,18 @@ export class AgentMonitor {
   compared(node: string): void {
     this.synced(node);
     this.#compared.add(node);
+  }
+
+  /** Records that a ping of a remote agent has arrived, while its results have not. */
+  noteSyncDelay(node: string): void {
+    const row = this.#aliveRow(node);
+    if (row === undefined) return;
+    const nowMs = this.#leader.clock.nowMs();
+    const before = this.#delays.get(node);
+    // After a longer time without pings, the link was down, and the results may be about to arrive.
+    const countedMs = before ? before.countedMs + Math.min(pingMsMax, nowMs - before.lastMs) : 0;
+    this.#delays.set(node, { countedMs: countedMs % syncDelayMsMax, lastMs: nowMs });
+    if (countedMs >= syncDelayMsMax) void this.#reportUnsynced(row);
   }
 
   /** Whether the node is alive, and its agent has compared all its checks with the catalog in this term. */
@@ -145,7 +167,7 @@ export class AgentMonitor {
       else if (member && !row.remote && this.#countMissingChange(member, passedMs) >= hintMs)
         void this.#verifyUnsynced(row.name);
     });
-    for (const byNode of [this.#remainingMs, this.#overdueTicks, this.#hints, this.#compared])
+    for (const byNode of [this.#remainingMs, this.#overdueTicks, this.#hints, this.#delays, this.#compared])
       yield* forEachSliced(byNode.keys(), (node) => monitored.has(node) || byNode.delete(node));
   }
 
@@ -193,7 +215,10 @@ export class AgentMonitor {
     if (!this.#queued.delete(row.name) || !isRunning) return;
     const ticks = (this.#overdueTicks.get(row.name) ?? 0) + 1;
     this.#overdueTicks.set(row.name, ticks);
-    if (ticks < overdueTicksMin) return;
+    if (ticks >= overdueTicksMin) await this.#reportUnsynced(row);
+  }
+
+  #reportUnsynced(row: NodeRow): Promise<void> {
     const output = `The agent of ${row.name} is alive but does not sync with the servers, so its checks may be out of date. Run \`rollcall doctor\` on that host.`;
     // Use `warning`, because with `critical` a single expired token that all agents share would make all
     // their nodes critical.

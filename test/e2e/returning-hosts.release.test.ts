@@ -91,14 +91,19 @@ test('a host of a lost cluster is told to enroll in the new one, and that advice
   await expectState(next, 'web-1', 'alive');
 });
 
-test('a copy of a host is told that it is one and what to delete, and that advice works', async () => {
-  const original = await addHost('web-1');
+async function copyOf(original: typeof s1) {
   const copy = await hosts.add('web-2');
   cpSync(original.home, copy.home, { recursive: true, filter: (path) => !/\/\.(config|lock)/.test(path) });
   let config = original.read('etc/enrollment.yaml').replaceAll(original.home, copy.home);
   for (const [kind, port] of Object.entries(original.ports))
     config = config.replace(`: ${port}\n`, `: ${copy.ports[kind as 'http']}\n`);
   writeFileSync(`${copy.home}/etc/enrollment.yaml`, config);
+  return copy;
+}
+
+test('a copy of a host is told that it is one and what to delete, and that advice works', async () => {
+  const original = await addHost('web-1');
+  const copy = await copyOf(original);
   const advice = /one host is a copy of the other.*On the copy, stop its agent, delete/s;
   // The first run takes a new node id, and a service manager then starts the agent again.
   for (let run = 0; run < 2; run++) {
@@ -119,6 +124,19 @@ test('a copy of a host is told that it is one and what to delete, and that advic
   copy.start();
   await expectState(s1, 'web-2', 'alive');
   expect(await original.runInProcess('checks')).toMatch(/^0 /);
+});
+
+test('a refused copy does not take the place of its stopped original until it enrolls', async () => {
+  const original = await addHost('web-1');
+  const copy = await copyOf(original);
+  expect(await copy.start().ended).toBe(1);
+  await original.agent!.stop();
+  await expectState(s1, 'web-1', 'left');
+  expect(await copy.start().ended).toBe(1);
+  expect(await copy.run('doctor', '--config', `${copy.home}/etc`)).toMatch(/refused until it enrolls again/);
+  expect(await copy.enroll(s1, 'client', '--node', 'web-1')).toMatch(/^0 web-1 is enrolled/);
+  copy.start();
+  await expectState(s1, 'web-1', 'alive');
 });
 
 test('`doctor` does not miss other servers in a cluster with one server', async () => {

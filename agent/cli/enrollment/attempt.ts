@@ -51,13 +51,16 @@ export async function obtainGrant(attempt: Attempt) {
     await files.forgetSecrets();
     answer = await ask(attempt);
   }
-  if (answer.outcome === 'granted' || answer.outcome === 'grantedRemote') return answer;
+  if (answer.outcome === 'granted' || answer.outcome === 'grantedRemote') {
+    await files.forgetRefusal();
+    return answer;
+  }
   const reason = reasonOf(answer, attempt);
   const validity = await certificateValidity(files, cluster.ca);
   const isComplete =
     plan.exists && !files.hasChanged && validity !== null && validity.untilWallMs > Date.now();
   const isEnrolled = answer.outcome === 'refused' && answer.isEnrolled;
-  if (isEnrolled && isComplete) {
+  if (isEnrolled && isComplete && !(await files.meta())?.isRefusedCopy) {
     const note = `The token was not needed, and works for no other host (${reason.replace(/: run .*/, '')}).\n`;
     return { outcome: 'notNeeded', note } as const;
   }

@@ -15,6 +15,7 @@ import { hostRandom } from '../../../proto/runtime/host-random.ts';
 import { writeFileAtomically } from '../../../proto/runtime/store/atomic-file.ts';
 import { inspectDataDir, type Meta } from '../../../proto/runtime/store/data-dir.ts';
 import { writeError } from '../../../proto/runtime/store/disk-errors.ts';
+import { withChecksum } from '../../../proto/runtime/store/json-checksum.ts';
 import type { EnrollingHost } from '../../../proto/schema/rpc/enrollment.ts';
 import { makeSecret } from '../../../proto/text/own-secrets.ts';
 import {
@@ -153,6 +154,14 @@ export class HostFiles {
 
   async remove(path: string): Promise<void> {
     if ((await this.read(path)) !== null) await this.#change(path, () => rm(path));
+  }
+
+  /** Lets an agent run again that was refused as a copy. */
+  async forgetRefusal(): Promise<void> {
+    const found = await this.meta();
+    if (!found?.isRefusedCopy) return;
+    const { isRefusedCopy: _, ...meta } = found;
+    await this.write(join(this.dataDir, 'meta.json'), JSON.stringify(withChecksum(meta)));
   }
 
   /** Writes `enrollment.yaml`. Does nothing if `text` is null, which means that the file is up to date. */

@@ -75,6 +75,11 @@ export function nameConflictAdvice(config: Parameters<typeof setupOf>[0]): strin
   return `one host is a copy of the other. On the copy, ${enrollCopy(setupOf(config))}`;
 }
 
+/** Advice for a host with `Meta.isRefusedCopy`. That is the original if the copy has started first. */
+export function refusedCopyAdvice(config: Parameters<typeof setupOf>[0]): string {
+  return `${nameConflictAdvice(config)}. If this host is to keep the name, stop the other agent, and ${enrollAgain(setupOf(config))}`;
+}
+
 /**
  * Advice for a server that has stopped because its disk is outdated. The server must join again as a new
  * server.

@@ -16,7 +16,7 @@
 
 import { ExpectedError, isExpected, retryAfterMsOf } from '../../../proto/errors.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
-import { compareIntervalMs } from '../../../proto/rpc/sync-interval.ts';
+import { compareIntervalMs, syncDelayMsMax } from '../../../proto/rpc/sync-interval.ts';
 import type { Clock, Random, Timer } from '../../../proto/runtime/host.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';
@@ -29,6 +29,7 @@ import { hashRows } from '../../../proto/schema/rows-digest.ts';
 import type { CatalogStatus } from '../../../proto/schema/rpc/journal.ts';
 import { plainMessage } from '../../../proto/text/plain-words.ts';
 import { BatchSender, isInvalid, type RefusedRecord } from './batch-sender.ts';
+import { BatchSize } from './batch-size.ts';
 import { sendComparison } from './comparison-sender.ts';
 import type { Journal } from './journal.ts';
 
@@ -51,6 +52,8 @@ const reconnectSpreadMs = 3_000;
  * The delay doubles with each further difference in a row.
  */
 const verifyMs = 3_000;
+/** See `isDelayed`. */
+const delayedMs = 5_000;
 
 export interface AntiEntropyPorts {
   readonly clock: Clock;
@@ -124,6 +127,10 @@ export class AntiEntropy {
    * limit for the whole batch, so the size follows what they have applied.
    */
   #batchRecords = batchRecordsMax;
+  /** Null unless this is a remote agent. */
+  readonly #batchSize: BatchSize | null;
+  /** The time of the first attempt since the last successful request; null before that attempt. */
+  #waitingSinceMs: number | null = null;
   readonly #stopping = new AbortController();
   #serviceRefusal = '';
   #reachabilityWarning = '';
@@ -131,6 +138,7 @@ export class AntiEntropy {
   constructor(ports: AntiEntropyPorts) {
     this.#ports = ports;
     this.#backoff = new Backoff({ firstMs: retryMsMin, maxMs: retryMsMax, random: ports.random });
+    this.#batchSize = ports.identity.settings?.remote ? new BatchSize() : null;
     this.#sender = new BatchSender(ports, (text) => this.#onServiceRefusal(text));
   }
 
@@ -140,6 +148,11 @@ export class AntiEntropy {
    */
   get serviceRefusal(): string {
     return this.#serviceRefusal;
+  }
+
+  /** Whether the agent has something to send, and the servers have accepted nothing for 5 s. */
+  get isDelayed(): boolean {
+    return this.#waitedMs() >= delayedMs && (this.#working !== undefined || this.#hasWork());
   }
 
   start(): void {
@@ -182,6 +195,10 @@ export class AntiEntropy {
 
   get #stopped(): boolean {
     return this.#stopping.signal.aborted;
+  }
+
+  #waitedMs(): number {
+    return this.#waitingSinceMs === null ? 0 : this.#ports.clock.nowMs() - this.#waitingSinceMs;
   }
 
   #onConnected(): void {
@@ -227,8 +244,10 @@ export class AntiEntropy {
     // The journal announces changes that reached the disk together one by one, so wait until it has announced
     // them all. Otherwise a service could be sent without its checks, and would count as passing.
     await Promise.resolve();
+    this.#batchSize?.reset();
     try {
       while (!this.#stopped && this.#hasWork()) {
+        this.#waitingSinceMs ??= this.#ports.clock.nowMs();
         const records = this.#nextBatch();
         if (records.length > 0) await this.#deliver(records);
         else await this.#compareDigests();
@@ -246,7 +265,8 @@ export class AntiEntropy {
    */
   #nextBatch(): readonly JournalRecord[] {
     const records = this.#ports.journal.pending(2 * batchRecordsMax);
-    return records.slice(0, batchLength(records, this.#batchRecords, batchRecordsMax) ?? batchRecordsMax);
+    const wanted = Math.min(this.#batchRecords, this.#batchSize?.countOf(records) ?? batchRecordsMax);
+    return records.slice(0, batchLength(records, wanted, batchRecordsMax) ?? batchRecordsMax);
   }
 
   async #deliver(records: readonly JournalRecord[]): Promise<void> {
@@ -254,6 +274,7 @@ export class AntiEntropy {
     const before = revisionBefore(records[0]!);
     if (this.#resyncBefore === before) return this.#resyncUpTo(before);
     const { revision, refused } = await this.#sender.send(records);
+    this.#batchSize?.noteSent(records, this.#waitedMs());
     if (this.#stopped) return;
     if (refused.length > 0) {
       this.#ports.setAside?.(refused);
@@ -389,6 +410,9 @@ export class AntiEntropy {
   }
 
   #onSuccess(): void {
+    // The leader may have added the warning `_agent_sync`, which only a comparison removes.
+    if (this.#ports.identity.settings?.remote && this.#waitedMs() >= syncDelayMsMax) this.#compareDue = true;
+    this.#waitingSinceMs = null;
     if (this.#ports.journal.length === 0) this.#isThrottled = false;
     if (this.#backoff.failures > 0 && !this.#isThrottled)
       this.#ports.logger.info('sync with the servers resumed');

@@ -22,7 +22,7 @@ import type {
 } from '../../../proto/rpc/rpc.ts';
 import type { Clock, Random } from '../../../proto/runtime/host.ts';
 import { Notifier } from '../../../proto/runtime/tasks/notifier.ts';
-import { isRepeatable, needsConnection, noServersError, paramsAfter } from '../servers/retries.ts';
+import { isRepeatable, needsConnection, noServersError, paramsAfter, transfers } from '../servers/retries.ts';
 import type { LinkStatus, ServerLink } from '../servers/server-link.ts';
 import type { LinkHistory } from './link-history.ts';
 import { type Health, Pinger } from './pinger.ts';
@@ -39,6 +39,8 @@ export interface RemoteLinkPorts {
   connect(url: string, signal: AbortSignal): Promise<RpcConnection>;
   /** Runs before a connection is used. The connection is closed if it rejects. */
   prepare(connection: RpcConnection): Promise<void>;
+  /** See `AntiEntropy.isDelayed`. Default: false. */
+  isSyncDelayed?(): boolean;
 }
 
 interface Current {
@@ -153,7 +155,8 @@ export class RemoteLink implements ServerLink {
       this.#hurry();
       const connection = await this.#acquire(currentReports.includes(method) ? 0 : timeoutMs);
       const current = paramsAfter(method, params, clock.nowMs() - calledMs);
-      return connection.call(method, current, { ...options, timeoutMs });
+      const answerMs = transfers.methods.includes(method) ? transfers.timeoutMs : timeoutMs;
+      return connection.call(method, current, { ...options, timeoutMs: answerMs });
     };
     try {
       return await send();
@@ -205,7 +208,7 @@ export class RemoteLink implements ServerLink {
       // The empty token saves bytes.
       const answer = await connection.call(
         'remote.ping',
-        { urls: urls.hash },
+        { urls: urls.hash, ...(this.#ports.isSyncDelayed?.() && { isSyncDelayed: true }) },
         { token: '', timeoutMs: 4 * this.pingMs },
       );
       if (answer.urls !== undefined) urls.replace(answer.urls);

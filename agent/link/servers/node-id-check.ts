@@ -275,6 +275,16 @@ export class NodeIdCheck {
     }
   }
 
+  /**
+   * Ends an agent that was refused as a copy in an earlier run, and throws NODE_ID_IN_USE. Ask the servers
+   * first, because the original warns about the copy only for as long as it gets such claims.
+   */
+  refuseCopy(): never {
+    const holder = { node: this.#ports.node, address: 'another host', hasOtherId: true };
+    this.#giveUp(holder);
+    throw inUse(holder);
+  }
+
   #giveUp(holder: NodeIdHolder): void {
     if (this.#holder !== null) return;
     this.#holder = holder;

@@ -94,6 +94,7 @@ export class OwnNodeId {
     await this.check.askServers(this.#addresses(), this.#ports.config.server ? undefined : 1);
     // A removed node must not start gossip, which would bring it back into the catalog.
     if (this.#removed !== null) throw this.#removed;
+    if (this.#ports.folder.meta.isRefusedCopy) this.check.refuseCopy();
   }
 
   /** Waits until other servers have confirmed the node id, see `ServerContext.confirmId`. */

@@ -33,6 +33,16 @@ export function paramsAfter<M extends CallMethod>(
   return afterWait(params as ParamsOf<'journal.deliver'>, Math.round(waitedMs)) as typeof params;
 }
 
+/**
+ * Calls that can be large, and that the agent repeats until they succeed. A server answers every call, so on a
+ * connection that works, a late answer means a slow link or a busy server. A repetition would make both worse.
+ * So these calls wait until their connection ends, and their timeout only guards against a bug.
+ */
+export const transfers: { readonly methods: readonly CallMethod[]; readonly timeoutMs: number } = {
+  methods: ['journal.deliver', 'journal.compare', 'fleet.work'],
+  timeoutMs: 15 * 60_000,
+};
+
 /** Whether a call without a response may be sent to another server without taking effect twice. */
 export function isRepeatable<M extends CallMethod>(method: M, params: RpcCalls[M]['params']): boolean {
   if (method === 'catalog.write')

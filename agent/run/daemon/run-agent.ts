@@ -3,7 +3,6 @@
 import { rm } from 'node:fs/promises';
 import { findOpenFileError } from '../../../checks/open-file-limits.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
-import type { NodeIdHolder } from '../../../proto/rpc/rpc.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import type { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
 import { startTask } from '../../../proto/runtime/tasks/tasks.ts';
@@ -13,7 +12,6 @@ import type { LoadedConfig } from '../../config/load-in-child.ts';
 import { formatProblem } from '../../config/problems.ts';
 import { applyReloadable } from '../../config/reload/config-diff.ts';
 import { signatureOf } from '../../config/sources/files.ts';
-import { nameConflictAdvice } from '../../link/enrollment/advice.ts';
 import type { OwnCertificate } from '../../link/enrollment/renewal.ts';
 import { type AgentLogger, makeLogger } from '../../logger.ts';
 import { isUserError, oneLine } from '../../startup-errors.ts';
@@ -21,6 +19,7 @@ import { type Agent, startAgent } from '../agent.ts';
 import { startWithPortLock } from '../host/port-lock.ts';
 import type { AgentHost, AgentOptions } from '../start/context.ts';
 import { exitCodeAfterLeave, exitCodeOf, exitFailed, exitProcess } from './exit.ts';
+import { takeNewNodeId } from './new-node-id.ts';
 import { followAddress, withAddress } from './own-address.ts';
 import { openOwnCertificate } from './own-certificate.ts';
 import { openCheckHost, openHost } from './real-host.ts';
@@ -220,39 +219,6 @@ async function runOnce({
     if (isExpected(error, 'NODE_ID_IN_USE')) return error;
     throw error;
   }
-}
-
-/**
- * Gives this agent a new node id, because its data directory is a copy of another running agent's. Throws
- * NAME_TAKEN if the other agent also has the same node name, and NODE_ID_IN_USE if the configuration sets
- * `node_id`.
- */
-async function takeNewNodeId(
-  folder: DataFolder,
-  config: AgentConfig,
-  { data }: ExpectedError,
-  logger: Logger,
-): Promise<void> {
-  const { nodeName, nodeId } = config;
-  const { node, address, hasOtherId } = data as NodeIdHolder;
-  const other = `the agent ${node} (${address})`;
-  if (hasOtherId)
-    throw new ExpectedError(
-      'NAME_TAKEN',
-      `the node name ${nodeName} is in use by ${other}: ${nameConflictAdvice(config)}`,
-    );
-  if (nodeId !== null) {
-    const text = `node_id ${nodeId} is in use by ${other}: remove node_id from the configuration, or set another one`;
-    throw new ExpectedError('NODE_ID_IN_USE', text);
-  }
-  await folder.takeNewId();
-  const { nodeId: id, copyOf } = folder.meta;
-  logger.warn(`the data directory is a copy of that of ${other}: this agent takes the new node id ${id}`, {
-    copyOf,
-  });
-  if (node !== nodeName) return;
-  const text = `the node name ${nodeName} is in use by ${other}, from which this data directory was copied: ${nameConflictAdvice(config)}`;
-  throw new ExpectedError('NAME_TAKEN', text);
 }
 
 /**

@@ -25,7 +25,7 @@ import {
   type GossipingAgent,
 } from './cluster.ts';
 import { examineDns, type JoinAddress, resolveJoinAddresses } from './dns.ts';
-import { askWithFiles, examineAdmission } from './enrollment.ts';
+import { askWithFiles, examineAdmission, examineCopy } from './enrollment.ts';
 import { examineNetwork } from './network.ts';
 import { examinePorts } from './ports.ts';
 import { examineReachability } from './reachability.ts';
@@ -65,6 +65,7 @@ export async function diagnose(
   const subjects = {
     ...(ports && { ports }),
     ...examineCluster(),
+    ...(agent === null && config.enrollment !== null && { identity: examineCopy(config) }),
     certificates: examineCertificates(config, read),
     heartbeat: examineHeartbeat(config, agent),
     rights: examineRights(config),

@@ -9,7 +9,7 @@ import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
 import { inspectDataDir } from '../../../proto/runtime/store/data-dir.ts';
 import { critical, passing, type Result, skipped, warning } from '../../../proto/schema/doctor-finding.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
-import { enrollCopy, setupOf } from '../../link/enrollment/advice.ts';
+import { enrollCopy, refusedCopyAdvice, setupOf } from '../../link/enrollment/advice.ts';
 import { askToRejoin, type Lockout, needsRepair } from '../../link/enrollment/ask-to-rejoin.ts';
 import { addressesToAsk, readServerList } from '../../link/enrollment/server-list.ts';
 
@@ -31,6 +31,15 @@ export async function readCredentials(config: AgentConfig) {
   );
   const clusterId = (await inspectDataDir(new RealDisk(), config.dataDir!))?.clusterId ?? '';
   return { ca, cert, key, clusterId };
+}
+
+/** Returns a finding only if the agent was refused as a copy. */
+export async function examineCopy(config: AgentConfig): Promise<Result[]> {
+  // Other findings report a directory that cannot be read.
+  const meta = await inspectDataDir(new RealDisk(), config.dataDir!).catch(() => undefined);
+  if (!meta?.isRefusedCopy) return [];
+  const advice = `Another agent has run as ${config.nodeName}, so ${refusedCopyAdvice(config)}.`;
+  return [critical('This host is refused until it enrolls again.', advice)];
 }
 
 /** Converts the servers' reply into the `servers` finding, for an agent that is not running. */

@@ -39,6 +39,8 @@ export interface Cluster {
   compareIntervalMs(): number;
   /** Starts to look for other agents with this node id. `onCopy` is called when one has run. */
   monitorNodeId(onCopy: () => void): void;
+  /** Set if the agent tells the servers in its pings that its results are delayed. */
+  monitorSync?(isDelayed: () => boolean): void;
   /**
    * Starts the tasks that find the cluster, and find it again after a long absence. Call it when the agent
    * has started.

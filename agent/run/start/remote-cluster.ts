@@ -84,6 +84,8 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
     },
   });
   running.onStop(() => idCheck.stop());
+  // With `node_id`, a copy keeps the id of its original, so its connection would count as a sign of life.
+  if (folder.meta.isRefusedCopy && config.nodeId !== null) idCheck.refuseCopy();
 
   let hasConnected = false;
   let isLeaving = false;
@@ -92,16 +94,19 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
     // checked first.
     const asked = idCheck.ask(connection).then((hasAnswer) => hasAnswer || idCheck.askSoon());
     await (hasConnected ? Promise.race([asked, sleep(clock, isLeaving ? 0 : claimWaitMs)]) : asked);
+    if (folder.meta.isRefusedCopy) idCheck.refuseCopy();
     await adoptCluster(folder, connection.peer.clusterId);
     hasConnected = true;
   };
   const history = new LinkHistory(clock, logger);
   const askToReadmit = readmission(context);
+  let isSyncDelayed = () => false;
   const link = new RemoteLink({
     clock,
     random,
     history,
     prepare,
+    isSyncDelayed: () => isSyncDelayed(),
     failedAfterMs: config.remote.failedAfterMs,
     urls: new ServerUrls(config.remote.urls, local.store.value('remote-urls'), random),
     connect: (url, signal) =>
@@ -146,6 +151,9 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
         () => idCheck.ask(link),
         () => remoteCompareIntervalMs * (1 + random.unit()),
       );
+    },
+    monitorSync: (isDelayed) => {
+      isSyncDelayed = isDelayed;
     },
     startJoining: () => {},
     configure: () => {},

@@ -20,7 +20,7 @@ export interface ServerConnection {
 export function useServers(
   { config, host: { clock, random }, identity, logger, running }: AgentContext,
   { local, agentTokens, savedRights, fleet }: LocalParts,
-  { rpc, link, server, compareIntervalMs, monitorNodeId }: Cluster,
+  { rpc, link, server, compareIntervalMs, monitorNodeId, monitorSync }: Cluster,
 ): ServerConnection {
   link?.onConnected(() => fleet.onConnected());
   const sync = new AntiEntropy({
@@ -37,6 +37,7 @@ export function useServers(
     onConnected: (listener) => link?.onConnected(listener) ?? (() => {}),
   });
   sync.start();
+  monitorSync?.(() => sync.isDelayed);
   // If another agent has run with this agent's node id (from a copied data directory), it may have replaced
   // this agent's services and checks in the catalog. Sync with the catalog again in that case.
   monitorNodeId(() => sync.compareSoon());

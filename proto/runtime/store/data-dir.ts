@@ -40,6 +40,11 @@ export interface Meta {
   /** The previous node ID, if the directory is a copy that was given a new ID by `takeNewId`. */
   readonly copyOf?: string;
   /**
+   * Set when an enrolled agent has found its name in use. The agent then does not run until the host enrolls
+   * again, because it would otherwise report the recovery of its original as soon as that host fails.
+   */
+  readonly isRefusedCopy?: boolean;
+  /**
    * Subfolders that `takeNewId` has not finished emptying. If the agent crashes before it has finished, the
    * next start empties them.
    */

@@ -81,6 +81,11 @@ export class CallGroups {
     return turn.then(isForwarded ? call : () => call().finally(() => this.#startedMs.delete(node)));
   }
 
+  /** Whether more calls wait than the next group can take. */
+  get isFull(): boolean {
+    return this.#waiting.own.size + this.#startedMs.size > running.agentsMax;
+  }
+
   #isBusyWith(node: string): boolean {
     const nowMs = this.#clock.nowMs();
     if (nowMs >= this.#periodEndMs) {

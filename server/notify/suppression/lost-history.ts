@@ -10,9 +10,10 @@ import type { Member } from '../../state/fsm/tables/notify.ts';
 
 /**
  * How long the problems from before the loss wait for their agents. Restored servers find out in about a
- * minute which hosts are gone.
+ * minute which hosts are gone. A host that was down already is told as soon as those hosts are, because no
+ * agent will ever confirm its problem.
  */
-const confirmMs = 90_000;
+const confirmMs = { ofNode: 60_000, other: 90_000 };
 
 /**
  * Whether something was told before the last loss of history. `offset` was the offset of the newest event at
@@ -50,7 +51,8 @@ export function needsConfirmation(
   problem: Problem,
   clusterMs: number,
 ): boolean {
-  if (lostHistory.offset === 0 || clusterMs >= lostHistory.clusterMs + confirmMs) return false;
+  const waitMs = problem.kind === 'node' ? confirmMs.ofNode : confirmMs.other;
+  if (lostHistory.offset === 0 || clusterMs >= lostHistory.clusterMs + waitMs) return false;
   return (
     problem.ended === null && problem.causes.length === 0 && problem.severityOffset <= lostHistory.offset
   );

@@ -198,7 +198,7 @@ test('24: a host whose certificate expired more than a year ago is refused, and 
   );
 });
 
-test('25: of two copies of a virtual machine behind one NAT, the first keeps its node', async () => {
+test('25: of two copies of a virtual machine behind one NAT, the first keeps its node, even when it fails', async () => {
   const { cluster, system, observer, run } = await started({ hosts });
   const copy = system.newHost('r1', false);
   const ends: string[] = [];
@@ -222,4 +222,9 @@ test('25: of two copies of a virtual machine behind one NAT, the first keeps its
   expect(await cluster.catalog()).toMatchObject({ r1: 'alive', 'r1/_agent_name_conflict': 'warning' });
   expect(ends.filter((text) => !text.startsWith('copy'))).toEqual([]);
   expect([...ends, ...system.timeline].join('\n')).toMatch(/rollcall enroll/);
+  observer.mark();
+  cluster.host('r1').end('power');
+  await run(3 * minuteMs);
+  expect(observer.logged(/^node\.|shop/)).toEqual(['node.failed r1']);
+  expect(observer.told()).toEqual(['firing r1']);
 });

@@ -1,6 +1,6 @@
 /**
  * A simulated TCP connection over the internet. Unlike in `VirtualTcp`, each connection has its own route,
- * because a NAT can forget one connection and pass the next. Each write arrives as one chunk.
+ * because a NAT can forget one connection and pass the next. A write arrives in chunks of up to 32 KiB.
  */
 
 import type { ByteStream, ByteStreamEvents, PeerCertificate } from '../../../proto/rpc/byte-stream.ts';
@@ -19,6 +19,8 @@ export interface Route {
   readonly seenAddress: string;
   /** One way. */
   delayMs(): number;
+  /** Queues a packet of the client, and returns how long a slow link needs to send it. Default: 0. */
+  queueMs?(nowMs: number, bytes: number): number;
   /** Decides about one packet. With `reset`, the packet is lost and its sender gets a reset. */
   carry(isFromClient: boolean, bytes: number): 'arrives' | 'lost' | 'reset';
 }
@@ -27,6 +29,8 @@ type Segment = Uint8Array | 'fin' | 'reset';
 
 /** As on Linux, where the sender gives up after about 15 minutes. */
 const retransmission = { firstMs: 200, maxMs: 120_000, countMax: 15 };
+/** As large as a WebSocket message. */
+const chunkBytes = 32 * 1_024;
 const kernelBufferBytes = 256 * 1_024;
 
 export class Socket implements ByteStream {
@@ -108,7 +112,9 @@ export class Socket implements ByteStream {
   }
 
   write(bytes: Uint8Array): void {
-    if (this.#canWrite && !this.#owner.process.stopped) this.#send(new Uint8Array(bytes));
+    if (!this.#canWrite || this.#owner.process.stopped) return;
+    for (let at = 0; at === 0 || at < bytes.length; at += chunkBytes)
+      this.#send(new Uint8Array(bytes.subarray(at, at + chunkBytes)));
   }
 
   end(): void {
@@ -135,7 +141,10 @@ export class Socket implements ByteStream {
       const wasFull = this.bufferedBytes > 0;
       const segments = this.#unsent.splice(0);
       if (!this.#canWrite && bytesOf(segments) > 0) this.onLateDelivery();
-      this.#lastArrivalMs = Math.max(this.#lastArrivalMs + 0.001, this.#clock.nowMs() + delayMs);
+      const queueMs = this.#isClient
+        ? (this.#route.queueMs?.(this.#clock.nowMs(), bytesOf(segments)) ?? 0)
+        : 0;
+      this.#lastArrivalMs = Math.max(this.#lastArrivalMs + 0.001, this.#clock.nowMs() + queueMs + delayMs);
       this.#clock.after(this.#lastArrivalMs - this.#clock.nowMs(), () => this.#peer.#take(segments));
       if (wasFull) this.#owner.process.after(0, () => this.#events?.onDrain());
     } else if (fate === 'reset') this.#clock.after(2 * delayMs, () => this.#fail('connection reset by peer'));

@@ -15,6 +15,11 @@ export class Uplink {
   roundTripMs = 150;
   /** Share of the packets that are lost, 0 to 1. */
   lossShare = 0;
+  /** The speed from the hosts to the internet, which all connections share. */
+  kbitPerSecond = Number.POSITIVE_INFINITY;
+  /** Larger writes of the hosts are lost, as with a wrong MTU. */
+  writeBytesMax = Number.POSITIVE_INFINITY;
+  #busyUntilMs = 0;
   /** False makes each lookup of a name fail. */
   hasDns = true;
   /** In both directions, with an estimate for the headers. */
@@ -60,8 +65,14 @@ export class Uplink {
     return {
       seenAddress: this.#address,
       delayMs: () => (this.roundTripMs / 2) * this.#random.between(0.95, 1.05),
+      queueMs: (nowMs, bytes) => {
+        this.#busyUntilMs =
+          Math.max(nowMs, this.#busyUntilMs) + (8 * (bytes + overheadBytes)) / this.kbitPerSecond;
+        return this.#busyUntilMs - nowMs;
+      },
       carry: (isFromClient, bytes) => {
         this.bytes += bytes + overheadBytes;
+        if (isFromClient && bytes > this.writeBytesMax) return 'lost';
         if (!this.isUp || !isOpen() || this.#random.chance(this.lossShare)) return 'lost';
         return isFromClient || table.fate === 'arrives' ? table.fate : 'lost';
       },

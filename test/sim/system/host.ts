@@ -9,6 +9,7 @@ import type { AgentConfig } from '../../../agent/config/agent-config.ts';
 import type { OwnCertificate } from '../../../agent/link/enrollment/renewal.ts';
 import type { AgentLogger } from '../../../agent/logger.ts';
 import { type Agent, startAgent } from '../../../agent/run/agent.ts';
+import { takeNewNodeId } from '../../../agent/run/daemon/new-node-id.ts';
 import { type ServerHostPorts, startServer } from '../../../agent/run/daemon/start-server.ts';
 import type { AgentHost } from '../../../agent/run/start/context.ts';
 import { isExpected } from '../../../proto/errors.ts';
@@ -251,7 +252,13 @@ export class SystemHost {
     let failure = await this.#runAgent(process, { disk, folder, random: own });
     // A copied data directory gets a new node id, as in `rollcall agent`.
     while (isExpected(failure, 'NODE_ID_IN_USE')) {
-      await folder.takeNewId();
+      if (this.#config().enrollment === null) await folder.takeNewId();
+      else {
+        const refusal = await takeNewNodeId(folder, this.#config(), failure, this.logger).catch(
+          (error: Error) => error,
+        );
+        if (refusal) return refusal;
+      }
       failure = await this.#runAgent(process, { disk, folder, random: own });
     }
     return failure;

@@ -32,6 +32,11 @@ import { proposeForNode } from './limited-write.ts';
  */
 const lateMsMax = 500;
 /**
+ * A large batch of a remote agent may be later by the time that it needs at 4 kbit/s. Sending it again would
+ * take as long, so the leader corrects its ages instead.
+ */
+const slowLink = { bytesMin: 1_024, msPerByte: 2 };
+/**
  * Length to which outputs are cut in the response to a digest, so that the response stays small with
  * thousands of checks.
  */
@@ -51,16 +56,19 @@ export const journalMethods = defineMethods(journalRpc, {
     handle: async (params, request) => {
       const { context } = request;
       const { clock } = context;
-      const receivedMs = clock.nowMs();
       const lateMs = params.sentAtWallMs === undefined ? 0 : clock.wallMs() - params.sentAtWallMs;
-      if (Math.abs(lateMs) > lateMsMax) return { revision: 0, lateMs };
-      if (dataSize(params.records) > deliveryBytesMax)
+      const bytes = dataSize(params.records);
+      const isLarge = params.identity.settings?.remote && bytes >= slowLink.bytesMin;
+      const transferMsMax = isLarge ? bytes * slowLink.msPerByte : 0;
+      if (lateMs < -lateMsMax || lateMs > lateMsMax + transferMsMax) return { revision: 0, lateMs };
+      const sentMs = clock.nowMs() - (lateMs > lateMsMax ? lateMs : 0);
+      if (bytes > deliveryBytesMax)
         throw new ExpectedError('TOO_LARGE', `journal records have more than ${deliveryBytesMax} bytes`);
       const { lostHistory, sizeLimit } = leaderTasksOf(context);
       await lostHistory.checkAgent(params.identity.node, params.seenIndex);
       await ensureNode(request, params.identity);
       const current = () => {
-        const { identity, journalId, records } = afterWait(params, Math.round(clock.nowMs() - receivedMs));
+        const { identity, journalId, records } = afterWait(params, Math.round(clock.nowMs() - sentMs));
         return { kind: 'journal', v: 1, identity, journalId, records, limit: sizeLimit } as const;
       };
       const { revision } = await proposeForAgent(request, current, params.records.length);

@@ -19,18 +19,36 @@ export const remoteMethods = defineMethods(remoteRpc, {
         throw new ExpectedError('PERMISSION_DENIED', 'only a remote agent may call this method');
     },
     ...localRead,
-    handle: ({ urls }, { context }) => pingAnswer(context, urls),
+    handle: ({ urls, isSyncDelayed }, { context, caller }) => {
+      if (isSyncDelayed) reportSyncDelay(context, caller.remoteHost!);
+      return pingAnswer(context, urls);
+    },
+  },
+  'remote.syncDelayed': {
+    access: 'servers',
+    handle: ({ node }, { context }) => {
+      if (context.consensus()?.raftNode.isLeader) reportSyncDelay(context, node);
+    },
   },
 });
 
+function reportSyncDelay(context: MethodContext, node: string): void {
+  const raftNode = context.consensus()?.raftNode;
+  const leader = raftNode?.softState.leader ?? null;
+  // Overloaded servers cause the delay themselves, and a warning for each host would add to their load.
+  if (leader === null || context.journalWrites.isFull) return;
+  if (raftNode?.isLeader) context.leaderTasks()?.agentMonitor.noteSyncDelay(node);
+  else context.rpc(leader).send('remote.syncDelayed', { node });
+}
+
 /**
- * Answers a ping that `dispatch.ts` would accept, and returns undefined for any other. Pings are nearly all
+ * Answers a plain ping that `dispatch.ts` would accept, and returns undefined for any other. Pings are nearly all
  * calls of an idle fleet, and identifying the caller's token would cost more than the answer.
  */
 export function answerValidPing(context: MethodContext, params: unknown, { isRemote }: RpcPeer) {
-  const urls = (params as { urls?: unknown } | null | undefined)?.urls;
+  const { urls, isSyncDelayed } = (params ?? {}) as Record<string, unknown>;
   const isValid = isRemote && context.tokens !== null && Number.isSafeInteger(urls);
-  return isValid ? pingAnswer(context, urls as number) : undefined;
+  return isValid && isSyncDelayed === undefined ? pingAnswer(context, urls as number) : undefined;
 }
 
 function pingAnswer(context: MethodContext, urlsHash: number): ResultOf<'remote.ping'> {

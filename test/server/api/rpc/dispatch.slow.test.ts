@@ -172,6 +172,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'GET /v1/lists/problems': [[...readers, 'agent', 'otherAgent', 'posingAgent'], forwarded()],
   'GET /v1/lists/services': [validTokens, forwarded()],
   'liveness.observe': [ownNode, { observations: [observed('x', { observer: node })] }],
+  'remote.syncDelayed': [servers, { node: 'web' }],
   'liveness.contacts': [servers, { hosts: [] }],
   'liveness.probe': [servers, { ...member, ping: { host: '127.0.0.1', port: 1 } }],
   'liveness.confirmLeave': [ownNode, member],

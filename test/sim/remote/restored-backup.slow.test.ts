@@ -1,0 +1,54 @@
+/** What receivers are told about hosts after the only server was restored from a backup. */
+import { Readable } from 'node:stream';
+import { expect, test } from 'vitest';
+import { loadArchive } from '../../../agent/cli/backup/saved-snapshot.ts';
+import { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
+import { writeArchive } from '../../../proto/runtime/store/snapshot-archive.ts';
+import { restoreCluster, type SavedCluster } from '../../../server/raft/consensus/restore-cluster.ts';
+import { SimDisk } from '../machine/disk.ts';
+import { enrollingHost } from '../system/enrollment.ts';
+import { type RemoteCluster, siteOf } from './cluster.ts';
+import { started } from './scenario.ts';
+
+async function backUp(cluster: RemoteCluster): Promise<SavedCluster> {
+  const stream = Readable.from(cluster.host('s1').api!.rpc.stream('snapshot.save', { stale: false }));
+  const [[head, ...pieces]] = await Promise.all([stream.toArray(), cluster.run(1_000)]);
+  const bytes = Readable.from(pieces.map((piece) => piece.bytes));
+  return loadArchive('backup', writeArchive({ ...head, bytes }));
+}
+
+/** Does what `rollcall restore` does on an empty disk, and starts the server. */
+async function restore(cluster: RemoteCluster, backup: SavedCluster): Promise<void> {
+  const { clock, random } = cluster.system;
+  const server = cluster.host('s1');
+  const disk = new SimDisk({ random });
+  const folder = await DataFolder.open('data', { disk, random, clock });
+  await restoreCluster({ folder, disk, random }, backup, {
+    host: { ...enrollingHost(server), publicKey: btoa('new key') },
+    datacenter: 'dc1',
+    address: `${server.host.site}:8300`,
+    wallMs: clock.wallMs(),
+  });
+  server.restore(disk);
+  server.start();
+}
+
+test.each([
+  ['by themselves', []],
+  ['with the link of the servers', ['r2']],
+])('hosts that failed %s before the backup, recovered and failed again are notified', async (_, others) => {
+  const hosts = { r1: {}, r2: {}, ...siteOf('lisbon', 1) };
+  const { cluster, observer, run } = await started({ servers: 1, clients: 1, hosts });
+  const down = ['a1', 'r1', 'lisbon-1'];
+  for (const name of [...down, ...others]) cluster.host(name).end('power');
+  await run(80_000);
+  const backup = await backUp(cluster);
+  for (const name of [...down, ...others]) cluster.host(name).start();
+  await run(30_000);
+  for (const name of down) cluster.host(name).end('power');
+  await restore(cluster, backup);
+  observer.mark();
+  await run(75_000);
+  const firing = observer.told().filter((line) => line.startsWith('firing'));
+  expect(firing.sort()).toEqual(['firing a1', 'firing lisbon', 'firing r1']);
+});
