@@ -16,17 +16,18 @@ import type { Problem, ProblemNotifications } from '../../proto/schema/rpc/probl
 import { durationText } from '../../proto/text/duration.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { storedCheckId } from '../../proto/text/plain-words.ts';
-import { hasParent } from '../state/fsm/problems/dependencies.ts';
 import { missingInstances } from '../state/fsm/problems/missing-instances.ts';
+import { parentVerdictMs } from '../state/fsm/problems/parent-wait.ts';
 import { nodesOf } from '../state/fsm/problems/services.ts';
 import { durationsOf, isFailing } from '../state/fsm/problems/state.ts';
 import { serviceSubject, subjectOf } from '../state/fsm/problems/subject.ts';
+import { withSite } from '../state/fsm/sites/members.ts';
 import type { State } from '../state/fsm/state.ts';
 import { recordsOf } from '../state/fsm/tables/notify.ts';
 import { causingLinkOf } from '../state/reads/link-causes.ts';
 import { instanceSubjects } from './instance-subjects.ts';
 import { type Now, never } from './now.ts';
-import { beforeParentMs, notifiedCause, progressOf, readyClusterMsOf } from './reconcile/due.ts';
+import { notifiedCause, progressOf, readyClusterMsOf } from './reconcile/due.ts';
 import { IncidentIndex } from './reconcile/incident-index.ts';
 import { KnownProblems } from './reconcile/known-problems.ts';
 import { Pass } from './reconcile/pass.ts';
@@ -204,10 +205,10 @@ export function explain(
   const row = state.catalog.check(node, check);
   const subject = knownSubject(state, node, check);
   const routes = config?.routes ?? [];
-  const parentMs = hasParent(state.catalog, subject) ? beforeParentMs : 0;
+  const parentMs = parentVerdictMs(state, subject);
   const severities = subject.check === '' ? (['critical'] as const) : (['critical', 'warning'] as const);
   const receivers = severities.flatMap((severity) => {
-    const recipients = recipientsOf(routes, subject, severity);
+    const recipients = recipientsOf(routes, withSite(state, subject), severity);
     // For each receiver, only the first route that is active at the time applies. A route without `hours` is
     // always active, so later routes to the same receiver can never apply and are left out.
     const reachable = recipients.filter(

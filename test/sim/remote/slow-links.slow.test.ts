@@ -7,7 +7,7 @@ import { between, minuteMs, started } from './scenario.ts';
 async function withChecks(count: number, outputBytes: number, servers = 1) {
   const scenario = await started({
     servers,
-    hosts: { r1: { file: { check_output_max_size: outputBytes } } },
+    hosts: { r1: {} },
   });
   const host = scenario.cluster.host('r1');
   const { local } = host.api!;
@@ -28,9 +28,8 @@ async function withChecks(count: number, outputBytes: number, servers = 1) {
 }
 
 test.each([
-  { count: 40, bytes: 4_000, kbit: 32, seconds: 60 },
+  { count: 40, bytes: 4_000, kbit: 32, seconds: 55 },
   { count: 20, bytes: 4_000, kbit: 8, seconds: 110 },
-  { count: 1, bytes: 400_000, kbit: 32, seconds: 115 },
 ])(
   '$count outputs of $bytes bytes are sent once at $kbit kbit/s',
   async ({ count, bytes, kbit, seconds }) => {
@@ -40,6 +39,9 @@ test.each([
     warn();
     host.programs[0]!.isUp = false;
     await run(seconds * 1_000);
+    expect(observer.logged()).toContain('check.changed r1/shop critical');
+    // A late failure waits in case its end is still on the way.
+    await run(30_000);
     expect(observer.told()).toContain('firing r1/shop');
     expect(observer.logged(/^node|_agent/)).toEqual([]);
     expect(link).toMatchObject({ dials: 0, bytes: between(count * bytes, 1.3 * count * bytes) });
@@ -58,6 +60,21 @@ test.each([1, 3])('results that cannot arrive are notified within 90 s (%i serve
   await run(minuteMs / 2);
   const catalog = await cluster.catalog();
   expect([catalog['r1/c0'], catalog['r1/_agent_sync']]).toEqual(['warning', undefined]);
+});
+
+test('one request that takes 40 s keeps its connection, and is sent once', async () => {
+  const { cluster, run, link, warn } = await withChecks(40, 4_000);
+  link.writeBytesMax = 1_400;
+  warn();
+  await run(70_000);
+  Object.assign(link, { writeBytesMax: Number.POSITIVE_INFINITY, kbitPerSecond: 32 });
+  await run(30_000);
+  // To remove this warning, the agent sends all checks with their outputs in one comparison.
+  expect(await cluster.catalog()).toHaveProperty(['r1/_agent_sync']);
+  Object.assign(link, { bytes: 0, dials: 0 });
+  await run(2 * minuteMs);
+  expect(await cluster.catalog()).not.toHaveProperty(['r1/_agent_sync']);
+  expect(link).toMatchObject({ dials: 0, bytes: between(160_000, 360_000) });
 });
 
 test('results that have waited for the link cause no warning', async () => {

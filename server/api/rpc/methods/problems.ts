@@ -4,12 +4,7 @@
  */
 
 import type { Access } from '../../../../proto/acl/access.ts';
-import {
-  canReadEvent,
-  canReadService,
-  requireEventRead,
-  withReadableServices,
-} from '../../../../proto/acl/event-access.ts';
+import { canReadService, readableEvent, requireEventRead } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { compileEventFilter } from '../../../../proto/filter/event-filter.ts';
 import { filterSliced, mapSliced, sortSliced } from '../../../../proto/runtime/slices/lists.ts';
@@ -25,6 +20,7 @@ import {
   problemsRpc,
 } from '../../../../proto/schema/rpc/problems.ts';
 import type { NodeState } from '../../../../proto/schema/status.ts';
+import { catalogLookups } from '../../../events/catalog-lookups.ts';
 import { notificationsOf } from '../../../notify/explain.ts';
 import type { NodeSet } from '../../../state/catalog/value-index.ts';
 import { fleetNodeError } from '../../../state/fsm/catalog/nodes.ts';
@@ -54,13 +50,14 @@ export const problemMethods = defineMethods(problemsRpc, {
       const { announced, events, lostHistory } = consensus.fsm.state;
       const position = { offset: events.last, logId: events.logId };
       // What was opened before a loss of history is opened again when it is confirmed.
-      const opened = [...announced.values()]
-        .filter(({ Offset }) => Offset > lostHistory.offset)
-        .map((event) => withReadableServices(access, event));
+      const opened = [...announced.values()].filter(({ Offset }) => Offset > lostHistory.offset);
       const kinds = filter.kinds.length > 0 ? filter.kinds : ['problem.*'];
-      const matches = compileEventFilter({ ...filter, kinds }, () => undefined);
-      const wanted = filterSliced(opened, (event) => canReadEvent(access, event) && matches(event));
-      return { events: await runSliced(context.clock, wanted, 'reads'), ...position };
+      const matches = compileEventFilter({ ...filter, kinds }, ...catalogLookups(() => consensus.fsm.state));
+      const wanted = mapSliced(opened, (event) => {
+        const shown = readableEvent(access, event);
+        return shown !== null && matches(shown) ? [shown] : [];
+      });
+      return { events: (await runSliced(context.clock, wanted, 'reads')).flat(), ...position };
     },
   },
   'node.retire': {

@@ -26,19 +26,17 @@ export const remoteMethods = defineMethods(remoteRpc, {
   },
   'remote.syncDelayed': {
     access: 'servers',
-    handle: ({ node }, { context }) => {
-      if (context.consensus()?.raftNode.isLeader) reportSyncDelay(context, node);
-    },
+    handle: ({ node }, { context }) => reportSyncDelay(context, node, true),
   },
 });
 
-function reportSyncDelay(context: MethodContext, node: string): void {
+function reportSyncDelay(context: MethodContext, node: string, wasForwarded = false): void {
   const raftNode = context.consensus()?.raftNode;
   const leader = raftNode?.softState.leader ?? null;
   // Overloaded servers cause the delay themselves, and a warning for each host would add to their load.
   if (leader === null || context.journalWrites.isFull) return;
   if (raftNode?.isLeader) context.leaderTasks()?.agentMonitor.noteSyncDelay(node);
-  else context.rpc(leader).send('remote.syncDelayed', { node });
+  else if (!wasForwarded) context.rpc(leader).send('remote.syncDelayed', { node });
 }
 
 /**

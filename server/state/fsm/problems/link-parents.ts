@@ -3,11 +3,11 @@
  * the servers.
  */
 import { isRemoteHost, isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
-import type { CoreState } from '../core-state.ts';
+import type { MemberState } from '../sites/members.ts';
 import type { Inputs } from './change-feed.ts';
 
 /** What these rules read of the tables of sites, targets and cron jobs. */
-export interface LinkState extends Pick<CoreState, 'catalog'> {
+export interface LinkState extends MemberState {
   readonly siteFailures: ReadonlyMap<string, { readonly returns: object | null }>;
   readonly remoteOutage: { readonly isOpen: boolean } | null;
   readonly targetAgents: ReadonlyMap<string, readonly string[]>;
@@ -42,6 +42,16 @@ export function reportingNodeOf(
 export function isOnlyLate({ cronRuns }: Readonly<LinkState>, job: string): boolean {
   const results = cronRuns.get(job)?.past.map(({ result }) => result) ?? [];
   return results.at(-1) === 'late' && results.findLast((result) => result !== 'late') !== 'failed';
+}
+
+/** Returns the remote host without a site that is the only agent of this target, if there is such a host. */
+export function onlyAgentOf(
+  { catalog, targetAgents }: Readonly<LinkState>,
+  target: string,
+): NodeRow | undefined {
+  const agents = targetAgents.get(target);
+  const host = agents?.length === 1 ? catalog.node(agents[0]!) : undefined;
+  return isRemoteHost(host) && host.remote.site === '' ? host : undefined;
 }
 
 /** Stands for the link of the servers where the name of a site is expected. No node has this name. */
