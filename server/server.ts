@@ -47,8 +47,10 @@ import { transferLeadership } from './raft/consensus/transfer-leadership.ts';
 import { withWallClock } from './raft/consensus/wall-clock.ts';
 import type { SoftState } from './raft/core/ready.ts';
 import { findServers } from './raft/find-servers.ts';
+import type { AllowedLabels } from './state/catalog/remote-labels.ts';
 import { EntryFailure, outlineOf } from './state/fsm/entry-failure.ts';
 import type { Applied, Fsm } from './state/fsm/fsm.ts';
+import { catalogReadWith } from './state/reads/catalog.ts';
 
 export type { ServerFolder, ServerLinks, ServerTransport, TransportHost } from './host.ts';
 
@@ -67,6 +69,8 @@ export interface ServerConfig extends LeaderTasksLimits {
   readonly commandLevel?: number;
   /** The URL at which remote agents reach this server (`remote.advertise_url`). Default: none. */
   readonly remoteUrl?: string | null;
+  /** The tags and metadata of remote hosts that service discovery shows. Default: none. */
+  readonly allowedRemoteLabels?: AllowedLabels;
   /** How long a request waits for a leader, in milliseconds. Default 7,000. */
   readonly holdMs?: number;
   /**
@@ -216,6 +220,7 @@ export class Server {
       clock,
       random: ports.random,
       authority: ports.authority ?? null,
+      catalogRead: catalogReadWith(config.allowedRemoteLabels),
       remoteUrls: new RemoteUrls({
         own: config.remoteUrl ?? null,
         clock,

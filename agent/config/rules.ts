@@ -144,6 +144,8 @@ function checkUnusedKeys(tree: SourceObject, problems: Problems): void {
   if (plainAt(tree, ['server']) !== true) {
     for (const key of ['max_events', 'max_age'])
       refuse(['event_log', key], 'on a client agent: set it on the servers');
+    for (const key of ['allowed_tags', 'allowed_meta'])
+      refuse(['remote', key], 'on a client agent or remote agent: set it on the servers');
     if (plainAt(tree, ['ports', 'remote']) !== -1)
       refuse(['ports', 'remote'], 'on a client agent: set it on the servers');
   }

@@ -12,6 +12,21 @@ export function remoteBlock<Values extends Record<string, Value>>(values: Values
   return block('remote', 'Settings for remote agents, which only connect out and do not gossip.', values);
 }
 
+function allowedPatterns(key: string, what: string) {
+  return combined({
+    key,
+    from: remoteBlock({
+      patterns: value({
+        key,
+        description: `On all servers: patterns for the ${what} of remote hosts that service discovery shows. Default: none.`,
+        schema: z.array(z.string().min(1).max(256)).max(64),
+      }),
+    }),
+    convert: ({ patterns }): readonly string[] => patterns ?? [],
+    reload: 'restart',
+  });
+}
+
 export const remoteSettings = {
   /** Null unless this is a remote agent. */
   remote: combined({
@@ -54,6 +69,8 @@ export const remoteSettings = {
     convert: ({ urls, proxy = null, ...rest }) => (urls === undefined ? null : { urls, proxy, ...rest }),
     reload: 'restart',
   }),
+  remoteAllowedTags: allowedPatterns('remote.allowed_tags', 'service tags'),
+  remoteAllowedMeta: allowedPatterns('remote.allowed_meta', 'keys in the node and service metadata'),
 };
 
 /** The password as it is written, and as the proxy gets it. */

@@ -124,6 +124,7 @@ export async function startServer(
       },
       enrollment: config.enrollment,
       remoteUrl: config.ports.remote === -1 ? null : config.remoteAdvertiseUrl,
+      allowedRemoteLabels: { tags: config.remoteAllowedTags, meta: config.remoteAllowedMeta },
       acl: config.acl && {
         defaultPolicy: config.acl.defaultPolicy,
         initialManagement: config.aclTokens.initialManagement || null,

@@ -24,7 +24,7 @@ import {
   versionOf,
 } from '../../state/reads/read.ts';
 import type { CallDefinition, MethodRequest, StreamDefinition } from './method.ts';
-import { untilStopped } from './methods/context.ts';
+import { type MethodContext, untilStopped } from './methods/context.ts';
 
 /**
  * Maximum number of rows that a server sends along when it tells an agent that the result of a blocking query
@@ -57,13 +57,18 @@ function queryFor<Query, Rows>(read: Read<Query, Rows>, query: Query, access: Ac
   return access.hasCredentials ? query : (read.withoutFilter?.(query) ?? query);
 }
 
+/** Returns a server's own variant of a read that depends on its settings. */
+type ReadOf<Query, Rows> = (context: MethodContext) => Read<Query, Rows>;
+
 export function queryMethod<Query, Rows>(
-  read: Read<Query, Rows>,
+  defaultRead: Read<Query, Rows>,
+  readOf: ReadOf<Query, Rows> = () => defaultRead,
 ): CallDefinition<ReadOptions & { query: Query; have?: ReadVersion | undefined }, ReadAnswer<Rows>> {
   return {
     ...byReadMode(),
-    isCheap: ({ query }) => read.isCheap?.(query) === true,
+    isCheap: ({ query }) => defaultRead.isCheap?.(query) === true,
     handle: ({ query: given, have }, request) => {
+      const read = readOf(request.context);
       const query = queryFor(read, given, request.caller.access());
       const result = resultOf(read, request.consensus.fsm.state, query, request.caller.access(), have);
       return answerOf(read, query, result, request);
@@ -72,11 +77,13 @@ export function queryMethod<Query, Rows>(
 }
 
 export function versionsMethod<Query, Rows>(
-  read: Read<Query, Rows>,
+  defaultRead: Read<Query, Rows>,
+  readOf: ReadOf<Query, Rows> = () => defaultRead,
 ): CallDefinition<ReadOptions & { queries: Query[] }, ReadVersions> {
   return {
     ...byReadMode(),
     async handle({ queries }, { consensus: { fsm, raftNode }, caller, context }) {
+      const read = readOf(context);
       const access = caller.access();
       function* work(): Work<ReadVersions['versions']> {
         const versions: Array<[number, string]> = [];
@@ -91,7 +98,7 @@ export function versionsMethod<Query, Rows>(
       }
       return {
         versions: await runSliced(context.clock, work(), 'reads'),
-        epoch: epochOf(fsm.state),
+        epoch: epochOf(fsm.state, read),
         knownLeader: raftNode.softState.leader !== null,
         lastContactMs: Math.round(raftNode.lastContactMs),
       };
@@ -100,13 +107,15 @@ export function versionsMethod<Query, Rows>(
 }
 
 export function indexesMethod<Query, Rows>(
-  read: Read<Query, Rows>,
+  defaultRead: Read<Query, Rows>,
+  readOf: ReadOf<Query, Rows> = () => defaultRead,
 ): StreamDefinition<{ query: Query; after: number }, IndexChange<Rows>> {
   return {
     access: 'filtered',
     runsOn: 'any',
     async *handle({ query: given, after }, request, signal) {
       const { context, caller } = request;
+      const read = readOf(context);
       const { indexNotifier, raftNode } = request.consensus;
       // End the stream when this server has been without a leader for a while. It receives no changes then,
       // but another server might.

@@ -1,7 +1,8 @@
 /**
  * Decides which RPC methods can be called through the remote port, and which with the tokens of a remote
  * host. A remote host is easier to steal than a host in a rack, so a method that is not listed here is
- * refused. The access rule of the method applies in addition.
+ * refused. The access rule of the method applies in addition. List no method that manages the cluster: the
+ * port faces the internet, where a leaked operator token must not be enough for that.
  */
 
 import { noRightsSecret } from '../../../proto/acl/access.ts';
@@ -11,36 +12,38 @@ import { type Caller, knownAccess, secretOn } from './caller.ts';
 import type { MethodRequest } from './method.ts';
 
 /**
+ *     ownToken    only with the host's own tokens, because a stronger token could act for other nodes
  *     host        also with the host's own tokens, because the method gives such a token only what belongs to its node
  *     apiClient   only with another token, which an API client has sent to the remote host's HTTP API
  *     gossip      refused, because only members of the gossip pool need the method
- *     never       refused, like all methods that only servers may call
  */
-export type RemoteRule = 'host' | 'apiClient' | 'gossip' | 'never';
+type RemoteRule = 'ownToken' | 'host' | 'apiClient' | 'gossip';
 
 const methodsByRule: Readonly<Record<RemoteRule, readonly RpcMethod[]>> = {
-  host: [
-    // The agent's own work.
+  ownToken: [
     'journal.deliver',
     'journal.digest',
     'journal.compare',
-    'node.claim',
     'node.leaving',
     'liveness.confirmLeave',
     'liveness.reportGaps',
-    'leader.time',
     'enrollment.renew',
     'fleet.indexes',
     'fleet.work',
     'targets.report',
+    'silence.put',
+    'silence.remove',
+  ],
+  host: [
+    // The agent's own work.
+    'node.claim',
+    'leader.time',
     'cron.ping',
     'outage.list',
     'remote.ping',
     // Its maintenance and silences.
     'maintenance.list',
     'maintenance.timeLeft',
-    'silence.put',
-    'silence.remove',
     'silence.list',
     // The secret in the parameters is the proof of access.
     'acl.resolve',
@@ -75,27 +78,6 @@ const methodsByRule: Readonly<Record<RemoteRule, readonly RpcMethod[]>> = {
     'GET /v1/enrollment/revoked-members',
   ],
   apiClient: [
-    'acl.list',
-    'acl.authMethods',
-    'acl.write',
-    'snapshot.save',
-    'snapshot.restore',
-    'joinToken.create',
-    'joinToken.createRemote',
-    'GET /v1/join-tokens',
-    'DELETE /v1/join-tokens/{id}',
-    'GET /v1/enrollment/services',
-    'PUT /v1/enrollment/services/{node}',
-    'catalog.write',
-    'node.retire',
-    'service.retire',
-    'agent.run',
-    'agent.maintenance',
-    'fleet.put',
-    'fleet.list',
-    'fleet.statusPage',
-    'fleet.remove',
-    'cron.secrets',
     'kv.query',
     'kv.indexes',
     'kv.versions',
@@ -115,28 +97,18 @@ const methodsByRule: Readonly<Record<RemoteRule, readonly RpcMethod[]>> = {
     'notify.acknowledge',
     'notify.release',
     'notify.readLink',
-    'notify.test',
-    'PUT /v1/notify/retry',
     'GET /v1/notify/status',
     'GET /v1/notify/failed',
     'GET /v1/notify/explain',
-    'server.list',
-    'server.health',
-    'server.remove',
-    'server.promote',
-    'leader.transfer',
-    'autopilot.config',
-    'autopilot.configure',
-    'upgrade.finalize',
   ],
   gossip: ['liveness.observe', 'keyring.run', 'cluster.directory', 'node.testPorts'],
-  never: ['acl.bootstrap'],
 };
 
-/** The rule of each method, except for the methods that only servers may call. */
-export const remoteRules: ReadonlyMap<string, RemoteRule> = new Map(
+const remoteRules: ReadonlyMap<string, RemoteRule> = new Map(
   Object.entries(methodsByRule).flatMap(([rule, names]) => names.map((name) => [name, rule as RemoteRule])),
 );
+
+const useServer = 'run the command on a server';
 
 export const needsAclsText =
   'remote agents need access control, which limits what a stolen host can do: set `acl.enabled: true` on the servers';
@@ -169,14 +141,20 @@ export function requireRemoteAccess(method: string, params: unknown, request: Me
     if (method === 'acl.self' && secretOn(true, (params as ParamsOf<'acl.self'>).secret) === noRightsSecret)
       throw denied('this request needs an ACL token');
   }
-  const rule = remoteRules.get(method) ?? 'never';
+  const rule = remoteRules.get(method) ?? 'unlisted';
   if (rule === 'host') return;
+  if (rule === 'ownToken') {
+    if (remoteHost === undefined) return;
+    const access = caller.access();
+    if (access.isRemoteHost && access.allows('node:write', remoteHost)) return;
+    throw denied(`a remote host can do this only for itself, with its own token. Otherwise, ${useServer}`);
+  }
   if (!knownAccess(caller)?.isRemoteHost && (remoteHost === undefined || rule === 'apiClient')) return;
   throw denied(
     {
       apiClient: 'the tokens of a remote host are only for its own node, so this request needs another token',
       gossip: `a remote agent does not gossip, so it cannot call ${method}`,
-      never: `a remote agent may not call ${method}`,
+      unlisted: `no token can manage the cluster from a remote host: ${useServer}`,
     }[rule],
   );
 }

@@ -15,7 +15,7 @@ import { Lookups } from './lookups.ts';
 import { NodeHealth } from './node-health.ts';
 import { NodeRows } from './node-rows.ts';
 import { RowGroups } from './row-groups.ts';
-import { ServiceNames } from './service-names.ts';
+import { ServiceNames, type ServiceTags } from './service-names.ts';
 import { shareFields } from './shared-values.ts';
 
 /** The nodes and services that have changed in the catalog, as sorted names. */
@@ -169,9 +169,12 @@ export class Catalog {
     return this.#serviceNames.find(name);
   }
 
-  /** Returns the services with their tags, sorted by name: all of them, or those among `names`. */
-  serviceNames(names?: readonly string[]): ServiceName[] {
-    return this.#serviceNames.list(names);
+  /**
+   * Returns the services with their tags, sorted by name: all of them, or those among `names`. By default, the
+   * tags of remote hosts are left out.
+   */
+  serviceNames(names?: readonly string[], allowsRemoteTag?: (tag: string) => boolean): ServiceName[] {
+    return this.#serviceNames.list(names, allowsRemoteTag);
   }
 
   /** Names of the nodes that run an instance of this service, sorted. */
@@ -221,6 +224,7 @@ export class Catalog {
     const affectsRoutes =
       before?.datacenter !== row.datacenter || before.state === 'left' || row.state === 'left';
     for (const name of this.#serviceNamesOf(row.name)) {
+      if (!before?.remote !== !row.remote) this.#serviceNames.update(name, true);
       if (affectsRoutes) this.instanceLabels.serviceChanged(name);
       this.indexes.change(topicOf('instances', name), row.modifyIndex, true, row.name);
       this.indexes.change(topicOf('health', name), row.modifyIndex, true, row.name);
@@ -394,14 +398,16 @@ export class Catalog {
     return this.lookups.serviceName.count(name) > 0;
   }
 
-  #tagsOf(serviceName: string): string[] {
-    const found = new Set<string>();
+  #tagsOf(serviceName: string): ServiceTags {
+    const local = new Set<string>();
+    const remote = new Set<string>();
     for (const node of this.nodesWithService(serviceName)) {
+      const found = this.node(node)?.remote ? remote : local;
       for (const { tags } of this.#instances.of(node, serviceName)) {
         for (const tag of tags) found.add(tag);
       }
     }
-    return [...found];
+    return { tags: [...local], remoteTags: [...remote].filter((tag) => !local.has(tag)) };
   }
 
   #removeInstance(row: ServiceRow, index: number): void {

@@ -10,16 +10,28 @@ import type { CheckRow, NodeRow, ServiceRow } from '../../../proto/schema/catalo
 import { type Candidates, candidatesOf, intersection, union } from './candidates.ts';
 import type { Catalog } from './catalog.ts';
 import { statusTopic, topicOf } from './indexes.ts';
+import type { RemoteLabels } from './remote-labels.ts';
 
 /**
  * Returns the rows of a query, before ACL filtering and `applySelection`. `access` only decides which
  * secondary indexes may be used. Throws BAD_REQUEST for an invalid filter.
  */
-export function selectRows(catalog: Catalog, query: CatalogQuery, access: Access): CatalogRows {
+export function selectRows(
+  catalog: Catalog,
+  query: CatalogQuery,
+  access: Access,
+  remote: RemoteLabels,
+): CatalogRows {
   if (query.of === 'serviceNames' && query.select === undefined) {
-    return { nodes: [], services: [], checks: [], serviceNames: catalog.serviceNames() };
+    return {
+      nodes: [],
+      services: [],
+      checks: [],
+      serviceNames: catalog.serviceNames(undefined, remote.allowsTag),
+    };
   }
-  return rowsOfNodes(catalog, query, nodesOf(catalog, query, candidatesOf(catalog.lookups, query, access)));
+  const names = nodesOf(catalog, query, candidatesOf(catalog.lookups, query, access));
+  return rowsOfNodes(catalog, query, names, remote);
 }
 
 /** Returns the sorted names of the `candidates` that can have rows for the query, ignoring its `select`. */
@@ -40,7 +52,12 @@ export function nodesOf(
  * Returns the rows that the given nodes contribute to the query. `names` may include any nodes, even removed
  * ones.
  */
-export function rowsOfNodes(catalog: Catalog, query: CatalogQuery, names: Iterable<string>): CatalogRows {
+export function rowsOfNodes(
+  catalog: Catalog,
+  query: CatalogQuery,
+  names: Iterable<string>,
+  remote: RemoteLabels,
+): CatalogRows {
   const nodes: NodeRow[] = [];
   const services: ServiceRow[] = [];
   const checks: CheckRow[] = [];
@@ -51,9 +68,10 @@ export function rowsOfNodes(catalog: Catalog, query: CatalogQuery, names: Iterab
     if (node === undefined) continue;
     const part = read(node);
     const countBefore = services.length + checks.length;
-    for (const row of part.services ?? []) services.push(row);
-    for (const row of part.checks ?? []) checks.push(row);
-    if (part.hasNode || (addsNodes && services.length + checks.length > countBefore)) nodes.push(node);
+    for (const row of part.services ?? []) services.push(node.remote ? remote.service(row) : row);
+    for (const row of part.checks ?? []) checks.push(node.remote ? remote.check(row) : row);
+    if (part.hasNode || (addsNodes && services.length + checks.length > countBefore))
+      nodes.push(node.remote ? remote.node(node) : node);
   }
   return { nodes, services, checks };
 }

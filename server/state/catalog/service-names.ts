@@ -4,23 +4,32 @@
  */
 import type { ServiceName } from '../../../proto/rpc/rpc.ts';
 
+export interface ServiceTags {
+  readonly tags: readonly string[];
+  /** The further tags that only instances on remote hosts have. */
+  readonly remoteTags: readonly string[];
+}
+
 export class ServiceNames {
-  readonly #tagsOf: (name: string) => readonly string[];
+  readonly #tagsOf: (name: string) => ServiceTags;
   /** Each service with its tags, by name. Null means that the tags must be read from the catalog again. */
-  readonly #rows = new Map<string, ServiceName | null>();
+  readonly #rows = new Map<string, ServiceTags | null>();
   /** The registered spellings of each service name, by the name in lower case. */
   readonly #spellings = new Map<string, readonly string[]>();
   #sorted: readonly string[] | null = null;
 
-  constructor(tagsOf: (name: string) => readonly string[]) {
+  constructor(tagsOf: (name: string) => ServiceTags) {
     this.#tagsOf = tagsOf;
   }
 
   /** Returns the services with their tags, sorted by name: all of them, or those among `names`. */
-  list(names?: readonly string[]): ServiceName[] {
+  list(names?: readonly string[], allowsRemoteTag = (_tag: string) => false): ServiceName[] {
     const sorted =
       names === undefined ? this.#all() : [...new Set(names)].filter((name) => this.#rows.has(name)).sort();
-    return sorted.map((name) => this.#rows.get(name) ?? this.#read(name));
+    return sorted.map((name) => {
+      const { tags, remoteTags } = this.#rows.get(name) ?? this.#read(name);
+      return { name, tags: remoteTags.length === 0 ? tags : tags.concat(remoteTags.filter(allowsRemoteTag)) };
+    });
   }
 
   /**
@@ -53,8 +62,8 @@ export class ServiceNames {
     return this.#sorted;
   }
 
-  #read(name: string): ServiceName {
-    const row = { name, tags: this.#tagsOf(name) };
+  #read(name: string): ServiceTags {
+    const row = this.#tagsOf(name);
     this.#rows.set(name, row);
     return row;
   }

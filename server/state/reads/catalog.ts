@@ -6,6 +6,7 @@ import type { CatalogQuery, CatalogRows } from '../../../proto/rpc/rpc.ts';
 import type { ServiceRow } from '../../../proto/schema/catalog.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { nodesOf, rowsOfNodes, selectRows, topicsOf } from '../catalog/query.ts';
+import { type AllowedLabels, RemoteLabels } from '../catalog/remote-labels.ts';
 import type { Read } from './read.ts';
 
 const listsByNode = new Set<CatalogQuery['of']>([
@@ -17,43 +18,58 @@ const listsByNode = new Set<CatalogQuery['of']>([
   'serviceChecks',
 ]);
 
-export const catalogRead: Read<CatalogQuery, CatalogRows> = {
-  table: 'catalog',
-  // Alias checks use these queries, and must not fail because other readers keep the server busy.
-  isCheap: (query) => (query.of === 'node' || query.of === 'nodeChecks') && query.select === undefined,
-  topics: ({ catalog }, query) => topicsOf(catalog, query),
-  rows: ({ catalog }, query, access) =>
-    readsNothing(access) ? noRows(query) : selectRows(catalog, query, access),
-  filter: (access, query, found) => {
-    const rows = readableRows(access, query, found);
-    return { rows, isFiltered: count(rows) < count(found) };
-  },
-  hidesRows: ({ catalog }, query, access) =>
-    (query.select !== undefined || readsNothing(access)) && hidesRows(catalog, query, access),
-  select: applySelection,
-  withoutFilter: (query) =>
-    query.select === undefined ? query : { ...query, select: { ...query.select, filter: undefined } },
-  count,
-  onlyService: ({ catalog }, query) =>
-    'name' in query && catalog.findServiceName(query.name) === query.name ? query.name : undefined,
-  rowsOfKeys: ({ catalog }, query, access, keys) => {
-    if (query.of === 'serviceNames' && query.select === undefined) {
+export type CatalogRead = Read<CatalogQuery, CatalogRows>;
+
+/** Reads the catalog without the tags and metadata of remote hosts. */
+export const catalogRead = catalogReadWith();
+
+/** Like `catalogRead`, but the results have the allowed tags and metadata of remote hosts. */
+export function catalogReadWith(allowed: AllowedLabels = { tags: [], meta: [] }): CatalogRead {
+  const remote = new RemoteLabels(allowed);
+  return {
+    table: 'catalog',
+    settingsDigest: remote.digest,
+    // Alias checks use these queries, and must not fail because other readers keep the server busy.
+    isCheap: (query) => (query.of === 'node' || query.of === 'nodeChecks') && query.select === undefined,
+    topics: ({ catalog }, query) => topicsOf(catalog, query),
+    rows: ({ catalog }, query, access) =>
+      readsNothing(access) ? noRows(query) : selectRows(catalog, query, access, remote),
+    filter: (access, query, found) => {
+      const rows = readableRows(access, query, found);
+      return { rows, isFiltered: count(rows) < count(found) };
+    },
+    hidesRows: ({ catalog }, query, access) =>
+      (query.select !== undefined || readsNothing(access)) && hidesRows(catalog, query, access, remote),
+    select: applySelection,
+    withoutFilter: (query) =>
+      query.select === undefined ? query : { ...query, select: { ...query.select, filter: undefined } },
+    count,
+    onlyService: ({ catalog }, query) =>
+      'name' in query && catalog.findServiceName(query.name) === query.name ? query.name : undefined,
+    rowsOfKeys: ({ catalog }, query, access, keys) => {
+      if (query.of === 'serviceNames' && query.select === undefined) {
+        return {
+          rows: {
+            nodes: [],
+            services: [],
+            checks: [],
+            serviceNames: catalog.serviceNames(keys, remote.allowsTag),
+          },
+          keys: keys.filter((name) => access.readsWhole('service', name)),
+        };
+      }
+      if (!listsByNode.has(query.of)) return null;
+      // If the token may not read the service, return null instead of the changes, because the names of the
+      // changed nodes would reveal where the service runs.
+      const services = 'name' in query ? [query.name, catalog.findServiceName(query.name)] : [];
+      if (!services.every((name) => access.allows('service:read', name))) return null;
       return {
-        rows: { nodes: [], services: [], checks: [], serviceNames: catalog.serviceNames(keys) },
-        keys: keys.filter((name) => access.readsWhole('service', name)),
+        rows: rowsOfNodes(catalog, query, keys, remote),
+        keys: keys.filter((name) => access.allows('node:read', name)),
       };
-    }
-    if (!listsByNode.has(query.of)) return null;
-    // If the token may not read the service, return null instead of the changes, because the names of the
-    // changed nodes would reveal where the service runs.
-    const services = 'name' in query ? [query.name, catalog.findServiceName(query.name)] : [];
-    if (!services.every((name) => access.allows('service:read', name))) return null;
-    return {
-      rows: rowsOfNodes(catalog, query, keys),
-      keys: keys.filter((name) => access.allows('node:read', name)),
-    };
-  },
-};
+    },
+  };
+}
 
 /**
  * Whether every row would be hidden. The rows are then not collected, so that a stranger's read is cheap in
@@ -72,7 +88,7 @@ function count({ nodes, services, checks, serviceNames = [] }: CatalogRows): num
   return nodes.length + services.length + checks.length + serviceNames.length;
 }
 
-function hidesRows(catalog: Catalog, query: CatalogQuery, access: Access): boolean {
+function hidesRows(catalog: Catalog, query: CatalogQuery, access: Access, remote: RemoteLabels): boolean {
   const readsServices =
     query.of === 'nodes' ||
     ('name' in query &&
@@ -82,7 +98,7 @@ function hidesRows(catalog: Catalog, query: CatalogQuery, access: Access): boole
   // Test the nodes in batches of doubling size, because a hidden row is usually found among the first few
   // nodes.
   for (let from = 0; from < names.length; from = 2 * from + 1) {
-    const rows = rowsOfNodes(catalog, query, names.slice(from, 2 * from + 1));
+    const rows = rowsOfNodes(catalog, query, names.slice(from, 2 * from + 1), remote);
     if (count(readableRows(access, query, rows)) < count(rows)) return true;
   }
   return false;

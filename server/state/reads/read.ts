@@ -11,6 +11,8 @@ import type { State } from '../fsm/state.ts';
 
 export interface Read<Query, Rows> {
   readonly table: ReadTable;
+  /** Identifies the settings of this server on which the results depend, if there are any. */
+  readonly settingsDigest?: string;
   /**
    * Returns the topics that the query depends on. A topic is a key in `Indexes` under which changes are
    * tracked, either for a whole table (`tableTopic(name)`) or for a part of it. The query's result changes
@@ -90,10 +92,12 @@ export function indexOf<Query>(
 /**
  * Returns an id of the current Raft history. Two Raft indexes can be compared only if they have the same id.
  * A recovery from quorum loss can lose entries and reuse their indexes. Such a recovery always skips event
- * offsets, so the id changes whenever offsets are skipped.
+ * offsets, so the id changes whenever offsets are skipped. It also changes with the settings of the read, so
+ * that an agent does not keep a result that was read with other settings.
  */
-export function epochOf({ events }: State): string {
-  return `${events.logId} ${events.gaps.at(-1)?.to ?? 0}`;
+export function epochOf({ events }: State, { settingsDigest }: { readonly settingsDigest?: string }): string {
+  const history = `${events.logId} ${events.gaps.at(-1)?.to ?? 0}`;
+  return settingsDigest === undefined ? history : `${history} ${settingsDigest}`;
 }
 
 export function versionOf<Query, Rows>(
@@ -103,7 +107,7 @@ export function versionOf<Query, Rows>(
   access: Access,
 ): ReadVersion {
   const rights = readRights(read.table, access, read.onlyService?.(state, query));
-  return { epoch: epochOf(state), index: indexOf(read, state, query), rights };
+  return { epoch: epochOf(state, read), index: indexOf(read, state, query), rights };
 }
 
 export type Result<Rows> = ReadVersion & Pick<ReadAnswer<Rows>, 'rows' | 'isFiltered' | 'changes'>;

@@ -15,8 +15,8 @@ import { proposeUnlessRefused } from './propose-unless-refused.ts';
 const writeBytesMax = 512 * 1024;
 
 export const catalogMethods = defineMethods(catalogRpc, {
-  'catalog.query': queryMethod(catalogRead),
-  'catalog.indexes': indexesMethod(catalogRead),
+  'catalog.query': queryMethod(catalogRead, (context) => context.catalogRead),
+  'catalog.indexes': indexesMethod(catalogRead, (context) => context.catalogRead),
   'catalog.metrics': {
     access: 'servers',
     ...localRead,
@@ -27,7 +27,7 @@ export const catalogMethods = defineMethods(catalogRpc, {
       return { nodes: lookups.namesByState(), checks: lookups.checkStatus.counts(), remote };
     },
   },
-  'catalog.versions': versionsMethod(catalogRead),
+  'catalog.versions': versionsMethod(catalogRead, (context) => context.catalogRead),
   'catalog.write': {
     access: requireWrite,
     runsOn: 'leader',

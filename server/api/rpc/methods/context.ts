@@ -13,6 +13,7 @@ import type { ServerMonitor } from '../../../leader/self-monitoring/server-monit
 import type { NotifyRules } from '../../../notify/rules.ts';
 import type { Consensus } from '../../../raft/consensus/consensus.ts';
 import type { ForwardToLeader } from '../../../raft/consensus/forward-to-leader.ts';
+import type { CatalogRead } from '../../../state/reads/catalog.ts';
 import type { JwtVerifier } from '../../acl/jwt-verifier.ts';
 import type { AclReset } from '../../acl/reset-file.ts';
 import type { TokenAccess } from '../../acl/token-access.ts';
@@ -75,6 +76,7 @@ export interface MethodContext {
    */
   readonly authority: Authority | null;
   readonly remoteUrls: RemoteUrls;
+  readonly catalogRead: CatalogRead;
   readonly testPorts: PortTester;
   /** Aborted when this server stops. */
   readonly stopping: AbortSignal;

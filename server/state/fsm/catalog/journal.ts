@@ -17,7 +17,7 @@ import {
   isReservedServiceId,
   mayWriteCheckId,
 } from '../../../../proto/schema/built-in-checks.ts';
-import type { NodeRow } from '../../../../proto/schema/catalog.ts';
+import { isRemoteHost, type NodeRow } from '../../../../proto/schema/catalog.ts';
 import { affectsDiscovery } from '../../../../proto/schema/check-labels.ts';
 import { agentIdentity, type JournalRecord, journalRecord } from '../../../../proto/schema/journal.ts';
 import { revisionBefore } from '../../../../proto/schema/journal-revision.ts';
@@ -253,6 +253,9 @@ function observedWallMsOf({ wallMs }: Change, { observedAtWallMs, ageMs }: Journ
     : byLeaderWallMs;
 }
 
+/** The command level from which a remote host cannot write security events. */
+const remoteEventsLevel = 3;
+
 function applyRecord(
   change: Change<ProblemsState & AllowedServices & MaintenanceLimitsState>,
   node: string,
@@ -313,17 +316,21 @@ function applyRecord(
         ...marks,
       });
       return;
-    case 'event':
+    case 'event': {
+      const isRemote = isRemoteHost(change.catalog.node(node));
+      // All these security events are about gossip, in which a remote host takes no part.
+      if (isRemote && record.event.startsWith('security.') && change.state.level >= remoteEventsLevel) return;
       change.emit({
         Kind: record.event,
         Node: node,
         Cause: record.event.startsWith('agent.') ? 'check' : 'security',
         Life: lifeOf(change, node),
-        Output: record.output,
+        Output: isRemote ? `the host reports: ${record.output}` : record.output,
         Evidence: record.evidence,
         ...marks,
       });
       return;
+    }
   }
 }
 

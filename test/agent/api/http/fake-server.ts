@@ -193,7 +193,7 @@ export class FakeServer implements Rpc {
         const versions = (params as RpcCalls['catalog.versions']['params']).queries
           .map((query) => versionOf(catalogRead, state, query, this.access))
           .map(({ index, rights }) => [index, rights]);
-        return { ...this.#standing(0), epoch: epochOf(state), versions };
+        return { ...this.#standing(0), epoch: epochOf(state, catalogRead), versions };
       }
       case 'catalog.write': {
         const write = params as RpcCalls['catalog.write']['params'];

@@ -7,7 +7,6 @@ import { inputLimits } from '../../../../proto/rpc/input-limits.ts';
 import type { ParamsOf, RpcMethod, RpcPeer } from '../../../../proto/rpc/rpc.ts';
 import type { PolicyRule } from '../../../../proto/schema/acl.ts';
 import { methods } from '../../../../server/api/rpc/methods/index.ts';
-import { remoteRules } from '../../../../server/api/rpc/remote-access.ts';
 import { connected } from '../../../proto/rpc/connected.ts';
 import { TestCluster, type TestServer, until } from '../../cluster.ts';
 import { checkOf, identityOf, membershipOf, put, serviceOf } from '../../fsm-harness.ts';
@@ -498,23 +497,19 @@ async function startWithRemoteHost() {
 const atRemotePort = (token: string): RpcPeer => ({ ...web, isRemote: true, token });
 const allMethods = Object.keys(table) as RpcMethod[];
 
-test('every method that others than servers may call has a rule for the remote port', () => {
-  const open = Object.keys(methods).filter((name) => methods[name as RpcMethod].access !== 'servers');
-  expect([...remoteRules.keys()].sort()).toEqual(open.sort());
-});
-
-test('not even a management token reaches the methods of servers or of gossip through the remote port', async () => {
+test('no token manages the cluster, or acts for a node, through the remote port', async () => {
   const { cluster, follower } = await start();
-  const refused: RpcMethod[] = [];
+  const allowed: RpcMethod[] = [];
   for (const method of allMethods.filter((each) => table[each][0].includes('management')))
-    if (!(await until(cluster, isAllowed(follower, method, atRemotePort(management))))) refused.push(method);
-  expect(refused.sort()).toEqual([
-    'acl.bootstrap',
-    'cluster.directory',
-    'keyring.run',
-    'liveness.observe',
-    'node.testPorts',
-  ]);
+    if (await until(cluster, isAllowed(follower, method, atRemotePort(management)))) allowed.push(method);
+  // These methods need more than just any token, and are not about keys, locks or cursors.
+  const privileged = allowed.filter(
+    (method) => !table[method][0].includes('otherAgent') && !/^(kv|session|cursor)\./.test(method),
+  );
+  expect(privileged.sort()).toEqual([]);
+  expect(allowed).toEqual(expect.arrayContaining(['kv.write', 'session.create', 'cursor.acknowledge']));
+  for (const method of ['acl.bootstrap', 'cluster.directory', 'silence.remove'])
+    expect(allowed).not.toContain(method);
   const observe = follower.handlers!.calls['liveness.observe'](
     table['liveness.observe'][1],
     atRemotePort(management),
