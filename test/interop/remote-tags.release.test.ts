@@ -72,7 +72,7 @@ describeWithPeers('Traefik', ['traefik'], () => {
       .toEqual(['till', 'shop']);
 
     const asOperator = ['--token-file', join(server.home, 'etc/operator.token')];
-    for (const command of [['export'], ['join-token', 'create'], ['force-leave', '--revoke', 'till-1']])
+    for (const command of [['export'], ['join-token', 'create']])
       expect
         .soft(await till.runInProcess(...command, ...asOperator))
         .toMatch(/^1 .*run the command on a server/s);

@@ -100,7 +100,7 @@ const reads: readonly Mutant[] = [
     bug: 'the header for hidden rows shows whether they match a filter',
     test: 'test/server/state/catalog/candidates.slow.test.ts',
     file: 'server/state/reads/catalog.ts',
-    from: 'hidesRows(catalog, query, access)',
+    from: 'hidesRows(catalog, query, access, remote)',
     to: 'false',
   },
   {

@@ -253,7 +253,8 @@ function observedWallMsOf({ wallMs }: Change, { observedAtWallMs, ageMs }: Journ
     : byLeaderWallMs;
 }
 
-/** The command level from which a remote host cannot write security events. */
+/** A remote host does not gossip, so from the command level `remoteEventsLevel` it cannot write these. */
+const gossipEvents: ReadonlySet<string> = new Set(['security.rejected', 'security.keyring_changed']);
 const remoteEventsLevel = 3;
 
 function applyRecord(
@@ -318,8 +319,7 @@ function applyRecord(
       return;
     case 'event': {
       const isRemote = isRemoteHost(change.catalog.node(node));
-      // All these security events are about gossip, in which a remote host takes no part.
-      if (isRemote && record.event.startsWith('security.') && change.state.level >= remoteEventsLevel) return;
+      if (isRemote && gossipEvents.has(record.event) && change.state.level >= remoteEventsLevel) return;
       change.emit({
         Kind: record.event,
         Node: node,

@@ -39,7 +39,7 @@ function start() {
   return { harness, state: harness.fsm.state, indexBefore };
 }
 
-const { harness, state, indexBefore } = start();
+const { state, indexBefore } = start();
 const allowing = catalogReadWith({ tags: ['own-a'], meta: ['*_a'] });
 
 test.each<CatalogQuery>([
@@ -81,9 +81,10 @@ test('an agent gets the whole result again after the patterns have changed', () 
   expect(resultOf(catalogRead, state, query, fullAccess, have).changes).toBeUndefined();
 });
 
-test('the problem of a remote host keeps the tags that routes and silences match', () => {
-  const opened = harness.log.find(({ Kind, Node }) => Kind === 'problem.opened' && Node === 'till-1');
-  expect(opened?.Evidence).toMatchObject({ Tags: ['own-a', 'own-b'] });
+test('the problem of a remote host keeps the tags and metadata that routes and silences match', () => {
+  expect([...state.problems.get('till-1')!.values()]).toMatchObject([
+    { subject: { tags: ['own-a', 'own-b'], meta: { own_a: '1', own_b: '2' } } },
+  ]);
 });
 
 test.each([
