@@ -116,6 +116,16 @@ export function isOutdated(checkId: string, hasNodeFailed: boolean): boolean {
   return hasNodeFailed && checkId !== serfHealth && !isMaintenanceId(checkId);
 }
 
+/** Returns the rows that belong to the site, or all rows without a site. Throws like `readSiteNodes`. */
+export async function onlyOfSite<Row extends { Name: string }>(
+  api: Api,
+  rows: readonly Row[],
+  site?: string,
+) {
+  const names = site === undefined ? null : await readSiteNodes(api, site);
+  return rows.filter(({ Name }) => names?.has(Name) ?? true);
+}
+
 /** Returns the site and the nodes that belong to it. Throws `Exit` if there is no such site. */
 export async function readSiteNodes(api: Api, site: string): Promise<Set<string>> {
   const { Matching } = await api.json('/v1/lists/nodes', { site, limit: '0' });

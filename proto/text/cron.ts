@@ -26,7 +26,7 @@ export type ParsedCron =
 const secondMs = 1_000;
 const dayMs = 86_400_000;
 /** Debian's cron treats a change of the clocks by up to three hours as daylight saving time. */
-const clockChangeMsMax = 3 * 3_600_000;
+export const clockChangeMsMax = 3 * 3_600_000;
 /** The lowest and highest value of second, minute, hour, day of the month, month and day of the week. */
 const fieldRanges = ['0-59', '0-59', '0-23', '1-31', '1-12', '0-7'];
 

@@ -14,16 +14,24 @@ import type { State } from '../state/fsm/state.ts';
 /** Returns the commands that begin, move or end the maintenance of sites at `nowWallMs`. */
 export function closingCommands(state: Readonly<State>, nowWallMs: number): CommandBody[] {
   const { catalog, silences, maintenanceLimits } = state;
-  const active = [...silences.values()]
-    .flatMap((silence) => {
-      const untilWallMs = silence.isMaintenance ? activeUntil(silence, nowWallMs) : null;
-      return untilWallMs === null ? [] : { ...silence, untilWallMs };
-    })
-    .sort((a, b) => b.untilWallMs - a.untilWallMs);
-  return catalog.lookups.nodeSite.counts().flatMap(([site]) => {
-    if (!isSite(catalog.node(site))) return [];
-    const { untilWallMs = 0, reason = '' } =
-      active.find(({ match }) => matchesGlob(match.labels.site ?? '', site)) ?? {};
+  const sites = catalog.lookups.nodeSite
+    .counts()
+    .flatMap(([site]) => (isSite(catalog.node(site)) ? site : []));
+  const closed = new Map<string, { untilWallMs: number; reason: string }>();
+  for (const silence of silences.values()) {
+    const untilWallMs = silence.isMaintenance ? activeUntil(silence, nowWallMs) : null;
+    if (untilWallMs === null) continue;
+    const pattern = silence.match.labels.site?.toLowerCase() ?? '';
+    // Each shop may have its own hours, so only a wildcard is compared with all sites.
+    const named = /[*?]/.test(pattern)
+      ? sites.filter((each) => matchesGlob(pattern, each))
+      : catalog.lookups.nodeName.nodes(pattern).keys();
+    for (const site of named)
+      if (untilWallMs > (closed.get(site)?.untilWallMs ?? 0))
+        closed.set(site, { untilWallMs, reason: silence.reason });
+  }
+  return sites.flatMap((site) => {
+    const { untilWallMs = 0, reason = '' } = closed.get(site) ?? {};
     const endWallMs =
       catalog.check(site, nodeMaintenance) === undefined
         ? 0

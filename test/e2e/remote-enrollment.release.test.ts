@@ -144,7 +144,8 @@ test('the site closes by the guide', async () => {
   expect(outputs[2]).not.toContain('s1');
   expect(await server.runInProcess('maint', '--node', 'till-1')).toContain('site lisbon is in maintenance');
   expect(await server.runInProcess('checks', '--site', 'lisbon')).toMatch(/^0 (?!.*\bs1\b).*till-1/s);
-  expect(await server.runInProcess('problems', '--site', 'lisbn')).toMatch(/^1 .*"lisbon"/);
+  for (const command of ['problems', 'targets', 'cron-jobs'])
+    expect(await server.runInProcess(command, '--site', 'lisbn')).toMatch(/^1 .*"lisbon"/);
   expect(await server.runInProcess('silence', 'remove', outputs[0]!.split(' ')[2]!)).toMatch(/^0 /);
   expect(await server.runInProcess('maint', '--disable', '--site', 'lisbon')).toMatch(/^0 /);
 });

@@ -2,7 +2,7 @@
 import { Command } from 'commander';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, HttpError } from '../http-api.ts';
-import { notOfKind } from '../listed-nodes.ts';
+import { notOfKind, onlyOfSite } from '../listed-nodes.ts';
 import { relativeTime } from '../output/age.ts';
 import { printTable } from '../output/table.ts';
 import { type Io, isTerminal } from '../terminal.ts';
@@ -12,6 +12,7 @@ import { runCommand } from './cron-jobs-run.ts';
 export function command(io: Io): Command {
   return withWatch(withAgent(new Command()))
     .argument('[name]', 'print only the URL of this job')
+    .option('--site <name>', 'list only the jobs that belong to this site')
     .addCommand(runCommand(io))
     .addHelpText(
       'after',
@@ -24,14 +25,16 @@ export function command(io: Io): Command {
     );
 }
 
-async function list(options: SharedOptions, io: Io): Promise<void> {
+async function list(options: SharedOptions & { site?: string }, io: Io): Promise<void> {
   const api = apiOf(options, io);
   const urls = await readUrls(api).catch((error: unknown) => {
     if (error instanceof HttpError && error.status === 403) return new Map<string, string>();
     throw error;
   });
-  const jobs = (await api.json('/v1/cron-jobs')).map((job) => ({ ...job, URL: urls.get(job.Name) ?? '' }));
+  const all = (await api.json('/v1/cron-jobs')).map((job) => ({ ...job, URL: urls.get(job.Name) ?? '' }));
+  const jobs = await onlyOfSite(api, all, options.site);
   if (options.format === 'json') return printJson(io, jobs);
+  if (jobs.length === 0 && all.length > 0) return io.print('This site has no cron jobs.\n');
   if (jobs.length === 0) return io.print('There are no cron jobs. Define them with `rollcall apply`.\n');
   const rows = jobs.map((job) => [
     job.Name,

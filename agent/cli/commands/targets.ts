@@ -7,7 +7,7 @@ import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
 import { causeOf } from '../../../proto/text/check-output.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { HttpError, parseJson, pathSegment } from '../http-api.ts';
-import { notOfKind } from '../listed-nodes.ts';
+import { notOfKind, onlyOfSite } from '../listed-nodes.ts';
 import { printTable } from '../output/table.ts';
 import type { Io } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
@@ -15,6 +15,7 @@ import { type WatchOptions, watch, withWatch } from '../watch.ts';
 export function command(io: Io): Command {
   return withWatch(withAgent(new Command()))
     .argument('[name]', 'one website or device, with the output that each agent got')
+    .option('--site <name>', 'list only those that belong to this site')
     .action((name: string | undefined, options: SharedOptions & WatchOptions) =>
       watch(options, io, (screen) =>
         name === undefined ? list(options, screen) : show(name, options, screen),
@@ -22,10 +23,12 @@ export function command(io: Io): Command {
     );
 }
 
-async function list(options: SharedOptions, io: Io): Promise<void> {
+async function list(options: SharedOptions & { site?: string }, io: Io): Promise<void> {
   const api = apiOf(options, io);
-  const targets = parseJson<ApiTarget[]>(await api.get('/v1/targets'), api.base);
+  const all = parseJson<ApiTarget[]>(await api.get('/v1/targets'), api.base);
+  const targets = await onlyOfSite(api, all, options.site);
   if (options.format === 'json') return printJson(io, targets);
+  if (targets.length === 0 && all.length > 0) return io.print('This site has no websites or devices.\n');
   if (targets.length === 0)
     return io.print(
       'There are no websites or devices. Define them under `targets` in a file for `rollcall apply`.\n',

@@ -18,11 +18,11 @@ import type { TargetResult } from '../../../proto/schema/rpc/fleet.ts';
 import type { TargetUpdate } from '../../state/fsm/fleet/commands.ts';
 import { agentNodes, parsedOrNull } from '../../state/fsm/fleet/definitions.ts';
 import type { FleetRow } from '../../state/fsm/fleet/state.ts';
-import { linkParentOf, onlyAgentOf } from '../../state/fsm/problems/link-parents.ts';
+import { linkParentOf } from '../../state/fsm/problems/link-parents.ts';
 import { siteOf } from '../../state/fsm/site-members.ts';
 import type { LeaderContext } from '../context.ts';
 import { type Assignment, type AvailableAgent, planMoves } from './assign.ts';
-import { Reports } from './reports.ts';
+import { isOutOfReach, Reports } from './reports.ts';
 import { TargetStatuses } from './statuses.ts';
 
 const roundMs = 500;
@@ -162,12 +162,14 @@ export class TargetMonitor {
     const planned = await runSliced(clock, planMoves(assignments, available));
     // A target keeps its last agents while their link is down, so that it is known to be stale because of
     // that link. It also keeps the stopped hosts of a site, so that it still belongs to that site.
-    const isBehindLink = (node: string) =>
-      linkParentOf(state(), { node, check: '' }) !== null ||
-      (state().catalog.node(node)?.state !== 'alive' && siteOf(state(), node) !== '');
-    const keepsAgents = (name: string) =>
-      onlyAgentOf(state(), name)?.state === 'failed' || state().targetAgents.get(name)?.every(isBehindLink);
-    const moves = planned.filter(([name, nodes]) => nodes.length > 0 || !keepsAgents(name));
+    const isBehindLink = (node: string) => {
+      const row = state().catalog.node(node);
+      const isStoppedInSite = row?.state !== 'alive' && siteOf(state(), node) !== '';
+      return isOutOfReach(row) || isStoppedInSite || linkParentOf(state(), { node, check: '' }) !== null;
+    };
+    const moves = planned.filter(
+      ([name, nodes]) => nodes.length > 0 || !state().targetAgents.get(name)?.every(isBehindLink),
+    );
     const wanted = new Map(assignments.map(({ target }) => [target.name, target.agents]));
     for (let at = 0; at < moves.length && !signal.aborted; at += movesMax) {
       const some = moves.slice(at, at + movesMax);

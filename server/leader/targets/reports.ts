@@ -165,7 +165,7 @@ export class Reports {
       reporter.silentMs += passedMs;
       const row = rowOf(node);
       // A remote host that has failed can stay assigned, but its results no longer count.
-      if (row?.failedWith || (row?.remote && row.state === 'failed')) this.#reporters.delete(node);
+      if (isOutOfReach(row)) this.#reporters.delete(node);
       if (reporter.silentMs < reportTimeoutMs(row)) continue;
       this.#reporters.delete(node);
       if (assigned.has(node)) this.#silent.add(node);
@@ -221,4 +221,9 @@ export class Reports {
     const result = reporter?.results.get(id) ?? reporter?.earlier?.get(id);
     return result?.revision === revision ? result : undefined;
   }
+}
+
+/** Whether this is a remote host that has failed, or that is off together with its site. */
+export function isOutOfReach(row: NodeRow | undefined): boolean {
+  return row?.remote !== undefined && (row.state === 'failed' || row.failedWith !== undefined);
 }

@@ -20,7 +20,7 @@ import type { FleetRow } from '../../state/fsm/fleet/state.ts';
 import type { LeaderContext } from '../context.ts';
 import { AwaitedAgents, restartMs } from './awaited.ts';
 import { isUsable, type Majority, majorityOf, outputOf, reasonIn, summaryOf } from './majority.ts';
-import { type Reports, reportTimeoutMs } from './reports.ts';
+import { isOutOfReach, type Reports, reportTimeoutMs } from './reports.ts';
 
 /**
  * A tie between the agents that run a check, or a lack of any result, is reported after this many check
@@ -111,8 +111,7 @@ export class TargetStatuses {
     this.#lost.set(name, {
       agents: Math.max(assigned.length, known?.agents ?? 0),
       untilMs: nowMs + restartMs,
-      hasFailedLink:
-        known?.hasFailedLink || assigned.some((node) => catalog.node(node)?.failedWith !== undefined),
+      hasFailedLink: known?.hasFailedLink || assigned.some((node) => isOutOfReach(catalog.node(node))),
     });
   }
 
@@ -326,9 +325,8 @@ export class TargetStatuses {
     const loss = this.#lost.get(row.name);
     const lost = (loss?.agents ?? 0) - reported.length;
     if (lost <= 0 || majority.status === current) return majority;
-    // When a link returns, a healthy target must not stay stale for hosts that may never return, because it
-    // would be notified.
-    if (loss?.hasFailedLink && current === 'stale' && majority.status === 'passing') return majority;
+    // When a link returns, a target must not stay stale for hosts that may never return.
+    if (loss?.hasFailedLink && current === 'stale') return majority;
     // Compute the status again as if the agents that were just lost had not voted yet, so that the remaining
     // agents cannot decide alone. Keep the original `isTie`, so that a tie among the remaining agents is
     // timed from when it began.

@@ -311,13 +311,15 @@ function delayLeftMs(pass: Pass, problem: Problem, recipient: Recipient, severit
  */
 export function parentWaitMs(pass: Pass, problem: Problem): number {
   const { state } = pass.input;
-  if (problem.ended !== null || problem.paused !== '') return 0;
+  if (problem.paused !== '') return 0;
   if (problem.kind === 'service') {
     // A whole service is held back if all its causes are, so it waits with them for a remote parent.
     const waitMs = earliest(pass.causes(problem), (cause) => parentWaitMs(pass, cause));
     return waitMs > beforeParentMs && waitMs !== never ? waitMs : 0;
   }
   const waitMs = parentVerdictMs(state, problem);
+  // A link that returns before its verdict leaves no trace, so a shorter failure may only show that outage.
+  if (problem.ended !== null) return waitMs > beforeParentMs ? waitMs : 0;
   // The extra time has a limit, so that a parent with a bad link cannot hide the problem.
   return waitMs > beforeParentMs && isParentInDoubt(state, problem)
     ? Math.min(Math.max(waitMs, problem.failingMs + beforeParentMs), 3 * waitMs)

@@ -37,6 +37,7 @@ export function announceProblem(
     if (isAnnouncedEnd || !counts(pass, problem)) return progress;
     if (
       suppressed === '' &&
+      ended === null &&
       !pass.hasReached(pass.now.clusterMs + parentWaitMs(pass, problem) - problem.failingMs)
     )
       return progress;

@@ -11,6 +11,7 @@ import { ackKey, releasedOffset } from '../../state/fsm/problems/acknowledgement
 import type { Inputs } from '../../state/fsm/problems/change-feed.ts';
 import { causeOf, type Failure } from '../../state/fsm/problems/dependencies.ts';
 import { isNodeDown, linkParentOf, serversLink } from '../../state/fsm/problems/link-parents.ts';
+import { siteMaintenanceReason } from '../../state/fsm/silences/maintenance.ts';
 import {
   isSilencedByHost,
   maintenanceOf,
@@ -51,7 +52,7 @@ export interface Suppression {
 /**
  * The maintenance of a host holds back a problem of another node only until that problem has been failing for
  * this long. The age of the maintenance would be no limit, because root on the host can start maintenance
- * again at any time.
+ * again at any time. The maintenance of a site has no such limit, because no host can start it.
  */
 export const parentMaintenanceMsMax = hostSilenceLimits.durationMs;
 
@@ -258,6 +259,7 @@ function dependencyOf(
     failingMs >= parentMaintenanceMsMax &&
     failure.node !== subject.node &&
     state.catalog.node(failure.node)?.external !== true &&
+    siteMaintenanceReason(state, siteOf(state, failure.node)) === undefined &&
     (failure.isMaintenance || maintenanceOf(state, namedFailure(state, failure)) !== null);
   const isIgnored = (failure: Failure) => hasHostSilence(failure) || isPastMaintenanceLimit(failure);
   const cause = causeOf(state, subject, inputs, { isIgnored });

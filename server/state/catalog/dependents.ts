@@ -6,6 +6,9 @@ import { ValueIndex } from './value-index.ts';
 /** Node metadata key whose value lists the nodes that this node depends on, separated by commas. */
 export const nodeDependenciesKey = 'depends_on';
 
+/** As the service of a parent, finds what depends on any service of that node. */
+export const anyService = '/';
+
 export class Dependents {
   readonly #index = new ValueIndex();
   #version = 0;
@@ -26,7 +29,8 @@ export class Dependents {
     if (before?.definition.DependsOn === after?.definition.DependsOn) return;
     const keysOf = (row: CheckRow | undefined) =>
       dependenciesOf(row).flatMap((parent) => {
-        if (parent.service !== '') return keyOf({ ...parent, check: '' });
+        if (parent.service !== '')
+          return [keyOf({ ...parent, check: '' }), keyOf({ node: parent.node, service: anyService })];
         // A check is also down while its node is.
         return parent.node === ''
           ? keyOf({ ...parent, node })

@@ -8,10 +8,13 @@ import { dependenciesOf } from '../../../proto/schema/check-labels.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import type { Catalog } from '../catalog/catalog.ts';
+import { anyService } from '../catalog/dependents.ts';
+import { metaPair } from '../catalog/lookups.ts';
 
 export interface MemberState {
   readonly catalog: Catalog;
   readonly enrolledNodes: ReadonlyMap<string, { readonly site?: string | undefined }>;
+  readonly agentTargets: ReadonlyMap<string, ReadonlySet<string>>;
   readonly targetAgents: ReadonlyMap<string, readonly string[]>;
   readonly cronRuns: ReadonlyMap<string, { readonly remoteHost?: string | undefined }>;
 }
@@ -32,9 +35,21 @@ export function siteOf(state: MemberState, node: string): string {
   return directSiteOf(state, node) || (row?.appliedAs === undefined ? '' : siteOfParents(state, row));
 }
 
-/** Returns the sorted names of the site and of all nodes that belong to it. This reads every node. */
+/**
+ * Returns the sorted names of the site and of all nodes that belong to it. The candidates come from indexes,
+ * because thousands of shops can close in the same second.
+ */
 export function membersOf(state: MemberState, site: string): string[] {
-  return state.catalog.names().filter((node) => siteOf(state, node) === site);
+  const { catalog, agentTargets, cronRuns } = state;
+  const { nodeMeta, dependents } = catalog.lookups;
+  // The site and its hosts have this entry too.
+  const found = new Set(nodeMeta.nodes(metaPair('site', site)).keys());
+  for (const host of [...found]) for (const target of agentTargets.get(host) ?? []) found.add(target);
+  for (const [job, { remoteHost = '' }] of cronRuns) if (found.has(remoteHost)) found.add(job);
+  for (const node of [...found])
+    for (const service of ['', anyService])
+      for (const [name] of dependents.of({ node, service })) found.add(name);
+  return [...found].filter((node) => siteOf(state, node) === site).sort();
 }
 
 function directSiteOf(state: MemberState, node: string): string {

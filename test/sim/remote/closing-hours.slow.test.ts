@@ -195,3 +195,26 @@ test('closing hours repeat, join each other, end with their silence, and do not 
   await run(20_000);
   expect(observer.told().sort()).toEqual(sites.map((site) => `firing ${site}`));
 });
+
+test('a shop with `missing_after: never` that does not open is notified', async () => {
+  const hosts = { till: { site: 'lisbon', file: { missing_after: 'never' } } };
+  const { cluster, system, observer, run } = await started({ servers: 1, hosts });
+  const silence = silenceOf({ labels: { site: 'lisbon' } }, { durationMs: 11 * minuteMs });
+  await callLeader(system, 'silence.put', { silence, isMaintenance: true });
+  await run(5_000);
+  cluster.host('till').stop();
+  await run(12 * minuteMs);
+  cluster.host('till').start();
+  await run(minuteMs);
+  expect(observer.told()).toEqual(['firing lisbon', 'resolved lisbon']);
+});
+
+test('a failed site also stands for the job of a till that was shut down just before', async () => {
+  const { observer, run, switchOff, switchOn } = await startedShop();
+  await switchOff('mixed');
+  await run(200_000);
+  switchOn();
+  await run(90_000);
+  // The service has too few instances from the shutdown on, a minute before the site fails.
+  expect(observer.told()).toEqual(['firing pos', 'firing lisbon', 'resolved pos', 'resolved lisbon']);
+});

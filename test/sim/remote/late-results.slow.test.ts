@@ -144,3 +144,38 @@ test('the time asleep counts toward the interval, and the network may need time 
   await run(minuteMs);
   expect(observer.told()).toEqual([]);
 });
+
+test('a short outage pages for nothing that depends on the site, but a lasting failure does', async () => {
+  const { system, observer, run, cut } = await startedWithHost('lisbon', {});
+  await apply(system, { targets: [targetOf(system, 'vpn', { depends_on: [{ node: 'lisbon' }] })] });
+  await run(10_000);
+  system.devices.set('vpn', false);
+  await cut(35_000);
+  system.devices.set('vpn', true);
+  await run(80_000);
+  expect(observer.told()).toEqual([]);
+  expect(observer.logged(/^problem.*vpn.port/)).toHaveLength(2);
+  system.devices.set('vpn', false);
+  await run(90_000);
+  expect(observer.told()).toEqual(['firing vpn/port']);
+});
+
+test.each([0, 7, 40])(
+  'two hosts that fail %i s apart are notified in place of their target',
+  async (seconds) => {
+    const { cluster, system, observer, run } = await started({ servers: 1, hosts: { r1: {}, r2: {} } });
+    await apply(system, {
+      targets: [targetOf(system, 'printer', { from: { select: { node: ['r1', 'r2'] } } })],
+    });
+    await run(10_000);
+    cluster.link('r1').isUp = false;
+    await run(seconds * 1_000);
+    cluster.link('r2').isUp = false;
+    await run(2 * minuteMs);
+    expect(observer.told().sort()).toEqual(['firing r1', 'firing r2']);
+    system.devices.set('printer', false);
+    cluster.link('r2').isUp = true;
+    await run(70_000);
+    expect(observer.told().slice(2)).toEqual(['resolved r2', 'firing printer/port']);
+  },
+);

@@ -41,7 +41,7 @@ test.each([
     await run(seconds * 1_000);
     expect(observer.logged()).toContain('check.changed r1/shop critical');
     // A late failure waits in case its end is still on the way.
-    await run(30_000);
+    await run(10_000);
     expect(observer.told()).toContain('firing r1/shop');
     expect(observer.logged(/^node|_agent/)).toEqual([]);
     expect(link).toMatchObject({ dials: 0, bytes: between(count * bytes, 1.3 * count * bytes) });

@@ -3,7 +3,7 @@
  * failure is not notified.
  */
 
-import { type CheckRow, isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
+import { type CheckRow, isSite } from '../../../../proto/schema/catalog.ts';
 import { affectsDiscovery, type Dependency, dependenciesOf } from '../../../../proto/schema/check-labels.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import { nodeDependenciesKey } from '../../catalog/dependents.ts';
@@ -177,21 +177,15 @@ export function dependenciesOfFailure(catalog: Catalog, { node, check }: Failure
   return check === '' ? nodes : [...dependenciesOf(catalog.check(node, check)), ...nodes];
 }
 
-/** Returns the remote host or site from which a late cron job or a stale target lacks a result. */
-function awaitedNodeOf(state: DependencyState, { node, check }: Failure): NodeRow | undefined {
-  if (isOnlyLate(state, node)) return reportingNodeOf(state, node);
-  const host = onlyAgentOf(state, node);
-  return host && state.catalog.check(node, check)?.status === 'stale' ? host : undefined;
-}
-
-/** A missing result depends on the node that should deliver it, while that node is down. */
+/** A late cron job or a stale target depends on the node that should deliver its result, while that is down. */
 function dependenciesOfMissingResult(
   state: DependencyState,
-  failure: Failure,
+  { node, check }: Failure,
   inputs?: Inputs,
 ): Dependency[] {
-  const parent = awaitedNodeOf(state, failure);
-  if (parent === undefined) return [];
+  const isMissing = isOnlyLate(state, node) || state.catalog.check(node, check)?.status === 'stale';
+  const parent = reportingNodeOf(state, node) ?? onlyAgentOf(state, node);
+  if (!isMissing || parent === undefined) return [];
   inputs?.nodeSettings.add(parent.name);
   return isNodeDown(state, parent, inputs) ? [{ node: parent.name, service: '', check: '' }] : [];
 }

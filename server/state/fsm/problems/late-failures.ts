@@ -17,6 +17,8 @@ const afterRecoveryMs = 10_000;
  * proxy causes such a delay too.
  */
 const waitPerDelay = 5;
+/** Maximum number of the problems of one host that are compared with each late failure. */
+const comparedMax = 200;
 
 /** Call it with the problem of a check that has got a failing status at the moment `at`. */
 export function waitIfLate(change: ProblemChange, row: ProblemRow, at: Moment): void {
@@ -33,6 +35,13 @@ export function waitIfLate(change: ProblemChange, row: ProblemRow, at: Moment): 
 
 function waitMsOf({ state, wallMs }: ProblemChange, node: string, delayMs: number): number {
   const recovery = state.problems.get(node)?.get('')?.ended;
-  if (recovery && wallMs - recovery.atWallMs <= afterRecoveryMs) return afterParentMs;
-  return delayMs < lateReportMs ? 0 : Math.min(afterParentMs, Math.round(waitPerDelay * delayMs));
+  if (recovery && wallMs - delayMs - recovery.atWallMs <= afterRecoveryMs) return afterParentMs;
+  if (delayMs < lateReportMs) return 0;
+  // On a slow link, other reports have arrived since the failure, and the wait counts from the first of them.
+  const rows = state.problems.get(node)!;
+  const agesMs = [...(rows.size > comparedMax ? [] : rows.values())]
+    .flatMap(({ start }) => (start?.isLateReport ? state.clusterMs - start.clusterMs : []))
+    .filter((ageMs) => ageMs < delayMs);
+  const leftMs = Math.max(waitPerDelay * lateReportMs, afterParentMs - Math.max(0, ...agesMs));
+  return Math.round(Math.min(leftMs, waitPerDelay * delayMs));
 }

@@ -3,15 +3,13 @@
  * the servers.
  */
 import { isRemoteHost, isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
-import type { MemberState } from '../site-members.ts';
-import { isShutDown } from '../site-members.ts';
+import { isShutDown, type MemberState } from '../site-members.ts';
 import type { Inputs } from './change-feed.ts';
 
 /** What these rules read of the tables of sites, targets and cron jobs. */
 export interface LinkState extends MemberState {
   readonly siteFailures: ReadonlyMap<string, { readonly returns: object | null }>;
   readonly remoteOutage: { readonly isOpen: boolean } | null;
-  readonly targetAgents: ReadonlyMap<string, readonly string[]>;
   readonly cronRuns: ReadonlyMap<string, JobRun>;
 }
 
@@ -45,14 +43,17 @@ export function isOnlyLate({ cronRuns }: Readonly<LinkState>, job: string): bool
   return results.at(-1) === 'late' && results.findLast((result) => result !== 'late') !== 'failed';
 }
 
-/** Returns the remote host without a site that is the only agent of this target, if there is such a host. */
+/**
+ * Returns the remote host without a site that a target needs for its results, because the target has no other
+ * agent, or all its agents have failed.
+ */
 export function onlyAgentOf(
   { catalog, targetAgents }: Readonly<LinkState>,
   target: string,
 ): NodeRow | undefined {
-  const agents = targetAgents.get(target);
-  const host = agents?.length === 1 ? catalog.node(agents[0]!) : undefined;
-  return isRemoteHost(host) && host.remote.site === '' ? host : undefined;
+  const hosts = targetAgents.get(target)?.map((agent) => catalog.node(agent)) ?? [];
+  if (hosts.length > 1 && hosts.some((host) => host?.state !== 'failed')) return undefined;
+  return hosts.find((host) => host?.remote?.site === '');
 }
 
 /** Stands for the link of the servers where the name of a site is expected. No node has this name. */

@@ -15,6 +15,7 @@ import { missingAfterDefaultMs } from '../../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { FailureEvidence } from '../../../../proto/schema/failure.ts';
 import { formatDuration } from '../../../../proto/text/duration.ts';
+import { siteMaintenanceReason } from '../silences/maintenance.ts';
 import { resumeChecks } from './checks.ts';
 import { end, fail, momentOf, pause, put, storedOutput } from './lifecycle.ts';
 import { type AbsentNode, type ProblemChange, type ProblemRow, rowsOf } from './state.ts';
@@ -29,15 +30,18 @@ const absentMax = 10_000;
  * Remembers a node that is leaving, or a failed node that is being reaped, together with its services and
  * maintenance. Call this function before the catalog removes the services and checks of the node. Does
  * nothing after `rollcall leave` or with `missing_after: never`. If the leave `isUnconfirmed`, `never` counts
- * as the default time, because a forged leave would otherwise hide a failure for ever.
+ * as the default time, because a forged leave would otherwise hide a failure for ever. The same holds while
+ * the site of the host is in maintenance, so that a shop that does not open again is notified.
  */
 export function expectBack(
   change: ProblemChange,
-  { name, settings, journalId, state: nodeState }: NodeRow,
+  { name, settings, journalId, remote, state: nodeState }: NodeRow,
   isUnconfirmed = false,
 ): void {
   const { state, catalog } = change;
-  if ((settings?.missingAfterMs === null && !isUnconfirmed) || state.retiringNodes.has(name)) return;
+  const isClosed = remote?.sleeps === false && siteMaintenanceReason(state, remote.site) !== undefined;
+  if ((settings?.missingAfterMs === null && !isUnconfirmed && !isClosed) || state.retiringNodes.has(name))
+    return;
   const missingAfterMs = settings?.missingAfterMs ?? missingAfterDefaultMs;
   const maintenance = catalog.checksOf(name).filter(({ id }) => isMaintenanceId(id));
   state.absentNodes.set(name, {

@@ -31,7 +31,7 @@ export function maintenanceReason(
 
 /** Returns the reason of the maintenance that all members of this site are in, or undefined. */
 export function siteMaintenanceReason(
-  { catalog, level }: MaintenanceState,
+  { catalog, level }: Pick<MaintenanceState, 'catalog' | 'level'>,
   site: string,
 ): string | undefined {
   return level < wholeSiteLevel ? undefined : catalog.check(site, nodeMaintenance)?.notes;

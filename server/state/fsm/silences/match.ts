@@ -4,9 +4,10 @@ import { ownValue } from '../../../../proto/encoding/type-guards.ts';
 import { clockSetMs, serfHealth } from '../../../../proto/schema/constants.ts';
 import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import type { Silence, SilenceMatch, SilenceStatus } from '../../../../proto/schema/rpc/silences.ts';
-import { type NextTime, parseCron } from '../../../../proto/text/cron.ts';
+import { clockChangeMsMax, type NextTime, parseCron } from '../../../../proto/text/cron.ts';
 import { matchesGlob } from '../../../../proto/text/glob.ts';
 import { checkPattern, namesForPatterns } from '../../../../proto/text/plain-words.ts';
+import { TimeZone } from '../../../../proto/text/time-zone.ts';
 
 /**
  * The properties of a node or check against which a silence's patterns are matched. Names that do not apply
@@ -69,12 +70,23 @@ function scheduledUntil(silence: Silence, nowWallMs: number): number | null {
   const { startWallMs, durationMs, recurring } = silence;
   if (nowWallMs < startWallMs) return null;
   if (recurring === null) return nowWallMs < startWallMs + durationMs ? startWallMs + durationMs : null;
-  // Find the first occurrence of the recurring silence that has not ended yet. Only that one can be active
-  // now.
-  const begunWallMs = nextOf(silence)(Math.max(startWallMs - 1_000, nowWallMs - durationMs));
-  if (begunWallMs === null || begunWallMs > nowWallMs || begunWallMs >= (recurring.endWallMs ?? Infinity))
-    return null;
-  return begunWallMs + durationMs;
+  // Closing hours end at the same local time in a night in which the clocks change.
+  const zone = silence.isMaintenance ? TimeZone.named(recurring.timezone) : null;
+  const setBackMs = (from: number, until: number) => (zone ? zone.offsetMs(from) - zone.offsetMs(until) : 0);
+  const longestMs = durationMs + Math.max(0, setBackMs(nowWallMs - durationMs - clockChangeMsMax, nowWallMs));
+  // Find the first occurrence that has begun and has not ended yet.
+  const next = nextOf(silence);
+  let begunWallMs = next(Math.max(startWallMs - 1_000, nowWallMs - longestMs));
+  while (
+    begunWallMs !== null &&
+    begunWallMs <= nowWallMs &&
+    begunWallMs < (recurring.endWallMs ?? Infinity)
+  ) {
+    const endWallMs = begunWallMs + durationMs + setBackMs(begunWallMs, begunWallMs + durationMs);
+    if (endWallMs > nowWallMs) return endWallMs;
+    begunWallMs = next(begunWallMs);
+  }
+  return null;
 }
 
 export function statusOf(silence: Silence, nowWallMs: number): SilenceStatus {

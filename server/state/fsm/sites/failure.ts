@@ -94,10 +94,17 @@ export function beginFailure(
     ...(missed && { missed }),
     ...(known?.returns && known.lostChanges && { lostChanges: known.lostChanges }),
   });
+  if (failedWith !== undefined || state.level < wholeSiteLevel) return;
   // A shop switches its hosts off one after the other. If it does not open again, that is still one problem.
   const isPlanned = change.events.at(-1)?.Suppressed !== undefined;
-  if (isPlanned && failedWith === undefined && state.level >= wholeSiteLevel)
-    for (const row of downHosts(change, name)) putFailedWith(change, row, row.failedWith ?? 'site');
+  // The site also stands for the hosts that a UPS has shut down while the others lost power.
+  for (const row of downHosts(change, name))
+    if (isPlanned || isAwaited(change, row)) putFailedWith(change, row, row.failedWith ?? 'site');
+}
+
+/** Whether the host was shut down, and its `missing_after` has not passed. */
+export function isAwaited({ state }: SiteChange, { name }: RemoteRow): boolean {
+  return state.absentNodes.get(name)?.missingClusterMs != null;
 }
 
 /** Returns the hosts of a site that have failed or are expected back, except those that sleep. */

@@ -5,7 +5,7 @@
 import { isRemoteHost, isSite, type RemoteRow } from '../../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../../proto/schema/constants.ts';
 import { updateSerfHealth } from '../catalog/nodes.ts';
-import { beginFailure, downHosts } from './failure.ts';
+import { beginFailure, downHosts, isAwaited } from './failure.ts';
 import { putFailedWith, putSite, type SiteChange } from './rows.ts';
 import { siteShutdownText } from './texts.ts';
 
@@ -46,11 +46,6 @@ export function updateSiteHealth(change: SiteChange, name: string): boolean {
 function hasRunningHost({ catalog }: SiteChange, site: string): boolean {
   const { expectedToAnswer, failedWithLink } = catalog.lookups.siteCounts.of(site);
   return expectedToAnswer > failedWithLink;
-}
-
-/** Whether the host was shut down, and its `missing_after` has not passed. */
-function isAwaited({ state }: SiteChange, { name }: RemoteRow): boolean {
-  return state.absentNodes.get(name)?.missingClusterMs != null;
 }
 
 function hasProblem({ state }: SiteChange, { name }: RemoteRow): boolean {

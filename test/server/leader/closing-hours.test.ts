@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest';
+import type { Silence } from '../../../proto/schema/rpc/silences.ts';
+import { activeUntil } from '../../../server/state/fsm/silences/match.ts';
+
+const nights: Silence = {
+  ...{ id: 'night', by: 'ann', reason: 'closed', startWallMs: 0, durationMs: 12 * 3_600_000 },
+  isMaintenance: true,
+  match: { node: '', service: '', check: '', tag: '', labels: { site: 'berlin' } },
+  recurring: { cron: '0 20 * * *', timezone: 'Europe/Berlin', endWallMs: null },
+};
+
+test.each([
+  ['2027-03-27T20:00+01:00', '2027-03-28T08:00+02:00'],
+  ['2027-10-30T20:00+02:00', '2027-10-31T08:00+01:00'],
+  ['2027-10-31T20:00+01:00', '2027-11-01T08:00+01:00'],
+])('closing hours of 12 h last from %s until %s', (from, until) => {
+  const [fromMs, untilMs] = [Date.parse(from), Date.parse(until)];
+  const ends = [fromMs - 1, fromMs, untilMs - 1, untilMs].map((atMs) => activeUntil(nights, atMs));
+  expect(ends).toEqual([null, untilMs, untilMs, null]);
+});
