@@ -9,7 +9,8 @@ import tls from 'node:tls';
 import { HandshakeError } from '../rpc/handshake/handshake-error.ts';
 import type { OnSocket } from '../rpc/tcp.ts';
 import { tlsHandshakeByte } from '../rpc/tls.ts';
-import type { BudgetedConnection } from '../runtime/listeners/connection-budget.ts';
+import { type BudgetedConnection, waitForTurn } from '../runtime/listeners/connection-budget.ts';
+import { PortQueue } from '../runtime/listeners/time-budget.ts';
 import { nodeHttp } from '../runtime/network/node-http.ts';
 import { peerOf } from '../runtime/network/sockets.ts';
 import { type Deadline, startDeadline } from './deadline.ts';
@@ -18,6 +19,9 @@ import type { RemotePortEvents } from './network.ts';
 import { healthPath, type Refusal, refusalHeader } from './upgrade.ts';
 
 export type OnUpgrade = (request: IncomingMessage, head: Buffer, budgeted: BudgetedConnection) => void;
+
+/** Health checks have their own queue, so that a proxy does not give up a server because of other requests. */
+const queues = { health: new PortQueue(), refusals: new PortQueue() };
 
 const refusals: Readonly<Record<Refusal, readonly [status: number, text: string]>> = {
   'missing-upgrade': [426, 'The header "Upgrade: websocket" is missing. A proxy may have dropped it.'],
@@ -52,8 +56,9 @@ export function acceptHttp(
       const remote = peerOf(socket);
       onRejected(remote, new HandshakeError('invalid', 'PROTOCOL', refusals[refusal][1]));
       refuseUpgrade(socket, refusal);
-    } else if (url.split('?')[0]!.endsWith(healthPath)) respond(socket, hasLeader() ? 200 : 503);
-    else respond(socket, 404);
+    } else if (url.split('?')[0]!.endsWith(healthPath))
+      void respond(queues.health, socket, hasLeader() ? 200 : 503);
+    else void respond(queues.refusals, socket, 404);
   });
   server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
     const found = take(request);
@@ -90,11 +95,23 @@ function ignore(): void {}
 
 export function refuseUpgrade(socket: Socket, refusal: Refusal): void {
   const [status, text] = refusals[refusal];
-  respond(socket, status, `${text}\n`, [`${refusalHeader}: ${refusal}`, 'Content-Type: text/plain']);
+  void respond(queues.refusals, socket, status, `${text}\n`, [
+    `${refusalHeader}: ${refusal}`,
+    'Content-Type: text/plain',
+  ]);
 }
 
 /** Writes to the socket itself, because Node.js has no response object for a request with `Upgrade`. */
-function respond(socket: Socket, status: number, body = '', headers: readonly string[] = []): void {
+async function respond(
+  queue: PortQueue,
+  socket: Socket,
+  status: number,
+  body = '',
+  headers: readonly string[] = [],
+): Promise<void> {
+  // No budget would count the data that a caller sends while it waits.
+  socket.on('data', () => socket.destroy());
+  if (!(await waitForTurn(queue, socket))) return;
   const statusLine = `HTTP/1.1 ${status} ${nodeHttp.STATUS_CODES[status]}`;
   const lines = [statusLine, ...headers, `Content-Length: ${body.length}`, 'Connection: close'];
   socket.end(`${lines.join('\r\n')}\r\n\r\n${body}`, () => socket.destroy());

@@ -12,6 +12,7 @@ import { SocketStream } from '../rpc/tcp.ts';
 import { certificateOf, type Verification } from '../rpc/tls.ts';
 import type { Endpoint } from '../runtime/host.ts';
 import type { BudgetedConnection } from '../runtime/listeners/connection-budget.ts';
+import { listenerTlsOptions } from '../runtime/listeners/tls-options.ts';
 import type { WebSocketStream } from './websocket-stream.ts';
 
 /**
@@ -156,5 +157,6 @@ function destroyThis(this: tls.TLSSocket, error: Error): void {
  * ticket would make OpenSSL encode and parse the agent's certificate again.
  */
 export function portContext(options: tls.SecureContextOptions): tls.SecureContext {
-  return tls.createSecureContext({ ...options, secureOptions: constants.SSL_OP_NO_TICKET });
+  const secureOptions = listenerTlsOptions.secureOptions | constants.SSL_OP_NO_TICKET;
+  return tls.createSecureContext({ ...options, ...listenerTlsOptions, secureOptions });
 }

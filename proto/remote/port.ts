@@ -114,8 +114,7 @@ class RemotePort {
       this.#events.onRejected(remote, new HandshakeError('foreign_cluster', 'FOREIGN_CLUSTER', text));
       return;
     }
-    asStranger.release();
-    const budgeted = this.budget.add(socket);
+    const budgeted = asStranger.moveTo(this.budget, socket);
     const deadline = startDeadline(socket);
     // A caller waits before the upgrade, because then it holds the least memory.
     budgeted.queueForTls(head, () => {

@@ -11,6 +11,7 @@ import type net from 'node:net';
 import tls from 'node:tls';
 import { backdateMs, enrollmentByte } from '../enrollment/exchange.ts';
 import { type BudgetedConnection, connectionKey } from '../runtime/listeners/connection-budget.ts';
+import { listenerTlsOptions } from '../runtime/listeners/tls-options.ts';
 import { peerOf } from '../runtime/network/sockets.ts';
 import type { ByteStream, OnRejected, PeerCertificate, StreamNetwork } from './byte-stream.ts';
 import { HandshakeError } from './handshake/handshake-error.ts';
@@ -306,6 +307,7 @@ class TlsListener {
       ca: rules.ca,
       cert: rules.cert,
       key: rules.key,
+      ...listenerTlsOptions,
       ...versionsOf(rules),
       requestCert: true,
       rejectUnauthorized,

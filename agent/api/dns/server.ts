@@ -2,7 +2,7 @@
  * The DNS server (port 8600 by default), over UDP and TCP. The code that answers queries is only loaded when
  * the first query arrives.
  */
-import type { Socket as UdpSocket } from 'node:dgram';
+import type { RemoteInfo, Socket as UdpSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
@@ -11,8 +11,11 @@ import {
   ConnectionBudget,
   type OnRefused,
   reportTo,
+  sourceOf,
+  waitForTurn,
 } from '../../../proto/runtime/listeners/connection-budget.ts';
 import { connectionLimit } from '../../../proto/runtime/listeners/connection-limit.ts';
+import { PortQueue, timeBudget } from '../../../proto/runtime/listeners/time-budget.ts';
 import { sendTo } from '../../../proto/runtime/network/sockets.ts';
 import { loadSafely } from '../../../proto/runtime/open-files.ts';
 import { udpSocketFor } from '../../gossip/runtime/udp-socket.ts';
@@ -32,7 +35,7 @@ const idleTimeoutMs = 10_000;
  * tried.
  */
 const portAttemptsMax = 10;
-/** Maximum size of a query over TCP. A longer query closes the connection. */
+/** Maximum size of a query that may have to wait. Over TCP, a longer query closes the connection. */
 const queryBytesMax = 4_096;
 
 export interface RunningDns {
@@ -51,11 +54,13 @@ export async function startDns(
   onRefused: OnRefused = () => {},
 ): Promise<RunningDns> {
   const answer = lazyAnswer(context);
+  // Without access control, every caller counts as authenticated, so no query waits for the time budget.
+  const queue = context.config().acl ? new PortQueue() : null;
   for (let attempt = 1; ; attempt++) {
-    const udp = await listenUdp({ host, port }, answer);
+    const udp = await listenUdp({ host, port }, answer, queue);
     const address = { host, port: udp.address().port };
     try {
-      const tcp = await listenTcp(address, answer, onRefused);
+      const tcp = await listenTcp(address, answer, queue, onRefused);
       return {
         address,
         stop: async () => {
@@ -87,7 +92,11 @@ function lazyAnswer(context: DnsContext): Answer {
   };
 }
 
-async function listenUdp({ host, port }: Endpoint, answer: Answer): Promise<UdpSocket> {
+async function listenUdp(
+  { host, port }: Endpoint,
+  answer: Answer,
+  queue: PortQueue | null,
+): Promise<UdpSocket> {
   const socket = udpSocketFor(host);
   try {
     // Subscribe first, because `bind` may emit the event synchronously.
@@ -104,10 +113,15 @@ async function listenUdp({ host, port }: Endpoint, answer: Answer): Promise<UdpS
   });
   // Errors such as an ICMP message for an earlier answer must not end the agent.
   socket.on('error', () => {});
-  socket.on('message', async (packet, from) => {
+  const respond = async (packet: Buffer, from: RemoteInfo) => {
     const response = await answer(packet, 'udp').catch(() => null);
     if (response !== null && isOpen && socket.getSendQueueSize() < unsentBytesMax)
       sendTo(socket, { host: from.address, port: from.port }, response);
+  };
+  socket.on('message', (packet, from) => {
+    if (queue === null) void respond(packet, from);
+    else if (packet.length <= queryBytesMax)
+      timeBudget.run(queue, sourceOf(from.address), 'packet', () => void respond(packet, from));
   });
   return socket;
 }
@@ -115,13 +129,14 @@ async function listenUdp({ host, port }: Endpoint, answer: Answer): Promise<UdpS
 async function listenTcp(
   { host, port }: Endpoint,
   answer: Answer,
+  queue: PortQueue | null,
   onRefused: OnRefused,
 ): Promise<{ stop(): Promise<void> }> {
   const budget = new ConnectionBudget(() => limits, reportTo(onRefused, 'the DNS port'));
   const server = createServer((socket) => {
     socket.on('error', () => {});
     socket.setTimeout(idleTimeoutMs, () => socket.destroy());
-    void answerAll(socket, budget.add(socket), answer);
+    void answerAll(socket, budget.add(socket), answer, queue);
   });
   server.listen({ host, port });
   await once(server, 'listening');
@@ -141,7 +156,12 @@ async function listenTcp(
  * Answers the queries of a connection one after the other, so that a client cannot fill the memory with
  * answers.
  */
-async function answerAll(socket: Socket, budgeted: BudgetedConnection, answer: Answer): Promise<void> {
+async function answerAll(
+  socket: Socket,
+  budgeted: BudgetedConnection,
+  answer: Answer,
+  queue: PortQueue | null,
+): Promise<void> {
   const reader = new MessageReader(queryBytesMax);
   try {
     for await (const chunk of socket) {
@@ -149,6 +169,7 @@ async function answerAll(socket: Socket, budgeted: BudgetedConnection, answer: A
       const queryBytes = chunk.length + queries.length * queryOverheadBytes;
       budgeted.hold(queryBytes);
       for (const query of queries) {
+        if (queue !== null && !(await waitForTurn(queue, socket))) return;
         const response = socket.destroyed ? null : await answer(query, 'tcp');
         if (response === null) return;
         // Also count the bytes that the socket has read ahead, because they stay in memory for as long as the

@@ -7,6 +7,7 @@ import { createServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { ConnectionBudget } from '../../../proto/runtime/listeners/connection-budget.ts';
 import { freeBuffer } from '../../../proto/runtime/listeners/free-buffer.ts';
+import { listenerTlsOptions } from '../../../proto/runtime/listeners/tls-options.ts';
 import type { HttpsCertificates } from '../../config/https-certificates.ts';
 
 export interface HttpsOptions {
@@ -18,6 +19,8 @@ export interface HttpsOptions {
   readonly verifyIncoming: boolean;
 }
 
+/** TLS 1.2 accepts a client's certificate only if its curve is in this list, and P-384 is common there. */
+const tlsOptions = { ...listenerTlsOptions, ecdhCurve: `${listenerTlsOptions.ecdhCurve}:P-384` };
 const handshakeTimeoutMs = 10_000;
 const tlsHandshakeByte = 0x16;
 const httpRequest =
@@ -32,6 +35,7 @@ export function createHttpsServer(
   const server = createServer({
     ...options,
     ...used,
+    ...tlsOptions,
     requestCert: verifyIncoming,
     rejectUnauthorized: verifyIncoming,
     handshakeTimeout: handshakeTimeoutMs,
@@ -50,7 +54,7 @@ export function createHttpsServer(
         const current = certificates();
         if (current !== null && current !== used) {
           used = current;
-          server.setSecureContext(current);
+          server.setSecureContext({ ...current, ...tlsOptions });
         }
         for (const listener of startHandshake) listener.call(server, socket);
       });

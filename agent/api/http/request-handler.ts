@@ -6,10 +6,12 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { countJson } from '../../../proto/encoding/count-values.ts';
 import { ExpectedError, errorCodeHeader, isExpected, retryAfterMsOf } from '../../../proto/errors.ts';
-import type {
-  BudgetedConnection,
-  ConnectionBudget,
+import {
+  type BudgetedConnection,
+  type ConnectionBudget,
+  waitForTurn,
 } from '../../../proto/runtime/listeners/connection-budget.ts';
+import { PortQueue } from '../../../proto/runtime/listeners/time-budget.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { QueryParameters } from '../../../proto/text/query-parameters.ts';
 import { answerChallenge } from './access/agent-proof.ts';
@@ -64,6 +66,11 @@ interface Exchange {
   readonly budgeted: BudgetedConnection | undefined;
   /** The client has sent `Expect: 100-continue`, and waits for permission to send the body. */
   readonly expectsContinue: boolean;
+  /**
+   * Whether the request still has to wait for the time budget. This is decided for each request, because a
+   * proxy sends requests with and without a token over the same connection.
+   */
+  needsTurn: boolean;
 }
 
 /** Estimated memory of a waiting request, not counting its headers. */
@@ -108,6 +115,7 @@ export class RequestHandler {
   readonly #active: ActiveRequests;
   readonly #budget: ConnectionBudget;
   readonly #pipelined = new PipelinedRequests();
+  readonly #queue = new PortQueue();
   readonly #router: Router;
   readonly #uploads: Uploads;
   readonly #headers: Headers;
@@ -138,7 +146,8 @@ export class RequestHandler {
   accept(request: IncomingMessage, response: ServerResponse, expectsContinue: boolean): void {
     const { socket } = request;
     const budgeted = this.#budget.find(socket);
-    const handle = () => void this.#handle({ request, response, budgeted, expectsContinue });
+    const needsTurn = this.#isPublic || this.#context.acl !== null;
+    const handle = () => void this.#handle({ request, response, budgeted, expectsContinue, needsTurn });
     if (budgeted === undefined) handle();
     else {
       const headerBytes = request.rawHeaders.reduce((sum, part) => sum + part.length, request.url!.length);
@@ -170,6 +179,7 @@ export class RequestHandler {
         result = await this.#responseTo(error, target);
       }
       discardBody(request, response);
+      if (exchange.needsTurn && !(await this.#waitForTurn(exchange))) return;
       const send = (answer: ApiResponse<unknown>) =>
         sendResponse(request, response, answer, this.#headers, pretty, this.#context.clock);
       try {
@@ -184,6 +194,12 @@ export class RequestHandler {
       response.destroy();
       this.#context.onBug(error, target.rawPath);
     }
+  }
+
+  /** A request waits once: before its handler runs, or else before it is refused. */
+  #waitForTurn(exchange: Exchange): Promise<boolean> {
+    exchange.needsTurn = false;
+    return waitForTurn(this.#queue, exchange.request.socket);
   }
 
   /** Returns the response to an error that a route or an access check has thrown. */
@@ -250,6 +266,7 @@ export class RequestHandler {
     budgeted?.hold(unreadBytes);
     const apiRequest = await authenticate(context, parts).finally(() => budgeted?.hold(-unreadBytes));
     if (hasToken(apiRequest)) budgeted?.release();
+    if (isTrusted(route.access, apiRequest)) exchange.needsTurn = false;
     authorize(route.access, apiRequest, context);
     if (announcedBytes(request) > smallBodyBytesMax || exchange.expectsContinue)
       authorizeForAnyName(route.access, apiRequest);
@@ -261,8 +278,9 @@ export class RequestHandler {
     route: Route,
     apiRequest: ApiRequest,
     context: RouteContext,
-    { request, response, budgeted, expectsContinue }: Exchange,
+    exchange: Exchange,
   ): Promise<ApiResponse<unknown>> {
+    const { request, response, budgeted, expectsContinue } = exchange;
     const isPublic = route.access === 'anyone' || route.signed || !apiRequest.access.hasCredentials;
     const bytesMax = isPublic ? publicBodyBytesMax : (route.bodyBytesMax ?? bodyBytesMax);
     const readsBody = !route.streams && !readMethods.has(request.method!);
@@ -277,6 +295,11 @@ export class RequestHandler {
       // Handlers that stream the body do not wait, because their unread bytes would use memory that no budget
       // counts.
       if (this.burst.ended !== null && !route.streams) await this.burst.ended;
+      if (exchange.needsTurn) {
+        budgeted?.hold(apiRequest.body.length);
+        if (!(await this.#waitForTurn(exchange))) throw new ExpectedError('CONNECTION_LOST');
+        budgeted?.hold(-apiRequest.body.length);
+      }
       return await route.handler(apiRequest, context);
     };
     return route.queuesUploads ? this.#uploads.run(request, bytesMax, run) : run();

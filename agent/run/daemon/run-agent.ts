@@ -3,6 +3,7 @@
 import { rm } from 'node:fs/promises';
 import { findOpenFileError } from '../../../checks/open-file-limits.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
+import { timeBudget } from '../../../proto/runtime/listeners/time-budget.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import type { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
 import { startTask } from '../../../proto/runtime/tasks/tasks.ts';
@@ -156,6 +157,7 @@ async function runOnce({
   const ended = new Promise<Error | null>((resolve) => {
     end = resolve;
   });
+  timeBudget.isEnabled = config.server;
   try {
     const options: AgentOptions = {
       config,

@@ -10,6 +10,7 @@ import type { Socket } from 'node:net';
 import { formatAddress, isIPv6Address } from '../../text/address.ts';
 import type { Endpoint } from '../host.ts';
 import { peerOf } from '../network/sockets.ts';
+import { PortQueue, type Turn, timeBudget } from './time-budget.ts';
 
 export interface BudgetLimits {
   /** Maximum number of unauthenticated connections. A single address may use three quarters of them. */
@@ -41,12 +42,14 @@ export interface BudgetedConnection {
    * this closes connections, possibly including this one.
    */
   hold(bytes: number): void;
-  /** Takes the connection out of the budget, because the caller has authenticated. */
+  /** Takes the connection out of the budget and refunds its handshakes, because the caller has authenticated. */
   release(): void;
+  /** Counts the connection in another budget from now on, without a refund. `socket` may be a TLS socket. */
+  moveTo(budget: ConnectionBudget, socket: Socket): BudgetedConnection;
   /** Closes the connection, and reports the reason. */
   evict(reason: string): void;
   /**
-   * Calls `start` once the budget has enough memory for a TLS handshake, unless the connection closes first.
+   * Calls `start` once there is memory and time for a TLS handshake, unless the connection closes first.
    * `received` is the data read so far, which is put back into the socket before `start` runs.
    */
   queueForTls(received: Buffer, start: () => void): void;
@@ -82,6 +85,9 @@ interface Entry {
   readonly remote: Endpoint;
   readonly source: Source;
   readonly connection: BudgetedConnection & { isEvicted: boolean };
+  readonly onClose: () => void;
+  /** The connection's handshakes in the time budget. */
+  readonly turns: Turn[];
   bytes: number;
   tlsSinceMs: number;
 }
@@ -103,6 +109,7 @@ export class ConnectionBudget {
    */
   readonly #waitingForTls = new Map<Entry, () => void>();
   readonly #withTls = new Set<Entry>();
+  readonly #handshakes = new PortQueue();
   #tlsTimer: NodeJS.Timeout | undefined;
   #bytes = 0;
 
@@ -112,8 +119,8 @@ export class ConnectionBudget {
     this.#onEvicted = onEvicted;
   }
 
-  /** Counts an accepted socket until it closes or is released. */
-  add(socket: Socket): BudgetedConnection {
+  /** Counts an accepted socket until it closes or is released. Only `moveTo` passes `turns`. */
+  add(socket: Socket, turns: Turn[] = []): BudgetedConnection {
     const remote = peerOf(socket);
     const name = sourceOf(remote.host);
     const key = connectionKey(socket);
@@ -127,14 +134,22 @@ export class ConnectionBudget {
       isEvicted: false,
       hold: (bytes) => this.#hold(entry, bytes),
       evict: (reason) => this.#evict(entry, reason),
-      release: () => this.#remove(entry),
+      release: () => {
+        this.#remove(entry);
+        for (const turn of turns.splice(0)) turn.refund();
+      },
+      moveTo: (budget, outer) => {
+        this.#remove(entry);
+        return budget.add(outer, turns.splice(0));
+      },
       queueForTls: (received, start) => this.#queueForTls(entry, received, start),
     };
-    const entry: Entry = { key, socket, remote, source, connection, bytes: 0, tlsSinceMs: 0 };
+    const onClose = () => this.#remove(entry);
+    const entry: Entry = { key, socket, remote, source, connection, onClose, turns, bytes: 0, tlsSinceMs: 0 };
     this.#sources.set(name, source);
     this.#entries.set(key, entry);
     source.entries.add(entry);
-    socket.on('close', connection.release);
+    socket.on('close', onClose);
     return connection;
   }
 
@@ -218,7 +233,7 @@ export class ConnectionBudget {
         this.#withTls.add(next);
         next.tlsSinceMs = performance.now();
         this.#hold(next, tlsBytes);
-        if (!next.connection.isEvicted) start();
+        if (!next.connection.isEvicted) this.#startInTurn(next, start);
         continue;
       }
       const oldest = first(this.#withTls);
@@ -233,6 +248,19 @@ export class ConnectionBudget {
       }
       this.#evictForBytes(oldest);
     }
+  }
+
+  #startInTurn(entry: Entry, start: () => void): void {
+    const turn = timeBudget.run(this.#handshakes, entry.source.name, 'handshake', () => {
+      if (entry.socket.destroyed) return;
+      // The wait for the turn must not shorten the grace period.
+      entry.tlsSinceMs = performance.now();
+      this.#withTls.delete(entry);
+      this.#withTls.add(entry);
+      start();
+    });
+    if (turn === null) this.#evict(entry, 'too many TLS handshakes are waiting');
+    else entry.turns.push(turn);
   }
 
   #hasRoomForTls(): boolean {
@@ -266,7 +294,8 @@ export class ConnectionBudget {
   #remove(entry: Entry): void {
     const { source } = entry;
     if (!source.entries.delete(entry)) return;
-    entry.socket.off('close', entry.connection.release);
+    entry.socket.off('close', entry.onClose);
+    for (const turn of entry.turns) turn.cancel();
     this.#entries.delete(entry.key);
     this.#waitingForTls.delete(entry);
     source.bytes -= entry.bytes;
@@ -286,6 +315,11 @@ export function reportTo(onRefused: OnRefused, port: string): (remote: Endpoint,
       sourceOf(remote.host),
       `closed the connection of ${formatAddress(remote)} on ${port}: ${reason}`,
     );
+}
+
+/** Waits until a request without credentials may be answered. Resolves like `TimeBudget.admit`. */
+export function waitForTurn(port: PortQueue, socket: Socket): Promise<boolean> {
+  return timeBudget.admit(port, sourceOf(peerOf(socket).host), socket);
 }
 
 /**

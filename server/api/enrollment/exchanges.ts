@@ -43,6 +43,8 @@ export interface EnrollmentExchangesPorts extends RejoinPorts {
 export const refusalsPerAddressMax = 5;
 export const refusalsMax = 50;
 const requestTimeoutMs = 5_000;
+/** The outcomes that only a caller with a valid join token or certificate gets. */
+const authenticatedOutcomes = new Set(['granted', 'grantedRemote', 'admitted', 'enrolled']);
 
 export class EnrollmentExchanges {
   readonly #ports: EnrollmentExchangesPorts;
@@ -82,7 +84,9 @@ export class EnrollmentExchanges {
       const request = await readMessage(stream);
       timer.cancel();
       const rejoin = parseUntrusted(rejoinRequest, request).data;
-      sendMessage(stream, await (rejoin ? this.#rejoin(rejoin, stream) : this.#answer(request, stream)));
+      const answer = await (rejoin ? this.#rejoin(rejoin, stream) : this.#answer(request, stream));
+      if (authenticatedOutcomes.has(answer.outcome)) stream.budgeted?.release();
+      sendMessage(stream, answer);
       stream.end();
     } catch (error) {
       // Expected errors are normal here, because every host closes its first connections right after the

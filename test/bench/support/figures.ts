@@ -30,13 +30,17 @@ export function cpuMs(pid: number): number {
   return userAndSystemMs(pid, 11);
 }
 
+export function mainThreadCpuMs(pid: number): number {
+  return userAndSystemMs(`${pid}/task/${pid}`, 11);
+}
+
 /** CPU time of the child processes that have ended. */
 export function childrenCpuMs(pid: number): number {
   return userAndSystemMs(pid, 13);
 }
 
 /** `field` counts from the one after the name of the program in /proc/PID/stat. */
-function userAndSystemMs(pid: number, field: number): number {
+function userAndSystemMs(pid: number | string, field: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return (Number(fields[field]) + Number(fields[field + 1])) * tickMs;

@@ -4,10 +4,12 @@ import type { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
-import type {
-  BudgetedConnection,
-  ConnectionBudget,
+import {
+  type BudgetedConnection,
+  type ConnectionBudget,
+  waitForTurn,
 } from '../../../../proto/runtime/listeners/connection-budget.ts';
+import { PortQueue } from '../../../../proto/runtime/listeners/time-budget.ts';
 import { authenticate, forClient, isTrusted } from '../access/authorize.ts';
 import { deniedReason } from '../access/blocked-requests.ts';
 import { otherSiteReason } from '../access/browser-check.ts';
@@ -25,6 +27,8 @@ const path = '/v1/events/stream';
 const messageBytesMax = 1_024;
 /** Estimated memory of one WebSocket subscriber. */
 const webSocketBytes = 64 * 1024;
+
+const queue = new PortQueue();
 
 /** Loaded on demand, because most agents never get a WebSocket request. */
 const webSocketServer = lazyImport(async () => {
@@ -48,13 +52,16 @@ export function acceptWebSockets(
       abort.abort();
     });
     socket.on('error', () => {});
-    serve(request, socket, head, budget.find(request.socket), context, readOnly, abort.signal).catch(
-      (error: unknown) => {
-        if (isExpected(error)) return reject(socket, error);
-        socket.destroy();
-        context.onBug(error, path);
-      },
-    );
+    const budgeted = budget.find(request.socket);
+    serve(request, socket, head, budgeted, context, readOnly, abort.signal).catch(async (error: unknown) => {
+      if (isExpected(error)) {
+        budgeted?.hold(webSocketBytes);
+        if (await waitForTurn(queue, request.socket)) reject(socket, error);
+        return;
+      }
+      socket.destroy();
+      context.onBug(error, path);
+    });
   });
   return () => {
     for (const abort of open) abort.abort();
@@ -83,7 +90,10 @@ async function serve(
   const { headers } = request;
   const apiRequest = await authenticate(context, { query, headers, makeSignal: () => signal });
   if (isTrusted({ filtered: ['node:read', 'service:read'] }, apiRequest)) budgeted?.release();
-  else budgeted?.hold(webSocketBytes);
+  else {
+    budgeted?.hold(webSocketBytes);
+    if (!(await waitForTurn(queue, request.socket))) return;
+  }
   const client = forClient(context, apiRequest);
   const start = await startSubscription(apiRequest, client, signal);
   const server = await webSocketServer();
