@@ -5,7 +5,7 @@
  *     npm run bench:strangers -- [options]
  *
  *     --agents 500
- *     --seconds 20         for which the main thread is measured
+ *     --seconds 15         for which the main thread is measured
  *     --kinds all          or some of those in `strangers-main.ts`, such as `remote,dns`
  *     --program CHECKOUT   the built checkout whose servers run; default: this one
  *
@@ -31,7 +31,7 @@ import { ports } from './flood.ts';
 const runMsMax = 120_000;
 const text = (value: string) => ({ type: 'string', default: value }) as const;
 const { values } = parseArgs({
-  options: { agents: text('500'), seconds: text('20'), kinds: text('all'), program: text(root) },
+  options: { agents: text('500'), seconds: text('15'), kinds: text('all'), program: text(root) },
 });
 const [count, folder] = [Number(values.agents), temporaryFolder()];
 const common = { folder, network: '127.32', checkout: resolve(values.program), onLog() {} };
@@ -99,6 +99,8 @@ setTimeout(() => {
 console.log(`${machineLine()}, ${JSON.stringify(values)}`);
 await prepare(servers, agents, { folder, settings: '', copy: undefined });
 for (let number = 0; number < count; number++) agents.start(number);
+// An agent counts only once it has started.
+await pause(1_000);
 await untilAll('isInSync');
 servers.hosts.forEach(openAllPorts);
 await timeRestart('without strangers');
