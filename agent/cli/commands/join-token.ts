@@ -30,6 +30,7 @@ import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 interface CreateOptions extends SharedOptions {
   readonly role: Role;
   readonly site?: string;
+  readonly node?: readonly string[];
   readonly ttl: string;
   readonly service?: readonly string[];
   readonly uses?: number;
@@ -59,6 +60,11 @@ export function command(io: Io): Command {
       '--site <name>',
       'for the role remote: the group of hosts that share one link, such as a branch office',
     )
+    .option(
+      '--node <pattern>',
+      'a name that its hosts may take, or a pattern such as till-*; can be repeated (default: any)',
+      (pattern, earlier: readonly string[] = []) => [...earlier, pattern],
+    )
     .option('--ttl <time>', 'time until it expires, such as 30m or 7d', inHours, '24h')
     .option('--uses <number>', 'number of hosts that can use it (default: any number)', wholeNumber)
     .option(
@@ -81,10 +87,11 @@ export function command(io: Io): Command {
 
 async function create(options: CreateOptions, io: Io): Promise<void> {
   const api = apiOf(options, io);
-  const { role, site, ttl, uses, description, service } = options;
+  const { role, site, node, ttl, uses, description, service } = options;
   const body = JSON.stringify({
     Role: role,
     Site: site,
+    Nodes: node,
     TTL: ttl,
     MaxUses: uses,
     Description: description,
@@ -98,7 +105,7 @@ async function create(options: CreateOptions, io: Io): Promise<void> {
   const limit =
     service === undefined ? byDefault : ` Its hosts may register these services: ${service.join(' ')}.`;
   await io.printError(
-    `Token ${created.ID} is for ${hosts} until ${timeOf(created.Expires)}.${limit} On each host, run: rollcall enroll TOKEN\n`,
+    `Token ${created.ID} is for ${hosts}${namedText(node)} until ${timeOf(created.Expires)}.${limit} On each host, run: rollcall enroll TOKEN\n`,
   );
 }
 
@@ -107,11 +114,11 @@ async function list(options: SharedOptions, io: Io): Promise<void> {
   if (options.format === 'json') return printJson(io, tokens);
   if (tokens.length === 0) return io.print('There are no join tokens.\n');
   const rows = tokens.map(
-    ({ ID, Role, Site, State, Uses, MaxUses, Expires, Services, Description, Hosts, HostCount }) => {
+    ({ ID, Role, Site, Nodes, State, Uses, MaxUses, Expires, Services, Description, Hosts, HostCount }) => {
       const hosts = Hosts.map(({ Node, InCatalog }) => (InCatalog ? Node : `${Node} (not in the catalog)`));
       return [
         ID,
-        Site ? `${Role} (site ${Site})` : Role,
+        (Site ? `${Role} (site ${Site})` : Role) + namedText(Nodes),
         State,
         MaxUses === null ? `${Uses}` : `${Uses} of ${MaxUses}`,
         timeOf(Expires),
@@ -138,6 +145,10 @@ async function revoke(given: string, options: RevokeOptions, io: Io): Promise<vo
   if (Servers.length === 0) return;
   const text = `these servers were not revoked: ${Servers.join(', ')}. Stop each and run \`rollcall force-leave NODE\`; if one is not yours, set up a new cluster, because it has the key of the CA`;
   throw new Exit(exitFailed, stripControlChars(text));
+}
+
+function namedText(patterns: readonly string[] | undefined): string {
+  return patterns === undefined ? '' : ` named ${patterns.join(' or ')}`;
 }
 
 function namesText(names: readonly string[], count: number): string {

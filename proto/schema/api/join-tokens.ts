@@ -12,6 +12,7 @@ export const joinToken = z.object({
   ID: text,
   Role: z.enum(roles),
   Site: text.optional().describe('The site of its hosts. Only a token with the role `remote` can have one.'),
+  Nodes: z.array(text).optional().describe('Patterns for the names that its hosts may take. Missing: any.'),
   State: z.enum(['valid', 'expired', 'used', 'revoked']),
   Uses: count,
   MaxUses: count.nullable().describe('Null: any number of hosts.'),

@@ -26,6 +26,19 @@ export const siteName = z
   .string()
   .max(128)
   .regex(/^[A-Za-z0-9._-]{1,128}$/, 'must be a node name: letters, digits, dots, dashes and underscores');
+/** Patterns for node names. Each needs a letter or digit, because `*` would leave the choice to the host. */
+export const nodePatterns = z
+  .array(
+    z
+      .string()
+      .max(128)
+      .regex(
+        /^(?=.*[A-Za-z0-9])[\w.*?-]+$/,
+        'must be a node name, or a part of one with * or ?, such as till-*',
+      ),
+  )
+  .min(1)
+  .max(64);
 /** SubjectPublicKeyInfo in base64. */
 const publicKey = z.base64().max(256);
 
@@ -43,7 +56,11 @@ export const joinTokenDraft = z.object({
   services: servicePatterns.optional(),
   /** The site of the hosts of this token. Only for the role `remote`. Default: none. */
   site: siteName.optional(),
+  /** The names that the hosts of this token may take. Default: any. */
+  nodes: nodePatterns.optional(),
 });
+/** The fields of a join token that need command level 3. */
+export const joinTokenLimits = { nodes: true } as const;
 export type JoinTokenDraft = z.infer<typeof joinTokenDraft>;
 
 export const joinTokenRow = joinTokenDraft.extend({
@@ -92,6 +109,8 @@ export const enrolledNode = enrollingHost.extend({
   services: servicePatterns.optional(),
   /** The site of a remote host. Default: none. */
   site: siteName.optional(),
+  /** The patterns of the join token that allowed a remote host's name. Missing if the host chose it freely. */
+  namePatterns: nodePatterns.optional(),
 });
 export type EnrolledNode = Readonly<z.infer<typeof enrolledNode>>;
 
@@ -148,14 +167,18 @@ export const enrollmentRpc = {
    * the secret into the token's text. Rejects with BAD_REQUEST if the cluster does not use enrollment.
    */
   'joinToken.create': call(
-    newJoinToken.omit({ site: true }).extend({ role: role.exclude(['remote']) }),
+    newJoinToken.omit({ site: true, ...joinTokenLimits }).extend({ role: role.exclude(['remote']) }),
   ).returns<CreatedJoinToken>(),
   /**
    * Like `joinToken.create`, for the role `remote`. It returns the URLs of the servers' remote ports. Rejects
    * with BAD_REQUEST if no server has such a URL, if the site has the name of another node, or if the upgrade
    * from 1.0 is not finalized.
    */
-  'joinToken.createRemote': call(newJoinToken.omit({ role: true })).returns<CreatedJoinToken>(),
+  'joinToken.createRemote': call(
+    newJoinToken.omit({ role: true, ...joinTokenLimits }),
+  ).returns<CreatedJoinToken>(),
+  /** Creates a join token of any role with one of `joinTokenLimits`, which a server of 1.1 would ignore. */
+  'joinToken.createLimited': call(newJoinToken).returns<CreatedJoinToken>(),
   /** Returns the `remote.advertise_url` of the server that is asked, or null if it has none. */
   'server.remoteUrl': call(z.object({})).returns<{ url: string | null }>(),
   /**

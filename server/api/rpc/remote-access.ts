@@ -130,7 +130,7 @@ const methodsByRule: Readonly<Record<RemoteRule, readonly RpcMethod[]>> = {
     'upgrade.finalize',
   ],
   gossip: ['liveness.observe', 'keyring.run', 'cluster.directory', 'node.testPorts'],
-  never: ['acl.bootstrap'],
+  never: ['acl.bootstrap', 'joinToken.createLimited'],
 };
 
 /** The rule of each method, except for the methods that only servers may call. */

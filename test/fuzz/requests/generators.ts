@@ -405,6 +405,17 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
         site: site(w),
       }),
   ],
+  'joinToken.createLimited': [
+    (w) =>
+      request('joinToken.createLimited', {
+        secretHash: hashSecret(`limited ${uuid(w)}`),
+        role: 'client',
+        description: '',
+        usesMax: null,
+        ttlMs: 60_000,
+        nodes: ['web*'],
+      }),
+  ],
   'joinToken.create': [
     (w) =>
       request('joinToken.create', {

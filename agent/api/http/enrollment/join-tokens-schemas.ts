@@ -7,7 +7,7 @@ import { text } from '../../../../proto/schema/api/fields.ts';
 import { joinToken } from '../../../../proto/schema/api/join-tokens.ts';
 import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
 import { duration } from '../../../../proto/schema/definitions/duration.ts';
-import { joinTokenMsMax, siteName } from '../../../../proto/schema/rpc/enrollment.ts';
+import { joinTokenMsMax, nodePatterns, siteName } from '../../../../proto/schema/rpc/enrollment.ts';
 
 export const joinTokenBody = z.strictObject({
   role: z.enum(roles),
@@ -23,6 +23,7 @@ export const joinTokenBody = z.strictObject({
     .describe(
       'Patterns for the services that its hosts may register. Default: any, or none for the role `remote`.',
     ),
+  nodes: nodePatterns.optional().describe('Patterns for the names that its hosts may take. Default: any.'),
   site: siteName.optional().describe('The site of its hosts. Only for the role `remote`. Default: none.'),
 });
 

@@ -30,7 +30,7 @@ async function create(
   request: ApiRequest,
   { rpc, random }: RouteContext,
 ): Promise<ApiResponse<CreatedJoinToken>> {
-  const { role, ttl, max_uses, description, services, site } = await parseBody(
+  const { role, ttl, max_uses, description, services, site, nodes } = await parseBody(
     request,
     (await schemas()).joinTokenBody,
   );
@@ -43,16 +43,24 @@ async function create(
     ttlMs: Math.round(ttl),
     usesMax: max_uses ?? null,
     ...(services && { services }),
+    ...(site && { site }),
   };
-  const { token, ...cluster } = await (role === 'remote'
-    ? rpc.call('joinToken.createRemote', { ...draft, ...(site && { site }) }).catch(explainOldServer)
-    : rpc.call('joinToken.create', { ...draft, role }));
+  const send = () => {
+    if (nodes !== undefined)
+      return rpc
+        .call('joinToken.createLimited', { ...draft, role, nodes })
+        .catch(explainOldServer('a join token for certain names'));
+    return role === 'remote'
+      ? rpc.call('joinToken.createRemote', draft).catch(explainOldServer('the role remote'))
+      : rpc.call('joinToken.create', { ...draft, role });
+  };
+  const { token, ...cluster } = await send();
   return json({ ...token, Token: formatJoinToken({ role, secret, ...cluster }) });
 }
 
-/** A server of release 1.0 does not know the RPC method. */
-function explainOldServer(error: unknown): never {
-  throw isExpected(error, 'PROTOCOL')
-    ? new ExpectedError('BAD_REQUEST', notFinalizedText('the role remote'))
-    : error;
+/** A server of an earlier release does not know the RPC method for this feature. */
+function explainOldServer(feature: string): (error: unknown) => never {
+  return (error) => {
+    throw isExpected(error, 'PROTOCOL') ? new ExpectedError('BAD_REQUEST', notFinalizedText(feature)) : error;
+  };
 }

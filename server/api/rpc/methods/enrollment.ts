@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { fingerprintOf, joinTokenId } from '../../../../proto/enrollment/join-token.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { isFormerCluster, sameCluster } from '../../../../proto/rpc/handshake/handshake.ts';
+import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { anyService } from '../../../../proto/schema/api/allowed-services.ts';
 import { type ApiJoinToken, listedHostsMax } from '../../../../proto/schema/api/join-tokens.ts';
 import {
@@ -27,7 +28,7 @@ import {
 } from '../../../state/fsm/enrollment/rules.ts';
 import { siteProblem } from '../../../state/fsm/enrollment/site-names.ts';
 import type { EnrollmentState } from '../../../state/fsm/enrollment/state.ts';
-import { defineMethods, idempotentWrite, leaderRead, localRead } from '../method.ts';
+import { defineMethods, idempotentWrite, leaderRead, localRead, type MethodRequest } from '../method.ts';
 import { needsAclsText } from '../remote-access.ts';
 import type { MethodContext } from './context.ts';
 
@@ -45,41 +46,18 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
   'joinToken.create': {
     access: 'acl:write',
     ...idempotentWrite,
-    handle: async ({ ttlMs, ...draft }, { context, consensus: { raftNode } }) => {
-      const caFingerprint = fingerprintOf(authorityOf(context).ca);
-      if (draft.role === 'server' && draft.services !== undefined)
-        throw new ExpectedError(
-          'BAD_REQUEST',
-          'the services of a server cannot be limited, because a server has all rights',
-        );
-      const nowWallMs = context.clock.wallMs();
-      const token = { ...draft, expiresWallMs: nowWallMs + ttlMs };
-      await raftNode.propose({ kind: 'joinToken.create', v: 1, token });
-      const { addresses } = raftNode.status().membership;
-      const servers = [context.id, ...context.otherServers()].flatMap((id) => addresses[id] || []);
-      return { token: listedNew(token, nowWallMs), caFingerprint, servers: servers.slice(0, addressesMax) };
-    },
+    handle: (params, request) => createToken('joinToken.create', params, request),
   },
   'joinToken.createRemote': {
     access: 'acl:write',
     ...idempotentWrite,
-    handle: async ({ ttlMs, ...draft }, request) => {
-      const { context } = request;
-      const { raftNode, fsm } = request.consensus;
-      const caFingerprint = fingerprintOf(authorityOf(context).ca);
-      if (fsm.state.level < levelOf('joinToken.createRemote'))
-        throw new ExpectedError('BAD_REQUEST', notFinalizedText('the role remote'));
-      const urls = await context.remoteUrls.refresh();
-      request.authorize();
-      const problem =
-        (context.tokens === null ? needsAclsText : null) ??
-        (urls.length === 0 ? noUrlText : siteProblem(fsm.state, draft.site));
-      if (problem !== null) throw new ExpectedError('BAD_REQUEST', problem);
-      const nowWallMs = context.clock.wallMs();
-      const token = { ...draft, role: 'remote', expiresWallMs: nowWallMs + ttlMs } as const;
-      await raftNode.propose({ kind: 'joinToken.createRemote', v: 1, token });
-      return { token: listedNew(token, nowWallMs), caFingerprint, servers: urls.slice(0, addressesMax) };
-    },
+    handle: (params, request) =>
+      createToken('joinToken.createRemote', { ...params, role: 'remote' }, request),
+  },
+  'joinToken.createLimited': {
+    access: 'acl:write',
+    ...idempotentWrite,
+    handle: (params, request) => createToken('joinToken.createLimited', params, request),
   },
   'server.remoteUrl': {
     access: 'servers',
@@ -228,6 +206,48 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
   },
 });
 
+async function createToken(
+  kind: 'joinToken.create' | 'joinToken.createRemote' | 'joinToken.createLimited',
+  { ttlMs, ...draft }: ParamsOf<'joinToken.createLimited'>,
+  request: MethodRequest,
+) {
+  const { context } = request;
+  const { raftNode, fsm } = request.consensus;
+  const caFingerprint = fingerprintOf(authorityOf(context).ca);
+  if (fsm.state.level < levelOf(kind)) {
+    const feature = kind === 'joinToken.createRemote' ? 'the role remote' : 'a join token for certain names';
+    throw new ExpectedError('BAD_REQUEST', notFinalizedText(feature));
+  }
+  if (draft.role === 'server' && draft.services !== undefined)
+    throw new ExpectedError(
+      'BAD_REQUEST',
+      'the services of a server cannot be limited, because a server has all rights',
+    );
+  if (draft.role !== 'remote' && draft.site !== undefined)
+    throw new ExpectedError('BAD_REQUEST', 'only remote hosts belong to a site: use the role remote');
+  const { addresses } = raftNode.status().membership;
+  const servers =
+    draft.role === 'remote'
+      ? await remoteUrlsFor(draft.site, request)
+      : [context.id, ...context.otherServers()].flatMap((id) => addresses[id] || []);
+  const nowWallMs = context.clock.wallMs();
+  const token = { ...draft, expiresWallMs: nowWallMs + ttlMs };
+  await raftNode.propose({ kind, v: 1, token });
+  return { token: listedNew(token, nowWallMs), caFingerprint, servers: servers.slice(0, addressesMax) };
+}
+
+/** Returns the URLs of the remote ports. Throws BAD_REQUEST if no remote host of this site could enroll. */
+async function remoteUrlsFor(site: string | undefined, request: MethodRequest): Promise<readonly string[]> {
+  const { context, consensus } = request;
+  const urls = await context.remoteUrls.refresh();
+  request.authorize();
+  const problem =
+    (context.tokens === null ? needsAclsText : null) ??
+    (urls.length === 0 ? noUrlText : siteProblem(consensus.fsm.state, site));
+  if (problem !== null) throw new ExpectedError('BAD_REQUEST', problem);
+  return urls;
+}
+
 function authorityOf({ authority, name }: MethodContext): Authority {
   if (authority !== null) return authority;
   const text = `the server ${name} was not set up with \`rollcall init\` or \`rollcall enroll\`, so it has no join tokens and signs no certificates`;
@@ -248,6 +268,7 @@ function listed(row: JoinTokenRow, nowWallMs: number, all: Hosts = []): ApiJoinT
     ID: joinTokenId(row.secretHash),
     Role: row.role,
     ...(row.site && { Site: row.site }),
+    ...(row.nodes && { Nodes: row.nodes }),
     State: joinTokenState(row, nowWallMs),
     Uses: row.uses,
     MaxUses: row.usesMax,

@@ -7,6 +7,7 @@ import type { Refusal, RejoinRefusal } from '../../../../proto/enrollment/exchan
 import { joinTokenId, roleText } from '../../../../proto/enrollment/join-token.ts';
 import type { ApiJoinToken } from '../../../../proto/schema/api/join-tokens.ts';
 import type { EnrolledNode, EnrollingHost, JoinTokenRow } from '../../../../proto/schema/rpc/enrollment.ts';
+import { matchesGlob, matchesPatterns } from '../../../../proto/text/glob.ts';
 import { noService } from '../../../../proto/text/service-pattern.ts';
 import type { AclState } from '../acl/state.ts';
 import { siteNamed } from '../catalog/host-fields.ts';
@@ -40,15 +41,21 @@ export function isRepetition(state: State, { host, joinSecretHash }: Applicant):
   return row?.publicKey === host.publicKey && row.joinTokenId === joinTokenId(joinSecretHash);
 }
 
-/** Returns the site of the host and the services that it may register, after it has enrolled with `token`. */
+/** Returns what `token` fixes for a host that enrolls with it: its site, its name and its services. */
 export function limitsOfApplicant(
   state: State,
   applicant: Applicant,
   token: JoinTokenRow,
-): Pick<EnrolledNode, 'services' | 'site'> {
+): Pick<EnrolledNode, 'services' | 'site' | 'namePatterns'> {
   const services =
     servicesOfApplicant(state, applicant, token) ?? (token.role === 'remote' ? noService : undefined);
-  return { ...(services && { services }), ...(token.site && { site: token.site }) };
+  const namePatterns =
+    token.role === 'remote' && token.nodes?.filter((pattern) => matchesGlob(pattern, applicant.host.node));
+  return {
+    ...(services && { services }),
+    ...(token.site && { site: token.site }),
+    ...(namePatterns && { namePatterns }),
+  };
 }
 
 /**
@@ -79,6 +86,10 @@ export function refusalOf(state: State, applicant: Applicant, nowWallMs: number)
     const isEnrolled =
       isSameHost && row.role === host.role && (token === undefined || row.site === token.site);
     return { outcome: 'refused', message: unusable, isEnrolled };
+  }
+  if (token?.nodes !== undefined && !matchesPatterns(token.nodes, [host.node])) {
+    const message = `this join token is only for hosts named ${token.nodes.join(' or ')}, not for ${host.node}: choose such a name with --node`;
+    return { outcome: 'refused', message, isEnrolled: false };
   }
   const owner = isSameHost ? undefined : nodeWithKey(state, host.publicKey);
   if (owner !== undefined) return { outcome: 'keyInUse', node: owner };

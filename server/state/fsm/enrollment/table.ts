@@ -17,6 +17,7 @@ import {
   type InitialEnrollment,
   type JoinTokenDraft,
   joinTokenDraft,
+  joinTokenLimits,
   joinTokenRow,
   type RevokedHosts,
   siteName,
@@ -25,6 +26,7 @@ import { type AclState, removeToken } from '../acl/state.ts';
 import type { NodeExitsState } from '../catalog/node-exits.ts';
 import type { Change } from '../change.ts';
 import { EnrolledNodes } from '../enrolled-nodes.ts';
+import { workTopics } from '../fleet/state.ts';
 import { withMovedTimes } from '../move-times.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { forgetInstances, hostsOfRemovedInstances } from '../problems/forget-instances.ts';
@@ -58,7 +60,7 @@ type Readmission = TokenFields & Pick<Applicant, 'host'> & Pick<EnrolledNode, 's
 // The commands of level 1 know neither the role `remote` nor sites.
 const gossipRole = { role: z.enum(['client', 'server']) };
 const gossipHost = enrollingHost.extend(gossipRole);
-const gossipToken = joinTokenDraft.omit({ site: true }).extend(gossipRole);
+const gossipToken = joinTokenDraft.omit({ site: true, ...joinTokenLimits }).extend(gossipRole);
 const remoteRole = { role: z.literal('remote') };
 const remoteHost = enrollingHost.extend(remoteRole);
 
@@ -83,7 +85,8 @@ const admitBody = z.object({
   accessorId: boundedName,
 });
 const tokenCreateBody = z.object({ token: gossipToken });
-const remoteTokenCreateBody = z.object({ token: joinTokenDraft.extend(remoteRole) });
+const remoteTokenCreateBody = z.object({ token: joinTokenDraft.omit(joinTokenLimits).extend(remoteRole) });
+const limitedTokenCreateBody = z.object({ token: joinTokenDraft });
 const tokenRevokeBody = z.object({ id: boundedName, withHosts: z.boolean().optional() });
 
 export const enrollmentTable = defineTable({
@@ -145,6 +148,12 @@ export const enrollmentTable = defineTable({
       level: 2,
       version: 1,
       schema: remoteTokenCreateBody,
+      apply: applyTokenCreate,
+    },
+    'joinToken.createLimited': {
+      level: 3,
+      version: 1,
+      schema: limitedTokenCreateBody,
       apply: applyTokenCreate,
     },
     'enrollment.enrollRemote': { level: 2, version: 1, schema: enrollRemoteBody, apply: applyEnroll },
@@ -226,6 +235,9 @@ function applyEnroll(
     { ...host, accessorIds, joinTokenId: id, isReplaceable: false, ...limits },
     datacenter,
   );
+  // A running agent may now get checks with secrets that were held back.
+  if (limits.namePatterns !== undefined)
+    change.catalog.indexes.change(workTopics(host.node)[1], change.index);
   if (limits.services !== undefined) removeForbiddenServices(change, host.node);
   change.emit({
     Kind: 'node.enrolled',

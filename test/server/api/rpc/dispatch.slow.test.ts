@@ -140,6 +140,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
     { filter, text: '', after: 0, before: null, limit: 1 },
   ],
   'joinToken.create': [managers, { ...joinTokenOf('join'), role: 'client', ttlMs: 1_000 }],
+  'joinToken.createLimited': [managers, { ...joinTokenOf('join'), ttlMs: 1_000, nodes: ['web-*'] }],
   'joinToken.createRemote': [managers, { ...joinTokenOf('join'), ttlMs: 1_000 }],
   'server.remoteUrl': [servers, {}],
   // Only a caller at the remote port may ping.
