@@ -2,9 +2,9 @@
 import { Command } from 'commander';
 import { fleetKindNames, fleetKinds } from '../../../proto/schema/constants.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
+import { hasLiteralSecret } from '../../../proto/text/literal-secrets.ts';
 import { toYaml } from '../../config/convert.ts';
 import { type AgentOptions, apiOf, withConnection } from '../common-options.ts';
-import { hasLiteralSecret } from '../definition-secrets.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 
 export function command(io: Io): Command {

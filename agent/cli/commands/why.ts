@@ -43,6 +43,8 @@ export function command(io: Io): Command {
         if (checks.length > 0 && !checks.some(({ CheckID }) => isLivenessCheckId(CheckID))) {
           return await printFailedCheck(api, node, options, io);
         }
+        for (const { CheckID, Type, Output } of options.format === 'json' ? [] : checks)
+          if (Type === 'refused') await io.print(`${stripControlChars(`${node}/${CheckID}: ${Output}`)}\n`);
         // The liveness check has a warning while all hosts of a site are shut down.
         const warning = checks.find(
           ({ CheckID, Status }) =>
@@ -77,6 +79,10 @@ async function hasUnrecordedFailure(api: Api, node: string): Promise<boolean> {
  * not in gossip, so it can fail only through its checks.
  */
 async function printFailedCheck(api: Api, node: string, options: SharedOptions, io: Io): Promise<void> {
+  // The request fails for a node that is not a target.
+  const target = await api.json(`/v1/targets/${encodeURIComponent(node)}`).catch(() => null);
+  if (target?.Withheld && options.format !== 'json')
+    await io.print(`${stripControlChars(target.Withheld)}.\n`);
   const isFailure = ({ To }: HealthEvent) => To === 'critical' || To === 'stale';
   const { events, logSince } = await readHistory(api, node, ['check.added', 'check.changed'], isFailure);
   const failed = events.findLast(isFailure);

@@ -8,14 +8,9 @@ import { loadSafely } from '../../../proto/runtime/open-files.ts';
 import type { FleetCheckDefinition } from '../../../proto/schema/definitions/fleet.ts';
 import type { CheckDefinition, CheckSpec } from '../../../proto/schema/definitions.ts';
 import { type FleetPolicy, refusalOf, rightsNeeded, tooOldText } from '../../../proto/schema/fleet-rights.ts';
+import { refused } from '../../../proto/schema/refused-check.ts';
 import { parseCron } from '../../../proto/text/cron.ts';
 import { commandLevels } from '../../../proto/version.ts';
-
-/**
- * Interval of the placeholder that stands in for a check that this host refuses to run. It is long because
- * the placeholder's result never changes.
- */
-const refusedIntervalMs = 3_600_000;
 
 /**
  * Returns the definition to run: the check with its `${…}` references resolved, or a placeholder of type
@@ -48,16 +43,4 @@ function whyUnable({ spec, cron }: CheckDefinition): string | null {
 
 function marked(definition: CheckDefinition, spec: CheckSpec, secrets: readonly string[]): CheckDefinition {
   return { ...definition, spec: { ...spec, applied: { secrets } } };
-}
-
-function refused(definition: CheckDefinition, reason: string): CheckDefinition {
-  return {
-    ...definition,
-    initialStatus: null,
-    intervalMs: refusedIntervalMs,
-    cron: null,
-    startPeriodMs: 0,
-    affectsDiscovery: false,
-    spec: { type: 'refused', reason },
-  };
 }

@@ -39,6 +39,9 @@ const agent = z.object({
 
 export const target = z.object({
   Name: text,
+  Withheld: text
+    .optional()
+    .describe('Says which remote hosts are left out because of a secret. Not in the list of all targets.'),
   Checks: z.array(
     z.object({
       CheckID: text,

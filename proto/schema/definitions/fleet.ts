@@ -6,6 +6,7 @@
 import { z } from 'zod';
 import { isHost } from '../../text/address.ts';
 import { parseCron } from '../../text/cron.ts';
+import { hasLiteralSecret } from '../../text/literal-secrets.ts';
 import { boundedName } from '../bounded.ts';
 import type { Labelled } from '../check-labels.ts';
 import type { fleetKinds } from '../constants.ts';
@@ -132,9 +133,15 @@ export interface FleetCheckDefinition {
   readonly source?: string;
 }
 
-export interface FleetCheck extends FleetCheckDefinition {
-  readonly name: string;
+/** What decides which hosts get a fleet check or a target. */
+export interface Distributed {
   readonly select: Selector;
+  /** Set if a secret is written out in the definition. */
+  readonly hasSecret?: true;
+}
+
+export interface FleetCheck extends FleetCheckDefinition, Distributed {
+  readonly name: string;
 }
 
 interface FleetNode {
@@ -142,7 +149,7 @@ interface FleetNode {
   readonly meta: Readonly<Record<string, string>>;
 }
 
-export interface Target extends FleetNode {
+export interface Target extends FleetNode, Distributed {
   readonly address: string;
   readonly agents: number;
   /**
@@ -150,7 +157,6 @@ export interface Target extends FleetNode {
    * different values for this key. '' means no such preference.
    */
   readonly spread: string;
-  readonly select: Selector;
   readonly checks: readonly FleetCheckDefinition[];
 }
 
@@ -231,7 +237,13 @@ function buildFleetCheck({ select, ...raw }: Raw<'fleet_checks'>, parsing: Parsi
   if (replacesDefault && isDefaultCheckId(id))
     parsing.refuse('replaces_default', `needs a check with an id of its own, such as ${replacesDefault}-db`);
   const definition = { ...check.definition, ...(replacesDefault && { replacesDefault }) };
-  return { ...check, definition, name: id, select: selector };
+  return {
+    ...check,
+    definition,
+    name: id,
+    select: selector,
+    ...(hasLiteralSecret(parsing.value) && { hasSecret: true }),
+  };
 }
 
 function buildTarget(raw: Raw<'targets'>, parsing: Parsing): Target {
@@ -270,6 +282,7 @@ function buildTarget(raw: Raw<'targets'>, parsing: Parsing): Target {
     spread: from.spread ?? '',
     select: { ...select, meta: [...select.meta, ...selectorOf({ site: from.site }, ['from'], refuse).meta] },
     checks,
+    ...(hasLiteralSecret(parsing.value) && { hasSecret: true }),
   };
 }
 

@@ -163,6 +163,8 @@ export function requireRemoteAccess(method: string, params: unknown, request: Me
   if (remoteHost !== undefined) {
     if (context.tokens === null) throw denied(needsAclsText);
     if (method === 'node.claim') requireOwnClaim(remoteHost, params as ParamsOf<'node.claim'>, request);
+    if (method === 'fleet.work' && (params as ParamsOf<'fleet.work'>).node !== remoteHost)
+      throw denied('a remote agent may read only its own checks');
     if (method === 'cron.ping' && ((params as ParamsOf<'cron.ping'>).remoteHost ?? remoteHost) !== remoteHost)
       throw denied('a remote agent may report a cron job only in its own name');
     // The policies of the anonymous token may name nodes and services.

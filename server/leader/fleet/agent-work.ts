@@ -8,9 +8,13 @@ import { hashText } from '../../../proto/encoding/hash.ts';
 import { mapSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
+import type { FleetCheckDefinition } from '../../../proto/schema/definitions/fleet.ts';
+import { refused } from '../../../proto/schema/refused-check.ts';
 import type { AgentWork } from '../../../proto/schema/rpc/fleet.ts';
+import { hasLiteralSecret } from '../../../proto/text/literal-secrets.ts';
 import { parsed } from '../../state/fsm/fleet/definitions.ts';
 import { workTopics } from '../../state/fsm/fleet/state.ts';
+import { isWithheld, withheldReason } from '../../state/fsm/fleet/withheld.ts';
 import { isSelected } from '../../state/fsm/fleet-selection.ts';
 import type { State } from '../../state/fsm/state.ts';
 
@@ -35,19 +39,29 @@ export function* workOf(
   // Read all rows before the first `yield`, because the state can change while this generator is paused.
   const index = workIndex(state, host.name);
   const fleetRows = [...state.fleet.fleet_checks.values()];
-  const targetRows = [...(state.agentTargets.get(host.name) ?? [])]
+  const assignedRows = [...(state.agentTargets.get(host.name) ?? [])]
     .sort()
     .map((name) => state.fleet.targets.get(name)!);
   const checkRows = fleetRows.filter((row) => isSelected(parsed('fleet_checks', row).select, host));
+  const withheld = new Set(
+    checkRows.filter((row) => isWithheld(state, parsed('fleet_checks', row), host.name)),
+  );
+  // A changed target keeps its former agents until the leader has planned again.
+  const mayRead = yield* mapSliced(assignedRows, (row) => {
+    const target = parsed('targets', row);
+    return !target.hasSecret || (isSelected(target.select, host) && !isWithheld(state, target, host.name));
+  });
+  const targetRows = assignedRows.filter((_, at) => mayRead[at]);
   const hash = createHash('sha256');
-  yield* mapSliced([...checkRows, ...targetRows], ({ revision, source }) =>
-    hash.update(`${revision} ${source}\n`),
+  // With the digest of a withheld source, the host could test guesses of the secret.
+  yield* mapSliced([...checkRows, ...targetRows], (row) =>
+    hash.update(`${row.revision} ${withheld.has(row) ? row.name : row.source}\n`),
   );
   const digest = checkRows.length + targetRows.length === 0 ? '' : hash.digest('hex');
   if (digest === known) return { index, digest, work: null };
   const checks = checkRows.map((row) => {
-    const { name: _name, select: _select, ...check } = parsed('fleet_checks', row);
-    return check;
+    const { name: _name, select: _select, hasSecret: _hasSecret, ...check } = parsed('fleet_checks', row);
+    return withheld.has(row) ? placeholderOf(check) : check;
   });
   const targets = yield* mapSliced(targetRows, (row) => ({
     name: row.name,
@@ -55,6 +69,20 @@ export function* workOf(
     checks: parsed('targets', row).checks,
   }));
   return { index, digest, work: { checks, targets } };
+}
+
+/** The host reports a withheld check as a warning, so that nobody takes the missing check for good health. */
+function placeholderOf({ definition }: FleetCheckDefinition): FleetCheckDefinition {
+  const { id, labels, ...rest } = definition;
+  const kept = {
+    ...rest,
+    id,
+    name: id,
+    notes: '',
+    token: '',
+    ...(labels && !hasLiteralSecret(labels) && { labels }),
+  };
+  return { definition: refused(kept, withheldReason('select')), rights: [] };
 }
 
 /**

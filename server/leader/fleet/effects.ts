@@ -12,6 +12,7 @@ import { joinNames } from '../../../proto/text/join-names.ts';
 import { spellingAdvice } from '../../../proto/text/suggest.ts';
 import { agentNodes, parsedOrNull } from '../../state/fsm/fleet/definitions.ts';
 import type { FleetRow } from '../../state/fsm/fleet/state.ts';
+import { isWithheld, withheldReason, withheldText } from '../../state/fsm/fleet/withheld.ts';
 import { isSelected, mayCheckTarget } from '../../state/fsm/fleet-selection.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { requirementsKey } from '../targets/assign.ts';
@@ -26,6 +27,7 @@ const overridden: Obstacle = {
   reason:
     'a local check has the same id: give the fleet check another id, or remove the local check. The checks of the package count as local if their checks.yaml was changed',
 };
+const withheld: Obstacle = { effect: 'will not run', reason: withheldReason('select') };
 
 /**
  * Returns the changes that a `rollcall apply` makes, and its warnings. The warnings cover all submitted
@@ -38,7 +40,12 @@ export function* effectsOf(
   const agents = agentNodes(state).filter((row) => row.state !== 'left');
   const hostsOf = (check: FleetCheck) => agents.filter((row) => appliesTo(state, check, row));
   const runningOn = (check: FleetCheck | null) =>
-    new Set(check && hostsOf(check).filter((host) => !isOverriding(localCheckOn(state, host, check))));
+    new Set(
+      check &&
+        hostsOf(check).filter(
+          (host) => !isOverriding(localCheckOn(state, host, check)) && !isWithheld(state, check, host.name),
+        ),
+    );
   const affected = (row: FleetRow | undefined, check: FleetCheck | null) => {
     const before = runningOn(row === undefined ? null : parsedOrNull('fleet_checks', row));
     const after = runningOn(check);
@@ -89,8 +96,10 @@ export function* effectsOf(
     yield;
   }
   for (const [target, names] of targets.values()) {
-    const warning = targetWarning(target, agents);
-    if (warning !== null) warnings.push(`targets ${joinNames(names)}: ${warning}`);
+    const allowed = agents.filter(({ name }) => !isWithheld(state, target, name));
+    const leftOut = withheldText(state, target, agents);
+    for (const warning of [leftOut, targetWarning(target, allowed, leftOut !== '')])
+      if (warning) warnings.push(`targets ${joinNames(names)}: ${warning}`);
     yield;
   }
   warnings.push(...(yield* findUnknownNames(state, plan, agents)));
@@ -163,7 +172,11 @@ function fleetWarnings(state: Readonly<State>, check: FleetCheck, hosts: readonl
   for (const row of hosts) {
     const local = localCheckOn(state, row, check);
     if (local && !isOverriding(local)) withServiceCheck.push(row.name);
-    const obstacle = isOverriding(local) ? overridden : obstacleOn(row);
+    const obstacle = isOverriding(local)
+      ? overridden
+      : isWithheld(state, check, row.name)
+        ? withheld
+        : obstacleOn(row);
     if (obstacle !== null) {
       const group = hindered.get(obstacle.reason) ?? { ...obstacle, names: [] };
       hindered.set(obstacle.reason, group);
@@ -261,10 +274,14 @@ function ownAddressWarnings({ name, select: { node }, checks }: Target): string[
   });
 }
 
-function targetWarning({ select, checks, spread }: Target, agents: readonly NodeRow[]): string | null {
+function targetWarning(
+  { select, checks, spread }: Target,
+  agents: readonly NodeRow[],
+  hasLeftOut: boolean,
+): string | null {
   const selected = agents.filter((row) => mayCheckTarget(select, row));
   if (selected.length === 0)
-    return 'no agent matches the selector, so the status stays unknown until one does';
+    return `no ${hasLeftOut ? 'other ' : ''}agent matches the selector, so the status stays unknown until one does`;
   const obstacleOn = obstacleFinder(checks);
   const able = selected.filter((row) => obstacleOn(row) === null);
   if (able.length === 0) return `no agent will check, because ${obstacleOn(selected[0]!)!.reason}`;

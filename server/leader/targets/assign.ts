@@ -49,10 +49,11 @@ interface Candidate extends AvailableAgent {
  * Returns a key that is equal for all targets (hosts or URLs to check) that can be checked by the same agents
  * and have the same `spread` setting.
  */
-export function requirementsKey({ select, spread, checks }: Target): string {
+export function requirementsKey({ select, spread, checks, hasSecret }: Target): string {
   return JSON.stringify([
     select,
     spread,
+    hasSecret,
     checks.flatMap(({ rights, level }) => [...rights, ...(level ? [level] : [])]),
   ]);
 }
@@ -68,6 +69,7 @@ export function requirementsKey({ select, spread, checks }: Target): string {
 export function* planMoves(
   assignments: readonly Assignment[],
   available: readonly AvailableAgent[],
+  isWithheld: (target: Target, node: string) => boolean,
 ): Work<Move[]> {
   const all = available.map((agent): Candidate => ({ ...agent, hash: hashText(agent.row.name), load: 0 }));
   const byRequirements = new Map<string, Map<string, Candidate>>();
@@ -76,7 +78,12 @@ export function* planMoves(
   for (const assignment of assignments) {
     const { target, agents } = assignment;
     const key = requirementsKey(target);
-    const candidates = byRequirements.get(key) ?? candidatesOf(target, all);
+    const candidates =
+      byRequirements.get(key) ??
+      candidatesOf(
+        target,
+        all.filter(({ row }) => !isWithheld(target, row.name)),
+      );
     byRequirements.set(key, candidates);
     const staying = agents.filter((name) => !assignment.refusing.has(name));
     const chosen = staying.flatMap((name) => candidates.get(name) ?? []).slice(0, target.agents);

@@ -18,6 +18,7 @@ import type { TargetResult } from '../../../proto/schema/rpc/fleet.ts';
 import type { TargetUpdate } from '../../state/fsm/fleet/commands.ts';
 import { agentNodes, parsedOrNull } from '../../state/fsm/fleet/definitions.ts';
 import type { FleetRow } from '../../state/fsm/fleet/state.ts';
+import { isWithheld } from '../../state/fsm/fleet/withheld.ts';
 import { linkParentOf, onlyAgentOf } from '../../state/fsm/problems/link-parents.ts';
 import { siteOf } from '../../state/fsm/site-members.ts';
 import type { LeaderContext } from '../context.ts';
@@ -159,7 +160,10 @@ export class TargetMonitor {
     if (inputs === this.#planned.inputs && this.#running.nowMs() < this.#planned.againMs) return;
     this.#reports.forgetRefusals(state().fleet.targets, this.#availableSince);
     const assignments = await runSliced(clock, this.#assignments());
-    const planned = await runSliced(clock, planMoves(assignments, available));
+    const planned = await runSliced(
+      clock,
+      planMoves(assignments, available, (target, node) => isWithheld(state(), target, node)),
+    );
     // A target keeps its last agents while their link is down, so that it is known to be stale because of
     // that link. It also keeps the stopped hosts of a site, so that it still belongs to that site.
     const isBehindLink = (node: string) =>
@@ -199,8 +203,9 @@ export class TargetMonitor {
       const isSettled = nowMs - sinceMs >= settleMs;
       availableSince.set(row.name, sinceMs);
       available.push({ row, isSettled });
+      const joinTokenId = this.#leader.state().enrolledNodes.get(row.name)?.joinTokenId;
       // Include `modifyIndex`, which rises when a node's metadata or settings change.
-      texts.push(`${row.name} ${row.modifyIndex} ${isSettled}`);
+      texts.push(`${row.name} ${row.modifyIndex} ${isSettled} ${joinTokenId}`);
     });
     this.#availableSince = availableSince;
     return { available, agents: texts.join() };

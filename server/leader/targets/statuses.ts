@@ -15,8 +15,9 @@ import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { isReachable } from '../../../proto/schema/member-report.ts';
 import type { AgentView } from '../../../proto/schema/rpc/fleet.ts';
 import type { TargetUpdate } from '../../state/fsm/fleet/commands.ts';
-import { parsedOrNull, unreadableText } from '../../state/fsm/fleet/definitions.ts';
+import { agentNodes, parsedOrNull, unreadableText } from '../../state/fsm/fleet/definitions.ts';
 import type { FleetRow } from '../../state/fsm/fleet/state.ts';
+import { withheldText } from '../../state/fsm/fleet/withheld.ts';
 import type { LeaderContext } from '../context.ts';
 import { AwaitedAgents, restartMs } from './awaited.ts';
 import { isUsable, type Majority, majorityOf, outputOf, reasonIn, summaryOf } from './majority.ts';
@@ -179,7 +180,10 @@ export class TargetStatuses {
         (waitMs > 0 ? unreportedMs - waitMs : lastedMs(`unchecked ${name}/${id}`)) >= uncheckedMs;
       if (!isTimeUp && !this.#isCutOff(row)) continue;
       const views = this.#views(row, id);
-      const output = target === null ? unreadableText(row) : uncheckedText(views);
+      const state = this.#leader.state();
+      const leftOut =
+        target?.hasSecret && views.length === 0 ? withheldText(state, target, agentNodes(state)) : '';
+      const output = target === null ? unreadableText(row) : `${uncheckedText(views)}\n${leftOut}`.trim();
       update({ check: id, status: 'stale', output }, views);
     }
     if (ties.length > 0 && (hasTieEnded || !ties.every(isWarnedOf))) {

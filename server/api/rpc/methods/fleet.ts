@@ -18,7 +18,9 @@ import { commandOf, planApply, planRemoval } from '../../../leader/fleet/plan.ts
 import { planStatusPage } from '../../../leader/fleet/status-page-plan.ts';
 import { costOf } from '../../../leader/rate-limits.ts';
 import { metaOf } from '../../../state/fsm/catalog/host-fields.ts';
+import { agentNodes, parsedOrNull } from '../../../state/fsm/fleet/definitions.ts';
 import { cronCheckId, workTopics } from '../../../state/fsm/fleet/state.ts';
+import { withheldText } from '../../../state/fsm/fleet/withheld.ts';
 import { sortedEntries } from '../../../state/fsm/table.ts';
 import { requireOwnNode } from '../caller.ts';
 import { defineMethods, idempotentWrite, leaderRead, localRead, type MethodRequest } from '../method.ts';
@@ -174,7 +176,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
     handle: async ({ param: name }, request) => {
       if (name === '') throw new ExpectedError('BAD_REQUEST', 'Missing target name');
       const [target] = await readTargets([name], request);
-      if (target !== undefined) return target;
+      if (target !== undefined) return { ...target, ...withheldOf(name, request) };
       throw new ExpectedError('NOT_FOUND', `there is no target ${JSON.stringify(name)}`);
     },
   },
@@ -245,6 +247,18 @@ function monitorOf({ context }: MethodRequest) {
   const { targets } = leaderTasksOf(context);
   if (targets === null) throw new ExpectedError('NO_LEADER');
   return targets;
+}
+
+/** Names the remote hosts that may not check a target, as far as the token may read them. */
+function withheldOf(name: string, { consensus, caller }: MethodRequest): { Withheld?: string } {
+  const { state } = consensus.fsm;
+  const row = state.fleet.targets.get(name);
+  const target = row && parsedOrNull('targets', row);
+  if (!target?.hasSecret) return {};
+  const access = caller.access();
+  const readable = agentNodes(state).filter((host) => access.allows('node:read', host.name));
+  const text = withheldText(state, target, readable);
+  return text === '' ? {} : { Withheld: text };
 }
 
 /** Returns the status of those of the named targets that exist and that the token may read. */

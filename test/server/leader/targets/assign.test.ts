@@ -35,7 +35,7 @@ function settle(
       mayMove: true,
       refusing,
     }));
-    const moves = runAtOnce(planMoves(now, agents));
+    const moves = runAtOnce(planMoves(now, agents, () => false));
     if (moves.length === 0) return starts;
     for (const [name, next] of moves) {
       starts += next.filter((node) => !assigned.get(name)?.includes(node)).length;

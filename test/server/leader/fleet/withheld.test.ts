@@ -1,0 +1,101 @@
+import { expect, test } from 'vitest';
+import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
+import type { FleetKind } from '../../../../proto/schema/definitions/fleet.ts';
+import { type JoinTokenDraft, nodePatterns } from '../../../../proto/schema/rpc/enrollment.ts';
+import { workOf } from '../../../../server/leader/fleet/agent-work.ts';
+import { commandOf, planApply } from '../../../../server/leader/fleet/plan.ts';
+import { metaOf } from '../../../../server/state/fsm/catalog/host-fields.ts';
+import { applicant, joinTokenOf, tokenFields } from '../../api/enrollment/fixtures.ts';
+import { FsmHarness } from '../../fsm-harness.ts';
+
+const node = 'till-db';
+const check = { id: 'db', name: 'db', http: 'http://app:hunter22@db.example/', interval: '10s' };
+
+class Cluster extends FsmHarness {
+  enroll(fields: Partial<JoinTokenDraft>) {
+    const secret = JSON.stringify(fields);
+    const token = { ...joinTokenOf(secret, fields), role: 'remote' } as const;
+    this.commit({ kind: 'joinToken.createLimited', v: 1, token });
+    const body = { ...applicant(node, secret, 'remote'), ...tokenFields() };
+    return this.commit({ kind: 'enrollment.enrollRemote', v: 1, ...body }).refusal;
+  }
+
+  define(kind: FleetKind, definition: object): void {
+    const plan = runAtOnce(planApply(this.fsm.state, [{ kind, source: JSON.stringify(definition) }], false));
+    this.commit({ kind: 'fleet.put', v: 1, ...commandOf(plan, { by: '', token: '' }, 'dc1') });
+  }
+
+  work(digest = 'old') {
+    const meta = metaOf(this.fsm.state, { node, nodeId: '', meta: { role: 'db', site: 'porto' } });
+    return runAtOnce(workOf(this.fsm.state, { name: node, meta }, digest));
+  }
+}
+
+function clusterWith(token: Partial<JoinTokenDraft>): Cluster {
+  const cluster = new Cluster();
+  Object.assign(cluster.fsm.state, { level: 3 });
+  expect(cluster.enroll(token)).toBeNull();
+  return cluster;
+}
+
+const lisbon = { site: 'lisbon' };
+const tills = { nodes: ['till-*'] };
+
+test.each<[Partial<JoinTokenDraft>, object, boolean]>([
+  [lisbon, {}, false],
+  [lisbon, { meta: { role: 'db' } }, false],
+  [lisbon, { node }, false],
+  [lisbon, { site: '!porto' }, false],
+  [lisbon, { site: 'porto' }, false],
+  [lisbon, { site: 'lisbon', node: '!till-*' }, false],
+  [lisbon, { site: 'lisbon' }, true],
+  [lisbon, { meta: { site: '*' } }, true],
+  [{}, { site: '!*' }, false],
+  [{}, { site: '*' }, false],
+  [tills, { node: '*' }, false],
+  [tills, { node: '!web-*' }, false],
+  [tills, { node: ['*-db', 'till-1'] }, false],
+  [tills, { node: 'TILL-*' }, true],
+  [tills, { node }, true],
+  [{ nodes: [node] }, { node: '*-db' }, true],
+])('with the token %j and the selector %j, a remote host gets the secret: %s', (token, select, isSent) => {
+  const cluster = clusterWith(token);
+  cluster.define('fleet_checks', { ...check, notes: check.http, token: 'hunter22', select });
+  cluster.define('targets', { name: 'shop', checks: [check], from: { select } });
+  cluster.commit({ kind: 'targets.assign', v: 1, moves: [['shop', [node]]] });
+  const { checks, targets } = cluster.work().work!;
+  expect([checks, targets].map((sent) => JSON.stringify(sent).includes('hunter22'))).toEqual([
+    isSent,
+    isSent,
+  ]);
+});
+
+test('a withheld check is a placeholder until the host enrolls with a token for its name', () => {
+  const cluster = clusterWith({});
+  cluster.define('fleet_checks', { ...check, select: { node } });
+  cluster.define('fleet_checks', { ...check, id: 'open', http: 'http://db.example/' });
+  const before = cluster.work();
+  expect(before.work!.checks.map(({ definition }) => definition.spec.type)).toEqual(['refused', 'http']);
+  cluster.enroll(tills);
+  const after = cluster.work(before.digest);
+  expect(after.index).toBeGreaterThan(before.index);
+  expect(after.work!.checks.map(({ definition }) => definition.spec.type)).toEqual(['http', 'http']);
+});
+
+test('the digest does not depend on a withheld secret', () => {
+  const [one, other] = ['first', 'second'].map((password) => {
+    const cluster = clusterWith({});
+    cluster.define('fleet_checks', { ...check, http: `http://app:${password}@db.example/` });
+    return cluster.work().digest;
+  });
+  expect(one).toBe(other);
+});
+
+test('a join token enrolls only its names, and must fix a part of them', () => {
+  expect(clusterWith({}).enroll({ nodes: ['probe-*'] })).toMatchObject({
+    message: expect.stringContaining('only for hosts named probe-*'),
+  });
+  expect(['*', '?*', '!db-*', 'db-*'].filter((each) => nodePatterns.safeParse([each]).success)).toEqual([
+    'db-*',
+  ]);
+});
