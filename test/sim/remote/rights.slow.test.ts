@@ -165,3 +165,43 @@ test('27: a flood of wrong join tokens is refused, fills neither the log nor Raf
   expect(observer.logged(/r1/)).toEqual([]);
   expect(cluster.link('r1').dials).toBe(dials);
 });
+
+test('a secret is withheld from a host that has chosen its name, and the operator is told', async () => {
+  const { cluster, system, run } = await started({ servers: 1, hosts: { r1: { site: 'lisbon' } } });
+  const notes = 'https://app:hunter22@db.example/';
+  const check = { id: 'db', name: 'db', tcp: 'cloud:443', interval: '5s', notes };
+  const applyFor = async (select: object) => {
+    const { warnings } = await apply(system, {
+      fleet_checks: [{ ...check, select }],
+      targets: [{ name: 'shop-db', checks: [check], from: { select } }],
+    });
+    await run(40_000);
+    const all = { query: { of: 'all' }, mode: 'stale', maxStaleMs: null } as const;
+    const { rows } = await callLeader(system, 'catalog.query', all);
+    const checks = rows.checks.filter(({ id }) => id === 'db');
+    return { warnings, results: checks.map((row) => `${row.node} ${row.status} ${row.output}`).sort() };
+  };
+  expect(await applyFor({ node: 'r*' })).toEqual({
+    warnings: [
+      expect.stringContaining('db: will not run on r1, because it contains a secret'),
+      expect.stringContaining('shop-db: r1 will not check the target, because it contains a secret'),
+      expect.stringContaining('shop-db: no other agent matches'),
+    ],
+    results: [
+      expect.stringMatching(/^r1 warning .*contains a secret/),
+      expect.stringMatching(/^shop-db stale .*r1 will not check/s),
+    ],
+  });
+  expect(await applyFor({ site: 'lisbon' })).toEqual({
+    warnings: [],
+    results: [expect.stringMatching(/^r1 passing/), expect.stringMatching(/^shop-db passing/)],
+  });
+  const stolen = cluster.host('r1');
+  const connection = (await outcome(cluster, connectAs(cluster, stolen, 'remote'))) as RpcConnection;
+  const params = { node: 'R1', nodeId: stolen.api!.facts.nodeId, meta: {}, digest: '' };
+  const answer = await outcome(
+    cluster,
+    connection.call('fleet.work', params, { token: tokenOf('r1', 'agent') }),
+  );
+  expect(String(answer)).toContain('only its own checks');
+});

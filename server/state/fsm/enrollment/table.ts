@@ -26,7 +26,6 @@ import { type AclState, removeToken } from '../acl/state.ts';
 import type { NodeExitsState } from '../catalog/node-exits.ts';
 import type { Change } from '../change.ts';
 import { EnrolledNodes } from '../enrolled-nodes.ts';
-import { workTopics } from '../fleet/state.ts';
 import { withMovedTimes } from '../move-times.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { forgetInstances, hostsOfRemovedInstances } from '../problems/forget-instances.ts';
@@ -235,9 +234,6 @@ function applyEnroll(
     { ...host, accessorIds, joinTokenId: id, isReplaceable: false, ...limits },
     datacenter,
   );
-  // A running agent may now get checks with secrets that were held back.
-  if (limits.namePatterns !== undefined)
-    change.catalog.indexes.change(workTopics(host.node)[1], change.index);
   if (limits.services !== undefined) removeForbiddenServices(change, host.node);
   change.emit({
     Kind: 'node.enrolled',

@@ -7,6 +7,8 @@ import { appliedPageLevel, fleetKinds } from '../../../../proto/schema/constants
 import { findAppliedError } from '../../../../proto/schema/notify/applied.ts';
 import { appliedPageSchema } from '../../../../proto/schema/status-page-settings.ts';
 import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
+import type { Change } from '../change.ts';
+import type { EnrollmentState } from '../enrollment/state.ts';
 import { count, defineTable } from '../table.ts';
 import {
   applyDefinitions,
@@ -33,7 +35,7 @@ import {
   cronRemotePingRefusal,
 } from './cron-commands.ts';
 import { restoreFleet } from './restore.ts';
-import { cronRun, type FleetState, fleetRow, setAgents, setCronRun } from './state.ts';
+import { cronRun, type FleetState, fleetRow, setAgents, setCronRun, workTopics } from './state.ts';
 
 export const fleetTable = defineTable({
   name: 'applied',
@@ -90,6 +92,12 @@ export const fleetTable = defineTable({
   restore: restoreFleet,
   onClockStep({ cronRuns }, { stepOf }) {
     for (const [name, run] of cronRuns) cronRuns.set(name, afterClockStep(run, stepOf));
+  },
+  onEvent({ state, catalog, index }: Change<FleetState & EnrollmentState>, { Kind, Node }) {
+    // A running agent whose name is now fixed may get checks that were withheld.
+    if (Kind === 'node.enrolled' && state.enrolledNodes.get(Node)?.namePatterns !== undefined)
+      catalog.indexes.change(workTopics(Node)[1], index);
+    return false;
   },
   commands: {
     'fleet.put': { level: 1, version: 1, schema: definitionsBody, apply: applyDefinitions },

@@ -1,9 +1,7 @@
 import { expect, test } from 'vitest';
 import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
-import type { FleetKind } from '../../../../proto/schema/definitions/fleet.ts';
 import { type JoinTokenDraft, nodePatterns } from '../../../../proto/schema/rpc/enrollment.ts';
 import { workOf } from '../../../../server/leader/fleet/agent-work.ts';
-import { commandOf, planApply } from '../../../../server/leader/fleet/plan.ts';
 import { metaOf } from '../../../../server/state/fsm/catalog/host-fields.ts';
 import { applicant, joinTokenOf, tokenFields } from '../../api/enrollment/fixtures.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
@@ -18,11 +16,6 @@ class Cluster extends FsmHarness {
     this.commit({ kind: 'joinToken.createLimited', v: 1, token });
     const body = { ...applicant(node, secret, 'remote'), ...tokenFields() };
     return this.commit({ kind: 'enrollment.enrollRemote', v: 1, ...body }).refusal;
-  }
-
-  define(kind: FleetKind, definition: object): void {
-    const plan = runAtOnce(planApply(this.fsm.state, [{ kind, source: JSON.stringify(definition) }], false));
-    this.commit({ kind: 'fleet.put', v: 1, ...commandOf(plan, { by: '', token: '' }, 'dc1') });
   }
 
   work(digest = 'old') {
@@ -60,8 +53,8 @@ test.each<[Partial<JoinTokenDraft>, object, boolean]>([
   [{ nodes: [node] }, { node: '*-db' }, true],
 ])('with the token %j and the selector %j, a remote host gets the secret: %s', (token, select, isSent) => {
   const cluster = clusterWith(token);
-  cluster.define('fleet_checks', { ...check, notes: check.http, token: 'hunter22', select });
-  cluster.define('targets', { name: 'shop', checks: [check], from: { select } });
+  cluster.define({ fleet_checks: [{ ...check, notes: check.http, token: 'hunter22', select }] });
+  cluster.define({ targets: [{ name: 'shop', checks: [check], from: { select } }] });
   cluster.commit({ kind: 'targets.assign', v: 1, moves: [['shop', [node]]] });
   const { checks, targets } = cluster.work().work!;
   expect([checks, targets].map((sent) => JSON.stringify(sent).includes('hunter22'))).toEqual([
@@ -72,8 +65,8 @@ test.each<[Partial<JoinTokenDraft>, object, boolean]>([
 
 test('a withheld check is a placeholder until the host enrolls with a token for its name', () => {
   const cluster = clusterWith({});
-  cluster.define('fleet_checks', { ...check, select: { node } });
-  cluster.define('fleet_checks', { ...check, id: 'open', http: 'http://db.example/' });
+  cluster.define({ fleet_checks: [{ ...check, select: { node } }] });
+  cluster.define({ fleet_checks: [{ ...check, id: 'open', http: 'http://db.example/' }] });
   const before = cluster.work();
   expect(before.work!.checks.map(({ definition }) => definition.spec.type)).toEqual(['refused', 'http']);
   cluster.enroll(tills);
@@ -85,7 +78,7 @@ test('a withheld check is a placeholder until the host enrolls with a token for 
 test('the digest does not depend on a withheld secret', () => {
   const [one, other] = ['first', 'second'].map((password) => {
     const cluster = clusterWith({});
-    cluster.define('fleet_checks', { ...check, http: `http://app:${password}@db.example/` });
+    cluster.define({ fleet_checks: [{ ...check, http: `http://app:${password}@db.example/` }] });
     return cluster.work().digest;
   });
   expect(one).toBe(other);
