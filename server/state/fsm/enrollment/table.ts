@@ -17,6 +17,7 @@ import {
   type InitialEnrollment,
   type JoinTokenDraft,
   joinTokenDraft,
+  joinTokenLimits,
   joinTokenRow,
   type RevokedHosts,
   siteName,
@@ -58,7 +59,7 @@ type Readmission = TokenFields & Pick<Applicant, 'host'> & Pick<EnrolledNode, 's
 // The commands of level 1 know neither the role `remote` nor sites.
 const gossipRole = { role: z.enum(['client', 'server']) };
 const gossipHost = enrollingHost.extend(gossipRole);
-const gossipToken = joinTokenDraft.omit({ site: true }).extend(gossipRole);
+const gossipToken = joinTokenDraft.omit({ site: true, ...joinTokenLimits }).extend(gossipRole);
 const remoteRole = { role: z.literal('remote') };
 const remoteHost = enrollingHost.extend(remoteRole);
 
@@ -83,7 +84,8 @@ const admitBody = z.object({
   accessorId: boundedName,
 });
 const tokenCreateBody = z.object({ token: gossipToken });
-const remoteTokenCreateBody = z.object({ token: joinTokenDraft.extend(remoteRole) });
+const remoteTokenCreateBody = z.object({ token: joinTokenDraft.omit(joinTokenLimits).extend(remoteRole) });
+const limitedTokenCreateBody = z.object({ token: joinTokenDraft });
 const tokenRevokeBody = z.object({ id: boundedName, withHosts: z.boolean().optional() });
 
 export const enrollmentTable = defineTable({
@@ -145,6 +147,12 @@ export const enrollmentTable = defineTable({
       level: 2,
       version: 1,
       schema: remoteTokenCreateBody,
+      apply: applyTokenCreate,
+    },
+    'joinToken.createLimited': {
+      level: 3,
+      version: 1,
+      schema: limitedTokenCreateBody,
       apply: applyTokenCreate,
     },
     'enrollment.enrollRemote': { level: 2, version: 1, schema: enrollRemoteBody, apply: applyEnroll },
