@@ -29,7 +29,7 @@ export function command(io: Io): Command {
     .option('--prune', 'remove the member from the member list')
     .option(
       '--revoke',
-      'remove an enrolled client agent even if it is alive: its certificate, tokens, services and checks',
+      'remove an enrolled host even if it is alive, with its certificate, tokens, services and checks; also revokes a name that the servers do not know',
     )
     .action(async (node: string, options: Options) => {
       const query = { ...(options.prune && { prune: '' }), ...(options.revoke && { revoke: '' }) };
@@ -46,6 +46,7 @@ export function command(io: Io): Command {
         });
       const result = tryParseJson(answer);
       const isRevoked = isRecord(result) && result.Revoked === true;
+      const isNameOnly = isRecord(result) && result.NameOnly === true;
       if (options.revoke && !isRevoked)
         await io.printError(`${stripControlChars(node)} is not enrolled, or is revoked already.\n`);
       // Ignore errors after a revocation: this command's own token may have belonged to the revoked node.
@@ -63,7 +64,9 @@ export function command(io: Io): Command {
           Node: node,
           Pruned: options.prune === true,
           ...(isRevoked && { Revoked: true }),
+          ...(isNameOnly && { NameOnly: true }),
         });
+      if (isNameOnly) return reportRevokedName(api, node, io);
       if (isRevoked) {
         const running = `Its agent stays a gossip member while it has the gossip key: stop or block it, and see docs/how-to/protect-against-a-stolen-host.md.\n`;
         return io.print(
@@ -87,6 +90,16 @@ async function runsUnreachable(api: Api, node: string): Promise<boolean> {
     await pause(pollMs);
   }
   return false;
+}
+
+/** The name may be mistyped, and the operator must not believe that a stolen host is locked out then. */
+async function reportRevokedName(api: Api, node: string, io: Io): Promise<void> {
+  await io.print(
+    `No host is enrolled as ${stripControlChars(node)}, so only the name is revoked: a host of exactly that name needs a join token to return.\n`,
+  );
+  const names = await similarNames(api, ['Node'], node);
+  if (names !== undefined && !names.includes(node))
+    await io.printError(`Check the spelling: ${unknownName('node', node, names).message}\n`);
 }
 
 function stillAlive(node: string): string {

@@ -31,6 +31,7 @@ interface CreateOptions extends SharedOptions {
   readonly role: Role;
   readonly site?: string;
   readonly node?: readonly string[];
+  readonly replace?: boolean;
   readonly ttl: string;
   readonly service?: readonly string[];
   readonly uses?: number;
@@ -65,6 +66,10 @@ export function command(io: Io): Command {
       'a name that its hosts may take, or a pattern such as till-*; can be repeated (default: any)',
       (pattern, earlier: readonly string[] = []) => [...earlier, pattern],
     )
+    .option(
+      '--replace',
+      'for the role remote: let a rebuilt host take the name of a host of the same site that is not running',
+    )
     .option('--ttl <time>', 'time until it expires, such as 30m or 7d', inHours, '24h')
     .option('--uses <number>', 'number of hosts that can use it (default: any number)', wholeNumber)
     .option(
@@ -92,6 +97,7 @@ async function create(options: CreateOptions, io: Io): Promise<void> {
     Role: role,
     Site: site,
     Nodes: node,
+    Replace: options.replace,
     TTL: ttl,
     MaxUses: uses,
     Description: description,
@@ -104,8 +110,9 @@ async function create(options: CreateOptions, io: Io): Promise<void> {
   const byDefault = role === 'remote' ? ' Its hosts may register no services; --service allows some.' : '';
   const limit =
     service === undefined ? byDefault : ` Its hosts may register these services: ${service.join(' ')}.`;
+  const replaces = options.replace ? ' They may replace such hosts that are not running.' : '';
   await io.printError(
-    `Token ${created.ID} is for ${hosts}${namedText(node)} until ${timeOf(created.Expires)}.${limit} On each host, run: rollcall enroll TOKEN\n`,
+    `Token ${created.ID} is for ${hosts}${namedText(node)} until ${timeOf(created.Expires)}.${replaces}${limit} On each host, run: rollcall enroll TOKEN\n`,
   );
 }
 
@@ -114,11 +121,25 @@ async function list(options: SharedOptions, io: Io): Promise<void> {
   if (options.format === 'json') return printJson(io, tokens);
   if (tokens.length === 0) return io.print('There are no join tokens.\n');
   const rows = tokens.map(
-    ({ ID, Role, Site, Nodes, State, Uses, MaxUses, Expires, Services, Description, Hosts, HostCount }) => {
+    ({
+      ID,
+      Role,
+      Site,
+      Nodes,
+      Replace,
+      State,
+      Uses,
+      MaxUses,
+      Expires,
+      Services,
+      Description,
+      Hosts,
+      HostCount,
+    }) => {
       const hosts = Hosts.map(({ Node, InCatalog }) => (InCatalog ? Node : `${Node} (not in the catalog)`));
       return [
         ID,
-        (Site ? `${Role} (site ${Site})` : Role) + namedText(Nodes),
+        (Site ? `${Role} (site ${Site})` : Role) + namedText(Nodes) + (Replace ? ', replaces hosts' : ''),
         State,
         MaxUses === null ? `${Uses}` : `${Uses} of ${MaxUses}`,
         timeOf(Expires),

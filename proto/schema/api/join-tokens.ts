@@ -13,6 +13,7 @@ export const joinToken = z.object({
   Role: z.enum(roles),
   Site: text.optional().describe('The site of its hosts. Only a token with the role `remote` can have one.'),
   Nodes: z.array(text).optional().describe('Patterns for the names that its hosts may take. Missing: any.'),
+  Replace: z.literal(true).optional().describe('Its hosts may replace remote hosts that are not running.'),
   State: z.enum(['valid', 'expired', 'used', 'revoked']),
   Uses: count,
   MaxUses: count.nullable().describe('Null: any number of hosts.'),

@@ -58,9 +58,11 @@ export const joinTokenDraft = z.object({
   site: siteName.optional(),
   /** The names that the hosts of this token may take. Default: any. */
   nodes: nodePatterns.optional(),
+  /** Whether a new host may take the name of a remote host of `site` that is not running. Default: no. */
+  mayReplace: z.literal(true).optional(),
 });
 /** The fields of a join token that need command level 3. */
-export const joinTokenLimits = { nodes: true } as const;
+export const joinTokenLimits = { nodes: true, mayReplace: true } as const;
 export type JoinTokenDraft = z.infer<typeof joinTokenDraft>;
 
 export const joinTokenRow = joinTokenDraft.extend({
@@ -101,8 +103,8 @@ export const enrolledNode = enrollingHost.extend({
   /** ID of the join token that the host enrolled with, or '' for the first server and after a restore. */
   joinTokenId: z.string(),
   /**
-   * Whether a new host may enroll under this node's name. This is the case after a client agent with
-   * `missing_after: never` has left. Until its name is taken, the node may still come back.
+   * Whether a new client agent or server may enroll under this node's name. This is the case after an agent
+   * with `missing_after: never` has left. Until its name is taken, the node may still come back.
    */
   isReplaceable: z.boolean(),
   /** The services that the host may register. Default: any. A remote host always has a list. */

@@ -210,13 +210,22 @@ export const problemsRpc = {
    * Retires a failed or stopped node, that is, stops expecting it back and ends its problems. `force-leave`
    * uses this. For a node that is neither failed nor stopped, `isRetired` is false.
    */
-  'node.retire': call(z.object({ node: z.string().max(512), evenIfAlive: z.boolean().optional() })).returns<{
+  'node.retire': call(
+    z.object({
+      node: z.string().max(512),
+      evenIfAlive: z.boolean().optional(),
+      /** Revokes the name if it is not enrolled, so that no certificate enrolls it after a restore. */
+      evenIfUnknown: z.boolean().optional(),
+    }),
+  ).returns<{
     isRetired: boolean;
     /**
      * True if the node had enrolled with a join token, and this call revoked its certificate and ACL tokens.
      * For a node that is alive, they are revoked only with `evenIfAlive`.
      */
     isRevoked?: boolean;
+    /** With `evenIfUnknown`: true if no host is enrolled under the name, and the name is revoked. */
+    isNameRevoked?: boolean;
   }>(),
   /**
    * Stops counting the failed and deregistered instances of a service as failed. `rollcall retire` uses this

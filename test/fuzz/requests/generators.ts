@@ -366,6 +366,14 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
     (w) =>
       request('acl.bootstrap', { token: { ...token(uuid(w)), secretHash: hashSecret(managementSecret) } }),
   ],
+  'enrollment.revokeName': [
+    (w) =>
+      request('node.retire', {
+        node: w.random.chance(0.5) ? anyNode(w) : uuid(w),
+        evenIfAlive: true,
+        evenIfUnknown: true,
+      }),
+  ],
   'enrollment.readmit': [
     (w) =>
       request('enrollment.readmit', {

@@ -1,6 +1,7 @@
 /** Remote hosts in an upgrade and in a restore, and a client agent that becomes a remote agent. */
 import { expect, onTestFinished, test } from 'vitest';
 import { commandLevels } from '../../../proto/version.ts';
+import { applicant, joinTokenOf } from '../../server/api/enrollment/fixtures.ts';
 import { callLeader } from '../system/applying.ts';
 import { tokenOf } from '../system/enrollment.ts';
 import { siteOf } from './cluster.ts';
@@ -105,4 +106,18 @@ test('a client agent that becomes a remote agent keeps its node and its history'
   observer.mark();
   await run(70_000);
   expect(observer.event('node.failed a1').seconds).toBeGreaterThan(49);
+});
+
+test('a failed host that is replaced stays a problem, and its old disk is locked out', async () => {
+  const { cluster, system, observer, run } = await started({ servers: 1, hosts: siteOf('lisbon', 2) });
+  const token = joinTokenOf('rebuild', { role: 'remote', site: 'lisbon', mayReplace: true });
+  await callLeader(system, 'joinToken.createLimited', { ...token, ttlMs: 60 * minuteMs });
+  cluster.host('lisbon-1').end('power');
+  await run(2 * minuteMs);
+  const rebuilt = { ...applicant('lisbon-1', 'rebuild', 'remote', 'new key'), clusterId: '' };
+  expect((await callLeader(system, 'enrollment.enroll', rebuilt)).refusal).toBeNull();
+  cluster.host('lisbon-1').start();
+  await run(2 * minuteMs);
+  expect(await cluster.catalog()).toMatchObject({ 'lisbon-1': 'failed', lisbon: 'alive' });
+  expect(observer.told()).toEqual(['firing lisbon-1']);
 });

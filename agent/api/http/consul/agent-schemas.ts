@@ -79,7 +79,10 @@ export const diagnosis = z.object({
 export const members = z.array(member).nullable();
 
 export const revocation = z
-  .object({ Revoked: z.literal(true) })
+  .object({
+    Revoked: z.literal(true),
+    NameOnly: z.literal(true).optional().describe('No host was enrolled under the name.'),
+  })
   .describe('Only if the node was enrolled; otherwise the body is empty.');
 
 export const reloadResult = z.object({

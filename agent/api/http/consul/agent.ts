@@ -77,7 +77,7 @@ export const agentRoutes = defineRoutes(() => import('./agent-schemas.ts'), {
     query: {
       prune: 'Also remove the node from the list of members.',
       revoke:
-        'Remove an enrolled client agent and revoke its certificate and tokens even if the agent is alive.',
+        'Remove an enrolled client agent and revoke its certificate and tokens even if the agent is alive. Also revokes a name that is not enrolled.',
     },
     answer: 'revocation',
     handler: forceLeave,
@@ -142,7 +142,7 @@ async function leave(_request: ApiRequest, context: RouteContext): Promise<ApiRe
 async function forceLeave(
   request: ApiRequest,
   context: RouteContext,
-): Promise<ApiResponse<{ Revoked: true }>> {
+): Promise<ApiResponse<{ Revoked: true; NameOnly?: true }>> {
   const { rpc, config, clock } = context;
   const { membership } = requireGossip(context);
   const name = request.param;
@@ -153,7 +153,11 @@ async function forceLeave(
   const evenIfAlive =
     request.flag('revoke') || (Boolean(config().enrollment) && ['left', 'failed', undefined].includes(state));
   const isMember = await membership.forceLeave(name, { prune: request.has('prune') });
-  const params = { node: name, ...(evenIfAlive && { evenIfAlive }) };
+  const params = {
+    node: name,
+    ...(evenIfAlive && { evenIfAlive }),
+    ...(request.flag('revoke') && { evenIfUnknown: true }),
+  };
   // A gossip pool without rollcall servers, as during a move from Serf, has no catalog to change.
   const hasServers = membership.members().some((member) => serverAddressFromTags(member) !== null);
   if (isMember && !hasServers && request.token === undefined) return empty();
@@ -168,6 +172,7 @@ async function forceLeave(
     result = await retire();
   }
   if (result.isRevoked) return json({ Revoked: true });
+  if (result.isNameRevoked) return json({ Revoked: true, NameOnly: true });
   if (isMember || result.isRetired) return empty();
   throw error500(`agent: No node found with name '${name}'`, 'NOT_FOUND');
 }

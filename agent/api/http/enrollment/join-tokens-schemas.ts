@@ -24,6 +24,12 @@ export const joinTokenBody = z.strictObject({
       'Patterns for the services that its hosts may register. Default: any, or none for the role `remote`.',
     ),
   nodes: nodePatterns.optional().describe('Patterns for the names that its hosts may take. Default: any.'),
+  replace: z
+    .boolean()
+    .optional()
+    .describe(
+      'Lets a host take the name of a remote host of the same site that is not running. Needs `site` or `nodes`.',
+    ),
   site: siteName.optional().describe('The site of its hosts. Only for the role `remote`. Default: none.'),
 });
 

@@ -30,7 +30,7 @@ async function create(
   request: ApiRequest,
   { rpc, random }: RouteContext,
 ): Promise<ApiResponse<CreatedJoinToken>> {
-  const { role, ttl, max_uses, description, services, site, nodes } = await parseBody(
+  const { role, ttl, max_uses, description, services, site, nodes, replace } = await parseBody(
     request,
     (await schemas()).joinTokenBody,
   );
@@ -46,10 +46,15 @@ async function create(
     ...(site && { site }),
   };
   const send = () => {
-    if (nodes !== undefined)
+    if (nodes !== undefined || replace)
       return rpc
-        .call('joinToken.createLimited', { ...draft, role, nodes })
-        .catch(explainOldServer('a join token for certain names'));
+        .call('joinToken.createLimited', {
+          ...draft,
+          role,
+          ...(nodes && { nodes }),
+          ...(replace && { mayReplace: true }),
+        })
+        .catch(explainOldServer('a join token with --node or --replace'));
     return role === 'remote'
       ? rpc.call('joinToken.createRemote', draft).catch(explainOldServer('the role remote'))
       : rpc.call('joinToken.create', { ...draft, role });

@@ -28,6 +28,7 @@ import {
 } from '../../../state/fsm/enrollment/rules.ts';
 import { siteProblem } from '../../../state/fsm/enrollment/site-names.ts';
 import type { EnrollmentState } from '../../../state/fsm/enrollment/state.ts';
+import { isReadmissionOpen } from '../../enrollment/readmission.ts';
 import { defineMethods, idempotentWrite, leaderRead, localRead, type MethodRequest } from '../method.ts';
 import { needsAclsText } from '../remote-access.ts';
 import type { MethodContext } from './context.ts';
@@ -160,7 +161,8 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
       const { host } = params;
       const { datacenter } = authorityOf(context);
       requireInitialized(fsm.state);
-      if (mayReadmit(fsm.state, host)) {
+      const now = { clusterMs: raftNode.clusterMs, wallMs: context.clock.wallMs() };
+      if (isReadmissionOpen(fsm.state, host.node, now) && mayReadmit(fsm.state, host)) {
         const accessorIds = makeAccessorIds(context.random);
         await raftNode.propose({ kind: 'enrollment.readmit', v: 1, ...params, accessorIds, datacenter });
       }
@@ -174,7 +176,8 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
     handle: async (params, { context, consensus: { raftNode, fsm } }) => {
       const { datacenter } = authorityOf(context);
       requireInitialized(fsm.state);
-      if (mayReadmitRemote(fsm.state, params)) {
+      const now = { clusterMs: raftNode.clusterMs, wallMs: context.clock.wallMs() };
+      if (isReadmissionOpen(fsm.state, params.host.node, now) && mayReadmitRemote(fsm.state, params)) {
         const accessorIds = makeAccessorIds(context.random);
         await raftNode.propose({
           kind: 'enrollment.readmitRemote',
@@ -191,8 +194,7 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
   // Servers do not use this method, because they sign their own certificates.
   'enrollment.renew': {
     access: ({ node }, { caller }) => caller.access().require('node:write', node),
-    // A follower that lags behind could state an earlier site, which `enrollment.readmitRemote` would take
-    // for the newer one.
+    // A follower that lags behind could state an earlier site, and the host would be locked out.
     runsOn: ({ node }, { consensus }) =>
       consensus.fsm.state.enrolledNodes.get(node)?.role === 'remote' ? 'leader' : 'any',
     idempotency: 'read',
@@ -215,7 +217,8 @@ async function createToken(
   const { raftNode, fsm } = request.consensus;
   const caFingerprint = fingerprintOf(authorityOf(context).ca);
   if (fsm.state.level < levelOf(kind)) {
-    const feature = kind === 'joinToken.createRemote' ? 'the role remote' : 'a join token for certain names';
+    const feature =
+      kind === 'joinToken.createRemote' ? 'the role remote' : 'a join token with --node or --replace';
     throw new ExpectedError('BAD_REQUEST', notFinalizedText(feature));
   }
   if (draft.role === 'server' && draft.services !== undefined)
@@ -225,6 +228,11 @@ async function createToken(
     );
   if (draft.role !== 'remote' && draft.site !== undefined)
     throw new ExpectedError('BAD_REQUEST', 'only remote hosts belong to a site: use the role remote');
+  if (draft.mayReplace && (draft.role !== 'remote' || (draft.site ?? draft.nodes) === undefined))
+    throw new ExpectedError(
+      'BAD_REQUEST',
+      '--replace needs --role remote, and --site or --node to say which hosts may be replaced',
+    );
   const { addresses } = raftNode.status().membership;
   const servers =
     draft.role === 'remote'
@@ -269,6 +277,7 @@ function listed(row: JoinTokenRow, nowWallMs: number, all: Hosts = []): ApiJoinT
     Role: row.role,
     ...(row.site && { Site: row.site }),
     ...(row.nodes && { Nodes: row.nodes }),
+    ...(row.mayReplace && { Replace: true }),
     State: joinTokenState(row, nowWallMs),
     Uses: row.uses,
     MaxUses: row.usesMax,

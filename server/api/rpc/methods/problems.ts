@@ -20,10 +20,13 @@ import {
   problemsRpc,
 } from '../../../../proto/schema/rpc/problems.ts';
 import type { NodeState } from '../../../../proto/schema/status.ts';
+import { notFinalizedText } from '../../../../proto/version.ts';
 import { catalogLookups } from '../../../events/catalog-lookups.ts';
 import { notificationsOf } from '../../../notify/explain.ts';
 import type { NodeSet } from '../../../state/catalog/value-index.ts';
 import { fleetNodeError } from '../../../state/fsm/catalog/nodes.ts';
+import { levelOf } from '../../../state/fsm/command.ts';
+import { isUnenrolledName } from '../../../state/fsm/enrollment/retire-node.ts';
 import { listOpenProblemsInSteps } from '../../../state/fsm/problems/list.ts';
 import { serviceCounts } from '../../../state/fsm/problems/service-counts.ts';
 import { linkCauses } from '../../../state/reads/link-causes.ts';
@@ -63,10 +66,12 @@ export const problemMethods = defineMethods(problemsRpc, {
   'node.retire': {
     access: 'operator:write',
     ...idempotentWrite,
-    handle: async ({ node, evenIfAlive = false }, request) => {
+    handle: async ({ node, evenIfAlive = false, evenIfUnknown }, request) => {
       const row = request.consensus.fsm.state.catalog.node(node);
       if (row?.appliedAs !== undefined)
         throw new ExpectedError('BAD_REQUEST', fleetNodeError(row).error.message);
+      // The name comes first, so that a host that enrolls between the two commands is revoked too.
+      const isNameRevoked = evenIfUnknown && (await revokeUnenrolledName(request, node));
       const { isRetired, isRevoked } = await request.consensus.raftNode.propose({
         kind: 'node.retire',
         v: 1,
@@ -75,7 +80,7 @@ export const problemMethods = defineMethods(problemsRpc, {
         evenIfAlive,
       });
       if (isRevoked) await removeFromRaft(request, node);
-      return { isRetired, isRevoked };
+      return { isRetired, isRevoked, ...(isNameRevoked && { isNameRevoked }) };
     },
   },
   'service.retire': {
@@ -96,6 +101,20 @@ export const problemMethods = defineMethods(problemsRpc, {
     },
   },
 });
+
+/** Returns false if the name is enrolled, or cannot be that of a host with a certificate. */
+async function revokeUnenrolledName({ consensus }: MethodRequest, node: string): Promise<boolean> {
+  const { state } = consensus.fsm;
+  if (!isUnenrolledName(state, node)) return false;
+  if (state.revokedNames.has(node)) return true;
+  if (state.level < levelOf('enrollment.revokeName'))
+    throw new ExpectedError(
+      'BAD_REQUEST',
+      `${node} is not enrolled, and ${notFinalizedText('revoking such a name')}`,
+    );
+  await consensus.raftNode.propose({ kind: 'enrollment.revokeName', v: 1, node });
+  return true;
+}
 
 /**
  * Removes a server whose certificate was revoked from the Raft configuration. A server that has merely left

@@ -5,11 +5,12 @@ import { boundedName } from '../../../../proto/schema/bounded.ts';
 import { applyNodeLeft } from '../catalog/gossip-status.ts';
 import type { NodeExitsState } from '../catalog/node-exits.ts';
 import type { Change } from '../change.ts';
-import { type ApplyResult, reject } from '../outcome.ts';
+import type { CoreState } from '../core-state.ts';
+import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { forgetInstances } from '../problems/forget-instances.ts';
 import { retireAbsent } from '../problems/nodes.ts';
 import type { ProblemsState } from '../problems/state.ts';
-import { type EnrollmentChange, revokeNode } from './state.ts';
+import { type EnrollmentChange, type EnrollmentState, revokeName, revokeNode } from './state.ts';
 
 export const retireBody = z.object({
   node: boundedName,
@@ -63,4 +64,27 @@ export function applyRetire(
   }
   if (row?.state === 'alive' && isLeaving) state.retiringNodes.set(node, state.clusterMs + retiringMs);
   return { isRetired: retireAbsent(change, node, 'operator') || hadInstances, isRevoked };
+}
+
+export const revokeNameBody = z.object({ node: boundedName });
+
+/**
+ * Whether a host may have a certificate for this name without being enrolled, as after a restore. That is not
+ * the case for a server, a node without an agent, or an agent that reports with a token that was made by hand.
+ */
+export function isUnenrolledName(state: Readonly<CoreState & EnrollmentState>, node: string): boolean {
+  if (state.caFingerprint === '' || state.enrolledNodes.has(node)) return false;
+  const row = state.catalog.node(node);
+  if (row === undefined) return true;
+  return !(row.external || state.servers.has(row.id) || (row.state === 'alive' && row.journalId !== ''));
+}
+
+/** Applies the command `enrollment.revokeName`, after which a host of this name needs a join token. */
+export function applyRevokeName(
+  change: EnrollmentChange,
+  { node }: z.infer<typeof revokeNameBody>,
+): ApplyResult {
+  if (!isUnenrolledName(change.state, node) || change.state.revokedNames.has(node)) return unchanged;
+  revokeName(change, node, '');
+  return {};
 }

@@ -14,6 +14,7 @@ import { siteNamed } from '../catalog/host-fields.ts';
 import type { CoreState } from '../core-state.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { enrolledNodesMax } from '../shared-limits.ts';
+import { nameProblem, protectedNamesLevel } from './host-names.ts';
 import { siteProblem } from './site-names.ts';
 import { type EnrollmentState, revokedKeysMax } from './state.ts';
 
@@ -74,9 +75,15 @@ function servicesOfApplicant(
 
 /**
  * Returns why the host may not enroll, or null if it may. If the host has no valid join token, the function
- * takes constant time and its answer reveals nothing about other nodes.
+ * takes constant time and its answer reveals nothing about other nodes. The state machine passes the
+ * cluster's command `level`, so that it gets the same result as the servers of an earlier release.
  */
-export function refusalOf(state: State, applicant: Applicant, nowWallMs: number): Refusal | null {
+export function refusalOf(
+  state: State,
+  applicant: Applicant,
+  nowWallMs: number,
+  level = protectedNamesLevel,
+): Refusal | null {
   const { host } = applicant;
   const row = state.enrolledNodes.get(host.node);
   const isSameHost = row?.publicKey === host.publicKey;
@@ -96,7 +103,7 @@ export function refusalOf(state: State, applicant: Applicant, nowWallMs: number)
   // A host with a revoked key replaces all its tokens, so it does not matter who has those tokens now.
   const isRevoked = state.revokedKeys.has(host.publicKey);
   const message =
-    (isSameHost ? roleProblem(row, host) : nameProblem(state, host)) ??
+    (isSameHost ? roleProblem(row, host) : nameProblem(state, host.node, token!, level)) ??
     siteProblem(state, token?.site, host.node) ??
     (isRevoked ? null : secretProblem(state, host));
   if (message !== null) return { outcome: 'refused', message, isEnrolled: false };
@@ -136,16 +143,15 @@ export function remoteRefusalOf(
  * Whether a client agent with a valid certificate of the CA may be enrolled again without a join token. The
  * servers remember every key that they have signed, as enrolled or as revoked. So an unknown key was enrolled
  * in a time that the servers have lost, such as after the backup from which they were restored. That
- * conclusion is wrong once old revoked keys have been forgotten.
+ * conclusion is wrong once old revoked keys have been forgotten. The leader also asks `isReadmissionOpen`.
  */
 export function mayReadmit(state: State, host: EnrollingHost): boolean {
   return host.role === 'client' && isLost(state, host);
 }
 
 /**
- * Like `mayReadmit`, for a remote agent whose certificate states `site`. The servers may also have lost only
- * the step in which a known host became a remote agent or moved to that site. The certificate is then newer
- * than the host's enrollment.
+ * Like `mayReadmit`, for a remote agent whose certificate states `site`. A leader of release 1.1 also
+ * proposes the command for a known host whose certificate is newer and states another role or site.
  */
 export function mayReadmitRemote(
   state: State,
@@ -162,6 +168,7 @@ export function mayReadmitRemote(
 function isLost(state: State, host: EnrollingHost): boolean {
   const { enrolledNodes, revokedKeys, catalog, servers } = state;
   if (revokedKeys.has(host.publicKey) || revokedKeys.size >= revokedKeysMax) return false;
+  if (state.level >= protectedNamesLevel && state.revokedNames.has(host.node)) return false;
   if (siteNamed(state, host.node) !== undefined) return false;
   if (enrolledNodes.size >= enrolledNodesMax(state) || secretProblem(state, host) !== null) return false;
   const [namesake] = enrolledNodes.where('node', host.node);
@@ -197,31 +204,6 @@ function tokenProblem(state: State, applicant: Applicant, nowWallMs: number): st
 function roleProblem({ node, role }: EnrollingHost, host: EnrollingHost): string | null {
   if ((role === 'server') === (host.role === 'server')) return null;
   return `this host is enrolled as a ${roleText(role)}, and the token is for a ${roleText(host.role)}: to change that, stop its agent and run \`rollcall force-leave ${node}\` on a server first`;
-}
-
-/**
- * Returns why the node name cannot be enrolled, or null. Names that differ only in case count as the same
- * name, because DNS ignores case.
- */
-function nameProblem(state: State, { node }: EnrollingHost): string | null {
-  const lowerName = node.toLowerCase();
-  const isSame = (name: string) => name.toLowerCase() === lowerName;
-  const taken = (name: string) =>
-    `the node name ${name} is taken: choose another one with --node, or if that host is gone for good, run \`rollcall force-leave ${name}\` on a server first`;
-  const site = siteNamed(state, node);
-  if (site !== undefined) return `${site} is the name of a site: choose another one with --node`;
-  for (const row of state.enrolledNodes.where('node', node)) if (!row.isReplaceable) return taken(row.node);
-  for (const name of state.absentNodes.keys()) if (isSame(name)) return taken(name);
-  for (const name of [...state.catalog.lookups.nodeName.nodes(lowerName).keys()].sort()) {
-    const row = state.catalog.node(name)!;
-    const owner = row.appliedAs === undefined ? 'a node without an agent' : `one of the ${row.appliedAs}`;
-    if (row.external) return `${row.name} is the name of ${owner}: choose another one with --node`;
-    if (row.state !== 'left') return taken(row.name);
-  }
-  const hasRoom =
-    state.enrolledNodes.size < enrolledNodesMax(state) ||
-    [...state.enrolledNodes.values()].some(({ isReplaceable }) => isReplaceable);
-  return hasRoom ? null : `the cluster has ${enrolledNodesMax(state)} enrolled nodes, which is the limit`;
 }
 
 /**

@@ -23,7 +23,8 @@ export interface EnrollmentState {
   /**
    * Names of removed nodes, oldest first. Their hosts still have the gossip key, so this list keeps gossip
    * from adding them to the catalog again. A name is dropped when an agent calls the servers with a token for
-   * that name. The value is the id of the join token with which the node had enrolled.
+   * that name. The value is the id of the join token with which the node had enrolled, or ''. No
+   * certificate enrolls a host again under such a name.
    */
   revokedNames: Map<string, string>;
 }
@@ -106,18 +107,23 @@ export function putEnrolledNode(change: EnrollmentChange, row: EnrolledNode, dat
  * enrolled.
  */
 export function revokeNode(change: EnrollmentChange, node: string): boolean {
-  const { enrolledNodes, revokedKeys, revokedNames } = change.state;
+  const { enrolledNodes, revokedKeys } = change.state;
   const row = enrolledNodes.get(node);
   if (row === undefined) return false;
   enrolledNodes.delete(node);
   removeTokens(change, row);
   removeSilencesOfHost(change, node);
   revokedKeys.set(row.publicKey, node);
-  revokedNames.set(node, row.joinTokenId);
-  for (const revoked of [revokedKeys, revokedNames])
-    if (revoked.size > revokedKeysMax) revoked.delete(revoked.keys().next().value!);
-  change.markChanged('enrollment');
+  if (revokedKeys.size > revokedKeysMax) revokedKeys.delete(revokedKeys.keys().next().value!);
+  revokeName(change, node, row.joinTokenId);
   return true;
+}
+
+export function revokeName(change: EnrollmentChange, node: string, joinTokenId: string): void {
+  const { revokedNames } = change.state;
+  revokedNames.set(node, joinTokenId);
+  if (revokedNames.size > revokedKeysMax) revokedNames.delete(revokedNames.keys().next().value!);
+  change.markChanged('enrollment');
 }
 
 function removeTokens(change: EnrollmentChange, { node, accessorIds }: EnrolledNode): void {

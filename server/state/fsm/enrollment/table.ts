@@ -34,8 +34,9 @@ import type { ProblemsState } from '../problems/state.ts';
 import { enrolledNodesMax, sharedLimits, tooMany } from '../shared-limits.ts';
 import type { SilencesState } from '../silences/table.ts';
 import { commandList, defineTable, type RestoreContext } from '../table.ts';
+import { mayEvict } from './host-names.ts';
 import { applyServices, removeForbiddenServices, servicesBody } from './limit-services.ts';
-import { applyRetire, retireBody } from './retire-node.ts';
+import { applyRetire, applyRevokeName, retireBody, revokeNameBody } from './retire-node.ts';
 import {
   type Applicant,
   isRepetition,
@@ -156,6 +157,7 @@ export const enrollmentTable = defineTable({
       schema: limitedTokenCreateBody,
       apply: applyTokenCreate,
     },
+    'enrollment.revokeName': { level: 3, version: 1, schema: revokeNameBody, apply: applyRevokeName },
     'enrollment.enrollRemote': { level: 2, version: 1, schema: enrollRemoteBody, apply: applyEnroll },
     'enrollment.readmitRemote': {
       level: 2,
@@ -223,13 +225,15 @@ function applyEnroll(
   body: TokenFields & Applicant,
 ): ApplyResult<{ refusal: Refusal | null }> {
   const { state } = change;
-  const refusal = refusalOf(state, body, change.wallMs);
+  const refusal = refusalOf(state, body, change.wallMs, state.level);
   if (refusal !== null) return { refusal };
   const { host, accessorIds, datacenter } = body;
   const id = joinTokenId(body.joinSecretHash);
   const token = state.joinTokens.get(id)!;
   if (!isRepetition(state, body)) state.joinTokens.set(id, { ...token, uses: token.uses + 1 });
   const limits = limitsOfApplicant(state, body, token);
+  const earlier = state.enrolledNodes.get(host.node);
+  const isReplacement = earlier !== undefined && earlier.publicKey !== host.publicKey;
   putEnrolledNode(
     change,
     { ...host, accessorIds, joinTokenId: id, isReplaceable: false, ...limits },
@@ -238,17 +242,19 @@ function applyEnroll(
   // A running agent may now get checks with secrets that were held back.
   if (limits.namePatterns !== undefined)
     change.catalog.indexes.change(workTopics(host.node)[1], change.index);
+  // The node must keep counting as failed or stopped until the new agent starts.
+  if (isReplacement && token.mayReplace) state.revokedNames.delete(host.node);
   if (limits.services !== undefined) removeForbiddenServices(change, host.node);
   change.emit({
     Kind: 'node.enrolled',
     Node: host.node,
-    Output: `enrolled as a ${roleText(host.role, limits.site)} with the join token ${id}`,
+    Output: `enrolled as a ${roleText(host.role, limits.site)} with the join token ${id}${isReplacement ? ', and replaced the earlier host of that name' : ''}`,
     Cause: 'join',
     Evidence: { Role: host.role, JoinToken: id, ...(limits.site && { Site: limits.site }) },
   });
   for (const row of state.enrolledNodes.values()) {
     if (state.enrolledNodes.size <= enrolledNodesMax(state)) break;
-    if (row.isReplaceable) revokeNode(change, row.node);
+    if (mayEvict(token, row, state.level)) revokeNode(change, row.node);
   }
   return { refusal: null };
 }

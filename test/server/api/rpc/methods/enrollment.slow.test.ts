@@ -35,7 +35,12 @@ async function start(...configs: Array<Partial<ServerConfig>>) {
   const follower = cluster.servers.find((server) => server !== leader)!;
   const enroll = async (who: ReturnType<typeof applicant>, clusterId = '') =>
     (await until(cluster, follower.rpc.call('enrollment.enroll', { ...who, clusterId }))).refusal;
-  return { cluster, leader, follower, enroll };
+  const loseHistory = () =>
+    until(
+      cluster,
+      leader.consensus.raftNode.propose({ kind: 'events.skip', v: 1, to: 10 ** 14, reason: 'restored' }),
+    );
+  return { cluster, leader, follower, enroll, loseHistory };
 }
 
 test('a wrong token, a foreign data directory and a repetition write nothing to the Raft log', async () => {
@@ -118,7 +123,8 @@ test('a dead node of a restored snapshot fails without waiting for the next comp
 });
 
 test('a host that is enrolled again after a restore keeps the allowed services of its certificate', async () => {
-  const { cluster, follower } = await start();
+  const { cluster, follower, loseHistory } = await start();
+  await loseHistory();
   await until(
     cluster,
     follower.rpc.call('enrollment.readmit', { host: hostOf('web-1'), services: ['shop'] }),
@@ -126,6 +132,50 @@ test('a host that is enrolled again after a restore keeps the allowed services o
   const hosts = await until(cluster, follower.rpc.call('GET /v1/enrollment/services', forwarded()));
   expect(hosts).toEqual([{ Node: 'web-1', Services: ['shop'] }]);
 });
+
+test.each(['client', 'remote'] as const)(
+  'a certificate enrolls a %s host only after a restore, and not under a revoked name',
+  async (role) => {
+    const { cluster, follower, enroll, loseHistory } = await start();
+    const readmit = async (node: string) => {
+      const host = hostOf(node);
+      const answer =
+        role === 'client'
+          ? follower.rpc.call('enrollment.readmit', { host })
+          : follower.rpc.call('enrollment.readmitRemote', {
+              host: { ...host, role },
+              services: ['!*'],
+              issuedWallMs: 0,
+            });
+      return (await until(cluster, answer)).refusal;
+    };
+    expect(await readmit('lost')).toBe('notEnrolled');
+    await loseHistory();
+    const api = await startApi();
+    api.server.call = (method, params) => until(cluster, follower.rpc.call(method, params));
+    const forceLeave = (rest: string) => api.request(`/v1/agent/force-leave/${rest}`, { method: 'PUT' });
+    expect((await forceLeave('lost')).text).toContain('No node found');
+    expect((await forceLeave('stolen?revoke')).json()).toEqual({ Revoked: true, NameOnly: true });
+    expect([await readmit('lost'), await readmit('stolen')]).toEqual([null, 'notEnrolled']);
+    expect(await enroll(applicant('stolen', 'join', 'client', 'new key'))).toBeNull();
+  },
+);
+
+test('an unknown name cannot be revoked until the upgrade is finalized', async () => {
+  const { cluster, leader } = await start({ commandLevel: 2 });
+  const answer = leader.rpc.call('node.retire', { node: 'stolen', evenIfUnknown: true });
+  await expect(until(cluster, answer)).rejects.toThrow('finalize-upgrade');
+});
+
+test.each([{ role: 'remote' }, { nodes: ['web-*'] }])(
+  'a join token with only %j cannot replace hosts',
+  async (fields) => {
+    const { cluster, leader } = await start();
+    const token = joinTokenOf('x', { ...(fields as object), mayReplace: true });
+    const answer = leader.rpc.call('joinToken.createLimited', { ...token, ttlMs: 1_000 });
+    await expect(until(cluster, answer)).rejects.toThrow('--replace needs');
+  },
+);
 
 async function startWithHost() {
   const { cluster, leader, enroll } = await start();

@@ -131,7 +131,7 @@ test('the certificate of a remote host works for a year after its expiry, but on
   expect([cluster.ports('probe', ''), cluster.ports('probe', 'lisbon')]).toEqual([[], []]);
 });
 
-test('a certificate restores a lost enrollment or a lost change of it, but undoes no later change', () => {
+test('the command of release 1.1 restores a lost enrollment or a lost change of it, but undoes no later change', () => {
   const cluster = new Cluster();
   cluster.readmit('till-1', 'lisbon', 0);
   expect(cluster.limits('till-1')).toEqual(['remote', 'lisbon', ['pos']]);

@@ -1,0 +1,66 @@
+/** Decides whether a new host may have the name that it asks for, and whose place it may take. */
+import type { EnrolledNode, JoinTokenRow } from '../../../../proto/schema/rpc/enrollment.ts';
+import { matchesPatterns } from '../../../../proto/text/glob.ts';
+import { siteNamed } from '../catalog/host-fields.ts';
+import type { CoreState } from '../core-state.ts';
+import type { ProblemsState } from '../problems/state.ts';
+import { enrolledNodesMax } from '../shared-limits.ts';
+import type { EnrollmentState } from './state.ts';
+
+type State = Readonly<CoreState & EnrollmentState & ProblemsState>;
+
+/**
+ * The command level from which the state machine protects known hosts from remote join tokens, and revoked
+ * names from readmission. Below that level, only the leader does so, before it proposes a command.
+ */
+export const protectedNamesLevel = 3;
+
+/**
+ * Returns why a host with a new key cannot enroll as `node`, or null. Names that differ only in case count as
+ * the same name, because DNS ignores case. `level` is the command level whose rules apply.
+ */
+export function nameProblem(state: State, node: string, token: JoinTokenRow, level: number): string | null {
+  const { enrolledNodes, catalog } = state;
+  const earlier = enrolledNodes.get(node);
+  if (earlier !== undefined && isMeantToReplace(token, earlier))
+    return catalog.node(node)?.state === 'alive'
+      ? `the host ${node} is running, so it cannot be replaced: try again when it has been shut down or has failed, or choose another name with --node`
+      : null;
+  const lowerName = node.toLowerCase();
+  const site = siteNamed(state, node);
+  if (site !== undefined) return `${site} is the name of a site: choose another one with --node`;
+  for (const row of enrolledNodes.where('node', node))
+    if (!row.isReplaceable || isRestricted(token, level)) return takenText(row.node);
+  for (const name of state.absentNodes.keys()) if (name.toLowerCase() === lowerName) return takenText(name);
+  for (const name of [...catalog.lookups.nodeName.nodes(lowerName).keys()].sort()) {
+    const row = catalog.node(name)!;
+    const owner = row.appliedAs === undefined ? 'a node without an agent' : `one of the ${row.appliedAs}`;
+    if (row.external) return `${name} is the name of ${owner}: choose another one with --node`;
+    if (row.state !== 'left') return takenText(name);
+    // A host that was set up by hand may only be switched off.
+    if (isRestricted(token, level) && !state.revokedNames.has(name)) return takenText(name, ' --revoke');
+  }
+  const hasRoom =
+    enrolledNodes.size < enrolledNodesMax(state) ||
+    [...enrolledNodes.values()].some((row) => mayEvict(token, row, level));
+  return hasRoom ? null : `the cluster has ${enrolledNodesMax(state)} enrolled nodes, which is the limit`;
+}
+
+/** Whether a full cluster may remove the host of `row` to make room for a host with `token`. */
+export function mayEvict(token: JoinTokenRow, row: EnrolledNode, level: number): boolean {
+  return row.isReplaceable && (!isRestricted(token, level) || isMeantToReplace(token, row));
+}
+
+function isRestricted({ role }: JoinTokenRow, level: number): boolean {
+  return role === 'remote' && level >= protectedNamesLevel;
+}
+
+/** A token with `--replace` covers only the hosts that could have enrolled with that token. */
+function isMeantToReplace({ mayReplace, site, nodes }: JoinTokenRow, row: EnrolledNode): boolean {
+  if (!mayReplace || row.role !== 'remote' || row.site !== site) return false;
+  return nodes === undefined || matchesPatterns(nodes, [row.node]);
+}
+
+function takenText(name: string, option = ''): string {
+  return `the node name ${name} is taken: choose another one with --node, or if that host is gone for good, run \`rollcall force-leave${option} ${name}\` on a server first`;
+}

@@ -1,0 +1,98 @@
+import { expect, test } from 'vitest';
+import type { JoinTokenDraft } from '../../../../../proto/schema/rpc/enrollment.ts';
+import { mayEvict } from '../../../../../server/state/fsm/enrollment/host-names.ts';
+import { refusalOf } from '../../../../../server/state/fsm/enrollment/rules.ts';
+import { applicant, hostOf, joinTokenOf, tokenFields } from '../../../api/enrollment/fixtures.ts';
+import { FsmHarness, identityOf, startMs } from '../../../fsm-harness.ts';
+
+const tokens: Record<string, Partial<JoinTokenDraft>> = {
+  client: { role: 'client' },
+  remote: {},
+  lisbon: { site: 'lisbon' },
+  porto: { site: 'porto' },
+  'replace lisbon': { site: 'lisbon', mayReplace: true },
+  'replace *1': { nodes: ['*1'], mayReplace: true },
+};
+const hosts = {
+  'web-1': 'client',
+  'laptop-1': 'remote',
+  'laptop-2': 'remote',
+  'till-1': 'lisbon',
+  'porto-1': 'porto',
+};
+
+/** The `hosts`, and manual-1 which never enrolled, are switched off with `missing_after: never`. */
+class Cluster extends FsmHarness {
+  constructor() {
+    super();
+    this.fsm.state.level = 3;
+    const initial = { host: hostOf('s1', 'server'), caFingerprint: 'ca', joinTokens: [] };
+    this.commit({ kind: 'enrollment.init', v: 1, ...initial, ...tokenFields() });
+    for (const [secret, fields] of Object.entries(tokens))
+      this.commit({
+        kind: 'joinToken.createLimited',
+        v: 1,
+        token: joinTokenOf(secret, { role: 'remote', ...fields }),
+      });
+    for (const [node, secret] of Object.entries(hosts)) this.enroll(node, secret, node);
+    for (const node of [...Object.keys(hosts), 'manual-1']) {
+      this.startAgent(node);
+      this.commit({ kind: 'node.left', v: 1, node, life: 1, cause: 'leave' });
+    }
+  }
+
+  startAgent(node: string, nodeId = `id-${node}`): void {
+    const identity = { ...identityOf(node), nodeId, settings: { missingAfterMs: null } };
+    this.commit({ kind: 'node.alive', v: 1, identity, incarnation: 0 });
+  }
+
+  enroll(node: string, secret: string, key = `new ${node}`): boolean {
+    const role = tokens[secret]!.role ?? 'remote';
+    const kind = role === 'remote' ? 'enrollment.enrollRemote' : 'enrollment.enroll';
+    return (
+      this.commit({ kind, v: 1, ...applicant(node, secret, role, key), ...tokenFields() }).refusal === null
+    );
+  }
+}
+
+test.each([
+  ['remote', []],
+  ['lisbon', []],
+  ['replace lisbon', ['till-1']],
+  ['replace *1', ['laptop-1']],
+])(
+  'the remote join token "%s" takes the place of these hosts that are switched off: %j',
+  (secret, replaced) => {
+    const cluster = new Cluster();
+    const { joinTokens, enrolledNodes, revokedKeys } = cluster.fsm.state;
+    const token = [...joinTokens.values()][Object.keys(tokens).indexOf(secret)]!;
+    const evictable = [...enrolledNodes.values()].filter((row) => mayEvict(token, row, 3));
+    expect(evictable.map(({ node }) => node)).toEqual(replaced);
+    const names = ['TILL-1', 's1', 'manual-1', ...Object.keys(hosts), 'new-1'];
+    expect(names.filter((node) => cluster.enroll(node, secret))).toEqual([...replaced, 'new-1']);
+    expect([...revokedKeys.values()]).toEqual(replaced);
+  },
+);
+
+test('a rebuilt host gets its node, and nobody replaces it while it runs', () => {
+  const cluster = new Cluster();
+  cluster.enroll('till-1', 'replace lisbon');
+  cluster.startAgent('till-1', 'new id');
+  expect(cluster.fsm.state.catalog.node('till-1')).toMatchObject({ id: 'new id', state: 'alive', life: 2 });
+  expect(cluster.enroll('till-1', 'replace lisbon', 'third key')).toBe(false);
+});
+
+test('the name of a removed host is free', () => {
+  const cluster = new Cluster();
+  cluster.commit({ kind: 'node.retire', v: 1, node: 'web-1', isLeaving: false });
+  cluster.commit({ kind: 'enrollment.revokeName', v: 1, node: 'manual-1' });
+  expect([cluster.enroll('web-1', 'remote'), cluster.enroll('manual-1', 'remote')]).toEqual([true, true]);
+});
+
+test('at command level 2 the leader refuses a known name, but an entry of release 1.1 keeps its result', () => {
+  const cluster = new Cluster();
+  cluster.fsm.state.level = 2;
+  const refusal = refusalOf(cluster.fsm.state, applicant('web-1', 'remote', 'remote', 'key'), startMs);
+  expect(refusal).toMatchObject({ message: expect.stringContaining('web-1 is taken') });
+  expect(cluster.enroll('web-1', 'remote')).toBe(true);
+});
