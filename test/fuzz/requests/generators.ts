@@ -377,7 +377,7 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
   'enrollment.readmit': [
     (w) =>
       request('enrollment.readmit', {
-        host: applicant(`new-${w.random.int(0, 3)}`, 'join', 'client', uuid(w)).host,
+        host: applicant(`new-${w.random.int(0, 7)}`, 'join', 'client', uuid(w)).host,
       }),
   ],
   'enrollment.enroll': [

@@ -195,6 +195,11 @@ class Sequence {
       remoteUrl: 'https://rollcall.example.com',
     });
     await cluster.settle(1_000);
+    // Only after a restore does a certificate enroll a host.
+    if (this.#seed % 2 === 1) {
+      const restored = { kind: 'events.skip', v: 1, to: 1_000, reason: 'restored' } as const;
+      await Promise.all([this.#server.consensus.raftNode.propose(restored), cluster.settle(1_000)]);
+    }
     for (const name of agents) this.#setMember(name, 'alive');
     this.#watchCommands();
   }

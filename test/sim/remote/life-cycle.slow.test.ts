@@ -73,11 +73,14 @@ test('a host that the restored server lacks is enrolled again with its site, but
   await run(5_000);
   const image = server.takeImage();
   for (const host of await cluster.enroll(siteOf('lisbon', 2))) host.start();
+  // With this change, r1 sees an index that later proves the restore.
+  cluster.host('r1').programs[0]!.isUp = false;
   await run(20_000);
   server.restore(image);
   cluster.host('lisbon-1').programs[0]!.isUp = false;
   server.start();
-  await run(45_000);
+  // A host that has asked before that proof asks again after a minute.
+  await run(2 * minuteMs);
   const catalog = await cluster.catalog();
   expect(catalog).toMatchObject({ lisbon: 'alive', 'lisbon-1/shop': 'critical', 'lisbon-2': 'alive' });
   expect(catalog.stolen).not.toBe('alive');

@@ -83,7 +83,7 @@ export const revocation = z
     Revoked: z.literal(true),
     NameOnly: z.literal(true).optional().describe('No host was enrolled under the name.'),
   })
-  .describe('Only if the node was enrolled; otherwise the body is empty.');
+  .describe('Only if a host or a name is revoked; otherwise the body is empty.');
 
 export const reloadResult = z.object({
   items,
