@@ -43,6 +43,8 @@ function remoteParents({ catalog }: Readonly<State>, failure: Failure): RemoteRo
     // A result from a remote host shows that this host and its site are reachable.
     if (name === failure.node || name === ownSite) return [];
     const row = catalog.node(name);
+    // A site is notified in place of its hosts, so it does not wait for their verdicts.
+    if (row?.remote?.site === failure.node) return [];
     if (isRemoteHost(row)) return row.remote.sleeps || row.state === 'left' ? [] : row;
     // The host with the shortest time decides when its site fails.
     return hostsOfSite(catalog, name)

@@ -95,7 +95,7 @@ const byOperator: EventMeta = { Cause: 'operator' };
  */
 export function applyDefinitions(
   change: Change<FleetState & EnrollmentState>,
-  body: Definitions & { statusPage?: string },
+  body: Definitions,
 ): ApplyResult<{ event: number }> {
   const { state, catalog, index, wallMs } = change;
   if (state.fleetRevision !== body.after) {
@@ -131,11 +131,20 @@ export function applyDefinitions(
     setCronRun(state, name, rescheduled(run, wallMs));
   }
   state.appliedNotify = body.notify ?? state.appliedNotify;
-  state.appliedStatusPage = body.statusPage ?? state.appliedStatusPage;
   state.fleetRevision = index;
   if ([...body.put, ...body.remove].some(({ kind }) => kind === 'fleet_checks'))
     dropRemovedFleetChecks(change);
   return { event };
+}
+
+/** Like `applyDefinitions`, for a `rollcall apply` that also changes the status page. */
+export function applyDefinitionsWithPage(
+  change: Change<FleetState & EnrollmentState>,
+  body: z.infer<typeof definitionsWithPageBody>,
+): ApplyResult<{ event: number }> {
+  const result = applyDefinitions(change, body);
+  if ('event' in result) change.state.appliedStatusPage = body.statusPage;
+  return result;
 }
 
 /**

@@ -10,6 +10,7 @@ import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
 import { count, defineTable } from '../table.ts';
 import {
   applyDefinitions,
+  applyDefinitionsWithPage,
   applyMaintenance,
   applySiteClosed,
   applyTargetAgents,
@@ -97,7 +98,7 @@ export const fleetTable = defineTable({
       level: appliedPageLevel,
       version: 1,
       schema: definitionsWithPageBody,
-      apply: applyDefinitions,
+      apply: applyDefinitionsWithPage,
     },
     'fleet.maintenance': { level: 1, version: 1, schema: maintenanceBody, apply: applyMaintenance },
     'site.closed': { level: 3, version: 1, schema: siteClosedBody, apply: applySiteClosed },

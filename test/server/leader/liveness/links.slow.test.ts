@@ -37,7 +37,7 @@ test.each([
   [['cutOff', 'cutOff'], 'The link was down: 1 host kept running. 1 host is not back yet.'],
   [['powerOff', 'cutOff'], 'The link was down: 1 host kept running, and 1 host lost power or crashed.'],
   [['powerOff', 'powerOff'], 'The site lost power: 2 hosts have booted without a shutdown.'],
-  [['powerOff'], '\n1 host lost power or crashed.'],
+  [['powerOff'], /^1 host lost power or crashed\./],
 ] as const)('the recovery after %j says: %s', async (faults, text) => {
   const { cluster, hosts } = await withSite(...faults.map(() => ({})));
   for (const [n, fault] of faults.entries()) cluster[fault](hosts[n]!);
@@ -48,7 +48,7 @@ test.each([
     await cluster.run(25);
   }
   await cluster.run(60);
-  expect(cluster.lastText()).toContain(text);
+  expect(cluster.lastText()).toMatch(text);
   expect(cluster.told()).toEqual(['ops firing lisbon', 'ops resolved lisbon']);
 });
 
