@@ -117,7 +117,12 @@ export class AlertsChecker {
     else open.delete(receiver);
     if (nowMs < liarUntilMs + programMs) return;
     const isResponsible = subject.receivers.includes(receiver);
-    if (isOpen && !isResponsible && receiver !== 'everything')
+    if (
+      isOpen &&
+      !isResponsible &&
+      receiver !== 'everything' &&
+      !this.#hasFailingDependent(subject, receiver)
+    )
       this.#violate('only the right receivers are told', tracked, text);
     // A message can still be about an earlier state.
     if (
@@ -135,6 +140,17 @@ export class AlertsChecker {
       nowMs > sinceMs + 5_000
     )
       this.#violate('no false recovery', tracked, text);
+  }
+
+  /** Whether something of this receiver depends on `parent`, and fails or has only just recovered. */
+  #hasFailingDependent(parent: Subject, receiver: string): boolean {
+    const nowMs = this.#system.clock.nowMs();
+    return [...this.#tracked.values()].some(
+      ({ subject, state, sinceMs }) =>
+        subject.parents?.includes(parent.key) &&
+        subject.receivers.includes(receiver) &&
+        (state !== 'healthy' || nowMs <= sinceMs + programMs),
+    );
   }
 
   /**

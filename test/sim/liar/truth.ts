@@ -9,12 +9,14 @@ import { liarName, liarServices, programOf, type Service, services, targetName }
 export interface Subject {
   /** `node a1`, `check a1/shop-port` or `service shop`. */
   readonly key: string;
-  /** The receivers that must be told. Only the receiver `everything` may be told besides them. */
+  /** The receivers that must be told. `everything` and the receivers of failing dependents may be told too. */
   readonly receivers: readonly string[];
   /** The hosts whose failure or return can change the state. */
   readonly nodes: readonly string[];
   /** Of a service: the keys of the checks of its instances. */
   readonly checks?: readonly string[];
+  /** The keys of the hosts and checks that can be notified in place of this subject, because of `depends_on`. */
+  readonly parents?: readonly string[];
   /** Time in which a failure need not be told, in addition to the usual deadline. */
   readonly extraMs: number;
   /**
@@ -116,9 +118,14 @@ function parentService({ parent }: Service): Service | undefined {
   return services.find(({ name }) => parent !== undefined && 'service' in parent && parent.service === name);
 }
 
-function withParent(service: Service, nodes: readonly string[]): Pick<Subject, 'nodes' | 'extraMs'> {
+function withParent(
+  service: Service,
+  nodes: readonly string[],
+): Pick<Subject, 'nodes' | 'parents' | 'extraMs'> {
+  const parent = parentService(service);
   return {
-    nodes: [...nodes, ...(parentService(service)?.nodes ?? [])],
+    nodes: [...nodes, ...(parent?.nodes ?? [])],
+    parents: parent?.nodes.flatMap((node) => [`node ${node}`, `check ${node}/${parent.name}-port`]) ?? [],
     extraMs: service.parent === undefined ? 0 : afterParentMs,
   };
 }
