@@ -17,7 +17,7 @@ import {
   isReservedServiceId,
   mayWriteCheckId,
 } from '../../../../proto/schema/built-in-checks.ts';
-import type { NodeRow } from '../../../../proto/schema/catalog.ts';
+import { isRemoteHost, type NodeRow } from '../../../../proto/schema/catalog.ts';
 import { affectsDiscovery } from '../../../../proto/schema/check-labels.ts';
 import { agentIdentity, type JournalRecord, journalRecord } from '../../../../proto/schema/journal.ts';
 import { revisionBefore } from '../../../../proto/schema/journal-revision.ts';
@@ -253,6 +253,10 @@ function observedWallMsOf({ wallMs }: Change, { observedAtWallMs, ageMs }: Journ
     : byLeaderWallMs;
 }
 
+/** A remote host does not gossip, so from the command level `remoteEventsLevel` it cannot write these. */
+const gossipEvents: ReadonlySet<string> = new Set(['security.rejected', 'security.keyring_changed']);
+const remoteEventsLevel = 3;
+
 function applyRecord(
   change: Change<ProblemsState & AllowedServices & MaintenanceLimitsState>,
   node: string,
@@ -313,17 +317,20 @@ function applyRecord(
         ...marks,
       });
       return;
-    case 'event':
+    case 'event': {
+      const isRemote = isRemoteHost(change.catalog.node(node));
+      if (isRemote && gossipEvents.has(record.event) && change.state.level >= remoteEventsLevel) return;
       change.emit({
         Kind: record.event,
         Node: node,
         Cause: record.event.startsWith('agent.') ? 'check' : 'security',
         Life: lifeOf(change, node),
-        Output: record.output,
+        Output: isRemote ? `the host reports: ${record.output}` : record.output,
         Evidence: record.evidence,
         ...marks,
       });
       return;
+    }
   }
 }
 
