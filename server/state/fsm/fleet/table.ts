@@ -12,6 +12,7 @@ import type { EnrollmentState } from '../enrollment/state.ts';
 import { count, defineTable } from '../table.ts';
 import {
   applyDefinitions,
+  applyDefinitionsWithPage,
   applyMaintenance,
   applySiteClosed,
   applyTargetAgents,
@@ -105,7 +106,7 @@ export const fleetTable = defineTable({
       level: appliedPageLevel,
       version: 1,
       schema: definitionsWithPageBody,
-      apply: applyDefinitions,
+      apply: applyDefinitionsWithPage,
     },
     'fleet.maintenance': { level: 1, version: 1, schema: maintenanceBody, apply: applyMaintenance },
     'site.closed': { level: 3, version: 1, schema: siteClosedBody, apply: applySiteClosed },
