@@ -25,7 +25,7 @@ const hosts = {
 class Cluster extends FsmHarness {
   constructor() {
     super();
-    this.fsm.state.level = 3;
+    Object.assign(this.fsm.state, { level: 3 });
     const initial = { host: hostOf('s1', 'server'), caFingerprint: 'ca', joinTokens: [] };
     this.commit({ kind: 'enrollment.init', v: 1, ...initial, ...tokenFields() });
     for (const [secret, fields] of Object.entries(tokens))
@@ -91,7 +91,7 @@ test('the name of a removed host is free', () => {
 
 test('at command level 2 the leader refuses a known name, but an entry of release 1.1 keeps its result', () => {
   const cluster = new Cluster();
-  cluster.fsm.state.level = 2;
+  Object.assign(cluster.fsm.state, { level: 2 });
   const refusal = refusalOf(cluster.fsm.state, applicant('web-1', 'remote', 'remote', 'key'), startMs);
   expect(refusal).toMatchObject({ message: expect.stringContaining('web-1 is taken') });
   expect(cluster.enroll('web-1', 'remote')).toBe(true);
