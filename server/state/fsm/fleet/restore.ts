@@ -7,12 +7,16 @@ import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
 import { fleetKinds } from '../../../../proto/schema/constants.ts';
 import type { Change } from '../change.ts';
 import type { CoreState } from '../core-state.ts';
+import type { EnrollmentState } from '../enrollment/state.ts';
 import { dropRemovedFleetChecks, putNode } from './commands.ts';
 import { newCronRun, rescheduled } from './cron-commands.ts';
 import { cronCheckId, type FleetRow, type FleetState, setAgents, setCronRun } from './state.ts';
 
 /** Replaces the applied definitions with the snapshot's. The catalog must have been restored first. */
-export function restoreFleet(change: Change<FleetState>, saved: CoreState & FleetState): void {
+export function restoreFleet(
+  change: Change<FleetState & EnrollmentState>,
+  saved: CoreState & FleetState & EnrollmentState,
+): void {
   const { state, catalog, index, wallMs } = change;
   const [jobsBefore, runsBefore] = [state.fleet.cron_jobs, new Map(state.cronRuns)];
   // Restore a target or cron job only if its node is in both the restored catalog and the snapshot. The name
