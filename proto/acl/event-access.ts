@@ -3,6 +3,7 @@
  * agent received by gossip.
  */
 
+import { hasNoNames } from '../schema/affected.ts';
 import type { Affected, HealthEvent, ProblemEvidence } from '../schema/event.ts';
 import { joinNames } from '../text/join-names.ts';
 import type { Access } from './access.ts';
@@ -35,23 +36,27 @@ export function readableEvent(access: Access, event: HealthEvent): HealthEvent |
   const Evidence = { ...(event.Evidence as ProblemEvidence) };
   // A whole service has the tags and labels of an instance on any node.
   const canRead = (each: Affected) =>
-    canReadEvent(access, each) && (each.Node !== '' || access.allowsAll('node:read'));
+    hasNoNames(each)
+      ? access.allowsAny('node:read')
+      : canReadEvent(access, each) && (each.Node !== '' || access.allowsAll('node:read'));
   if (Evidence.Affects) Evidence.Affects = Evidence.Affects.filter(canRead);
-  const { ID, Kind, Since, Affects = [], AffectsMore = false } = Evidence;
+  const { ID, Kind, Since, Affects = [] } = Evidence;
   const isListed = (name: string) => Evidence.Affects?.some((each) => each.ServiceName === name) ?? true;
   if (Evidence.Services)
     Evidence.Services = Evidence.Services.filter(
       (name) => access.allows('service:read', name) && isListed(name),
     );
   if (isReadable) return { ...event, Evidence };
-  if (Affects.length === 0 && !(AffectsMore && access.allowsAny('node:read'))) return null;
-  const names = joinNames([...new Set(Affects.map(({ Node, ServiceName }) => Node || ServiceName))]);
+  if (Affects.length === 0) return null;
+  const names = joinNames([
+    ...new Set(Affects.map(({ Node, ServiceName }) => Node || ServiceName || 'many nodes')),
+  ]);
   const step = event.To === 'passing' ? 'has ended' : 'has begun';
   return {
     ...event,
     ...{ Node: '', Service: '', ServiceName: '', Check: '', Life: 0 },
-    Output: `A problem that affects ${Affects.length > 0 ? names : 'many nodes'} ${step}. This token may not read the details.`,
-    Evidence: { ID, Kind, Since, Tags: [], Labels: {}, Affects, ...(AffectsMore && { AffectsMore }) },
+    Output: `A problem that affects ${names} ${step}. This token may not read the details.`,
+    Evidence: { ID, Kind, Since, Tags: [], Labels: {}, Affects },
   };
 }
 

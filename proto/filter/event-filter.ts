@@ -5,8 +5,9 @@
 
 import { ExpectedError, isExpected } from '../errors.ts';
 import type { EventFilter } from '../rpc/rpc.ts';
+import { hasNoNames } from '../schema/affected.ts';
 import { eventKinds, isAboutProblem } from '../schema/constants.ts';
-import type { HealthEvent, ProblemEvidence } from '../schema/event.ts';
+import type { Affected, HealthEvent, ProblemEvidence } from '../schema/event.ts';
 import type { Fields } from './filter.ts';
 import { canMatch, parseFilter } from './filter.ts';
 import { RegexEffort } from './regex.ts';
@@ -64,12 +65,20 @@ export type SiteLookup = (node: string) => string;
  * events count together until the caller resets it. An alert also matches if something that it stands for does.
  */
 export function compileEventFilter(
+  ...args: Parameters<typeof compileFirstMatch>
+): (event: HealthEvent) => boolean {
+  const firstMatch = compileFirstMatch(...args);
+  return (event) => firstMatch(event) !== undefined;
+}
+
+/** Like `compileEventFilter`, but says what matches: the event itself, or else an entry of its `Affects`. */
+export function compileFirstMatch(
   filter: EventFilter,
   serviceOf: ServiceLookup,
   labelsOf: LabelLookup = () => ({}),
   siteOf: SiteLookup = () => '',
   shared?: RegexEffort,
-): (event: HealthEvent) => boolean {
+): (event: HealthEvent) => 'event' | Affected | undefined {
   const hasNames = compileNameFilter(filter, serviceOf, labelsOf, siteOf);
   const { kinds, statuses } = filter;
   const hasKind = compileNameFilter({ ...everyEvent, kinds, statuses }, serviceOf, labelsOf, siteOf);
@@ -92,20 +101,28 @@ export function compileEventFilter(
   return (event) => {
     // One limit covers the event with all that it stands for.
     if (shared === undefined) effort.reset();
-    if (matches(event)) return true;
+    if (matches(event)) return 'event';
     const evidence = problemEvidenceOf(event);
-    if (evidence === undefined || !hasKind(event)) return false;
-    if (evidence.AffectsMore) return canMatch(expression, { Kind: [event.Kind], To: [event.To] });
-    return affectedEvents(event, evidence).some(matches);
+    if (evidence === undefined || !hasKind(event)) return undefined;
+    // Alerts from before command level 3 have only the names of services.
+    if (evidence.Affects === undefined)
+      return evidence.Services?.some((ServiceName) => matches({ ...event, ServiceName }))
+        ? 'event'
+        : undefined;
+    return evidence.Affects.find((entry) =>
+      hasNoNames(entry)
+        ? canMatch(expression, { Kind: [event.Kind], To: [event.To] })
+        : matches(affectedEvent(event, entry)),
+    );
   };
 }
 
-/** Returns the alert as it would be for each node, service and check for which it stands. */
-function affectedEvents(event: HealthEvent, evidence: ProblemEvidence): HealthEvent[] {
-  const { Affects, Services = [] } = evidence;
-  // Alerts from before command level 3 have only the names of services.
-  if (Affects === undefined) return Services.map((ServiceName) => ({ ...event, ServiceName }));
-  return Affects.map(({ Node, Service, ServiceName, Check, ...Evidence }) => ({
+/** Returns the alert as it would be for a node, service or check for which it stands. */
+function affectedEvent(
+  event: HealthEvent,
+  { Node, Service, ServiceName, Check, ...Evidence }: Affected,
+): HealthEvent {
+  return {
     ...event,
     // A service keeps the node and check of the alert, so that `Node != "web-1"` still excludes that node.
     Node: Node || event.Node,
@@ -113,7 +130,7 @@ function affectedEvents(event: HealthEvent, evidence: ProblemEvidence): HealthEv
     Service,
     ServiceName,
     Evidence,
-  }));
+  };
 }
 
 type EventNames = Pick<HealthEvent, 'Kind' | 'Node' | 'Service' | 'ServiceName' | 'Check' | 'To'> &

@@ -49,13 +49,17 @@ const affected = z.strictObject({
   Site: z.string().describe('The site of the node.'),
   Tags: z.array(z.string()).describe('The tags of the service.'),
   Labels: z.record(z.string(), z.string()).describe('The labels of the check.'),
+  Added: z
+    .number()
+    .exactOptional()
+    .describe('The offset at which the entry was added, if the alert was open by then.'),
 });
 /** A node, service or check for which an alert stands. */
 export type Affected = z.infer<typeof affected>;
 
 /**
- * The `Evidence` of the `problem.*` and `alert.*` events. Except for `Earlier`, it is the same in all events
- * of one problem.
+ * The `Evidence` of the `problem.*` and `alert.*` events. Except for `Earlier` and `Affects`, it is the same
+ * in all events of one problem.
  */
 const problemEvidence = z.strictObject({
   ID: z.string().describe('The `ID` of the problem in `/v1/problems`.'),
@@ -79,12 +83,8 @@ const problemEvidence = z.strictObject({
   Affects: z
     .array(affected)
     .exactOptional()
-    .describe('Only in an alert: what else it stands for. A filter that selects an entry selects the alert.'),
-  AffectsMore: z
-    .boolean()
-    .exactOptional()
     .describe(
-      'True if the alert stands for more than it can list. It then matches all names, tags and labels.',
+      'Only in an alert: what else it stands for. A filter that selects an entry selects the alert. An entry without names matches every filter.',
     ),
   Earlier: z
     .array(

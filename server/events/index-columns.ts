@@ -106,7 +106,7 @@ export class IndexColumns {
   add(event: HealthEvent): void {
     const { Offset, Node, Service, ServiceName, Check, Kind, From, To, ObservedAt, Time } = event;
     const evidence = Kind.startsWith('alert.') ? (event.Evidence as ProblemEvidence | null) : null;
-    const isLarger = (evidence?.Affects ?? evidence?.Services ?? evidence?.AffectsMore) !== undefined;
+    const isLarger = (evidence?.Affects ?? evidence?.Services) !== undefined;
     if (isLarger) this.lastLargerOffset = Offset;
     const number = Math.floor(Offset / blockEvents);
     if (!this.#blocks.has(number)) this.#blocks.set(number, new Block());

@@ -2,9 +2,11 @@
  * Searches the whole event log for the newest events that match a filter. The in-memory index selects the
  * candidates, so only those are read from disk.
  */
+
 import type { Access } from '../../proto/acl/access.ts';
 import { canReadEvent, canReadService, readableEvent } from '../../proto/acl/event-access.ts';
 import { compileEventFilter, compileNameFilter } from '../../proto/filter/event-filter.ts';
+import { eventView } from '../../proto/filter/event-view.ts';
 import { compileSearch } from '../../proto/filter/word-search.ts';
 import type { EventSearch, FoundEvents } from '../../proto/rpc/rpc.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
@@ -51,7 +53,7 @@ export async function searchEvents(
   access: Access,
 ): Promise<Omit<FoundEvents, 'logId' | 'gaps'>> {
   const { filter, text, limit, sinceWallMs } = search;
-  const isWanted = compileEventFilter(filter, ...catalogLookups(state));
+  const view = eventView(filter, compileEventFilter(filter, ...catalogLookups(state)));
   const hasWords = compileSearch(text);
   await index.catchUp();
   const { columns, last: offset } = index;
@@ -74,13 +76,14 @@ export async function searchEvents(
     const checkName = checkNameOf(state().catalog, event, access);
     const { Node, Service, ServiceName, Check, Output, Kind } = event;
     const texts = [Node, Service, ServiceName, Check, checkName, Output, Kind];
-    const matches = () => {
+    const select = () => {
       const beganMs = clock.nowMs();
-      const isMatch = isWanted(event) && hasWords(texts);
+      const selected = hasWords(texts) ? view(event) : null;
       usedMs += clock.nowMs() - beganMs;
-      return isMatch;
+      return selected;
     };
-    if (await runPromptly(clock, matches, 'reads')) events.push({ event, checkName });
+    const shown = await runPromptly(clock, select, 'reads');
+    if (shown !== null) events.push({ event: shown, checkName });
     if (events.length === limit || usedMs >= computingMsMax) break;
   }
   const before = examined < offsets.length ? offsets[examined - 1]! : 0;

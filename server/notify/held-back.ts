@@ -72,7 +72,7 @@ export function hostSubjects({ catalog }: Readonly<State>, site: string): Proble
  * For a site: its hosts, the checks of the targets that only these hosts check, and its cron jobs. For a
  * remote host without a site: the checks of the targets that only this host checks.
  */
-function cutOffWith(state: Readonly<State>, { node: site, check }: Failure): Failure[] {
+export function cutOffWith(state: Readonly<State>, { node: site, check }: Failure): Failure[] {
   const { catalog, agentTargets, targetAgents } = state;
   if (check !== '') return [];
   const checksOf = (node: string) => catalog.checksOf(node).map(({ id }) => ({ node, check: id }));

@@ -117,7 +117,6 @@ export const announcement = z.object({
             Labels: texts,
           }),
         ).exactOptional(),
-        AffectsMore: flag.exactOptional(),
       }),
     })
     .nullable(),

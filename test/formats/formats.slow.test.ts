@@ -17,6 +17,7 @@ import { ownRelease, pathIn, releasesWith } from './releases.ts';
 const acceptedChanges: readonly string[] = [
   // The leader writes these fields only from command level 3 on (`affectsLevel`).
   'Raft command notify.save: + .announcements[].subject.Evidence.Affects?: array',
+  'Raft command notify.save: + .announcements[].subject.Evidence.Affects?[].Added?: number',
   'Raft command notify.save: + .announcements[].subject.Evidence.Affects?[].Check: string',
   'Raft command notify.save: + .announcements[].subject.Evidence.Affects?[].Labels.*: string',
   'Raft command notify.save: + .announcements[].subject.Evidence.Affects?[].Labels: object',
@@ -27,10 +28,9 @@ const acceptedChanges: readonly string[] = [
   'Raft command notify.save: + .announcements[].subject.Evidence.Affects?[].Tags: array',
   'Raft command notify.save: + .announcements[].subject.Evidence.Affects?[].Tags[]: string',
   'Raft command notify.save: + .announcements[].subject.Evidence.Affects?[]: object',
-  'Raft command notify.save: + .announcements[].subject.Evidence.AffectsMore?: false',
-  'Raft command notify.save: + .announcements[].subject.Evidence.AffectsMore?: true',
   'Raft command notify.save: + .announcements[].subject.Evidence.Site?: string',
   'Raft entry packed notify.save: + .announcements[][1][10]: array',
+  'Raft entry packed notify.save: + .announcements[][1][10][].Added?: number',
   'Raft entry packed notify.save: + .announcements[][1][10][].Check: string',
   'Raft entry packed notify.save: + .announcements[][1][10][].Labels.*: string',
   'Raft entry packed notify.save: + .announcements[][1][10][].Labels: object',
@@ -41,8 +41,6 @@ const acceptedChanges: readonly string[] = [
   'Raft entry packed notify.save: + .announcements[][1][10][].Tags: array',
   'Raft entry packed notify.save: + .announcements[][1][10][].Tags[]: string',
   'Raft entry packed notify.save: + .announcements[][1][10][]: object',
-  'Raft entry packed notify.save: + .announcements[][1][11]: false',
-  'Raft entry packed notify.save: + .announcements[][1][11]: true',
 ];
 
 const releases = releasesWith('formats.txt');

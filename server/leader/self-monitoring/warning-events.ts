@@ -3,6 +3,7 @@
  * notification task is stuck.
  */
 
+import { everything } from '../../../proto/schema/affected.ts';
 import type { ProblemEvidence } from '../../../proto/schema/event.ts';
 import { announcementOf, endWithoutProblem, suppressedText } from '../../notify/subscribers/event-content.ts';
 import { namesOf, serverProblem } from '../../state/fsm/problems/servers.ts';
@@ -20,7 +21,8 @@ export function warningAnnouncements(state: Readonly<State>, wallMs: number): An
     const suppressed = planned === null ? '' : suppressedText(problem, planned);
     const alert = announcementOf(`alert ${problem.id}`, problem, problem.severity);
     // This warning stands for all remote hosts, and receivers get it whatever their routes are.
-    if (warning.kind === 'remote' && state.level >= affectsLevel) alert.subject!.Evidence.AffectsMore = true;
+    if (warning.kind === 'remote' && state.level >= affectsLevel)
+      alert.subject!.Evidence.Affects = [everything];
     return [
       announcementOf(`problem ${problem.id}`, problem, problem.severity, suppressed),
       ...(isTooShort(warning, wallMs) ? [] : [alert]),

@@ -361,7 +361,7 @@ export function notifiedCause(pass: Pass, problem: Problem, recipient: Recipient
  * failures are left out, because the service was still up then, so their notifications did not tell the
  * receiver that it went down.
  */
-function decisiveCauses(pass: Pass, problem: Problem): Problem[] {
+export function decisiveCauses(pass: Pass, problem: Problem): Problem[] {
   const causes = pass.causes(problem);
   const sinceWallMs = (cause: Problem) => cause.criticalSinceWallMs ?? cause.sinceWallMs;
   const earlier = causes.filter(

@@ -21,10 +21,11 @@ import { MultiMap } from './multi-map.ts';
 /**
  * Returns the name of an input. Besides the kinds of `Inputs`, there are `key` for the problems and members
  * with another key, `failedStarts` for those of a service, `hours` for the route with that number, and
- * `dependents` for all entries of `depends_on`.
+ * `dependents` for all entries of `depends_on`. The readers of `heldBy` are the keys for which the alert of
+ * another key stands.
  */
 export function inputOf(
-  kind: keyof Inputs | 'key' | 'failedStarts' | 'hours' | 'dependents',
+  kind: keyof Inputs | 'key' | 'failedStarts' | 'hours' | 'dependents' | 'heldBy',
   name: string | number,
 ): string {
   return `${kind} ${name}`;

@@ -24,7 +24,7 @@ import { allRows, rowWithKey } from '../../state/fsm/problems/state.ts';
 import { type State, tableIndex } from '../../state/fsm/state.ts';
 import type { Incident, Member } from '../../state/fsm/tables/notify.ts';
 import { never } from '../now.ts';
-import { alertAnnouncement, eventLogReceiver } from '../subscribers/alert-events.ts';
+import { additionTo, alertAnnouncement, eventLogReceiver, standInOf } from '../subscribers/alert-events.ts';
 import { endWithoutProblem } from '../subscribers/event-content.ts';
 import { announceProblem } from '../subscribers/problem-events.ts';
 import { type Flap, updateFlap } from '../suppression/flapping.ts';
@@ -105,6 +105,8 @@ export class Reconciler {
   #toFollowUp = new Set<IndexedIncident>();
   /** The incidents whose follow-up waits until the outbox has sent the notifications of their lane. */
   readonly #behindOutbox = new Set<IndexedIncident>();
+  /** The keys whose alerts may stand for more than they list. */
+  readonly #alertKeys = new Set<string>();
   #updates = noUpdates();
   #work = 0;
 
@@ -223,6 +225,7 @@ export class Reconciler {
     yield* pass.budget.forEach(pass.changedProgress, costOfRecord, ([id, progress]) =>
       this.#storeProgress(id, progress, input.previous.offset),
     );
+    if (isLastCall) yield* this.#addToAlerts(pass);
     this.#storeFlaps(pass);
     this.#work += keys.length + pass.work;
     if (!isLastCall) {
@@ -369,8 +372,30 @@ export class Reconciler {
         .map(([{ holder, incident }, member]) => ({ holder, incident, member }));
       return [[receiver.queue, findNews(pass, receiver, problems, known)] as const];
     });
+    if (members.length > 0) this.#alertKeys.add(key);
+    for (const standIn of problems.flatMap((problem) => standInOf(pass, problem) ?? [])) {
+      pass.inputs.add(inputOf('heldBy', standIn));
+      this.#alertKeys.add(standIn);
+    }
     this.#remember(key, found, pass.inputs, pass.dueClusterMs);
     return members;
+  }
+
+  *#addToAlerts(pass: Pass): Steps {
+    for (const key of this.#alertKeys) {
+      for (const { holder } of this.#incidents.memberships(key)) {
+        if (holder.head.receiver !== eventLogReceiver) continue;
+        yield* pass.budget.spend(1);
+        const addition = additionTo(pass, holder.incident, this.#heldKeys(holder.incident));
+        if (addition !== null)
+          this.#updates.announcements.push([addition, `incident/${nameOf(holder.head)}`]);
+      }
+    }
+    this.#alertKeys.clear();
+  }
+
+  #heldKeys({ members }: Incident): Iterable<string> {
+    return this.#readers.of(inputOf('heldBy', members[0]!.key));
   }
 
   #remember(
@@ -490,7 +515,7 @@ export class Reconciler {
     const isNews = kind !== 'changed' || incident.members[0]?.severity !== old?.incident.members[0]?.severity;
     if (incident.receiver === eventLogReceiver && isNews)
       this.#updates.announcements.push([
-        alertAnnouncement(pass, incident, kind === 'deleted'),
+        alertAnnouncement(pass, incident, kind === 'deleted', this.#heldKeys(incident)),
         `incident/${name}`,
       ]);
     if (kind === 'deleted') {

@@ -1,95 +1,99 @@
 /**
- * Lists in an alert what it stands for. The list is written once, so a filter selects the beginning and the
- * end of an alert together, also in a replay after the catalog has changed.
+ * Lists in an alert what it stands for. Entries are only ever added, so a filter that has selected an alert
+ * also selects its end, even in a replay after the catalog has changed.
  */
 
+import { affectedKey, everything } from '../../../proto/schema/affected.ts';
 import type { Affected, ProblemEvidence } from '../../../proto/schema/event.ts';
 import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
-import type { ProblemRow } from '../../state/fsm/problems/state.ts';
 import { subjectOf } from '../../state/fsm/problems/subject.ts';
 import { namedOf, plannedOf } from '../../state/fsm/silences/planned-suppression.ts';
 import { siteOf, withSite } from '../../state/fsm/site-members.ts';
-import type { State } from '../../state/fsm/state.ts';
 import { affectsLevel } from '../../state/fsm/tables/announcements.ts';
-import { heldBackBy, instancesLostWith } from '../held-back.ts';
+import { cutOffWith, instancesLostWith } from '../held-back.ts';
 import { instanceSubjects } from '../instance-subjects.ts';
+import { decisiveCauses } from '../reconcile/due.ts';
+import type { Pass } from '../reconcile/pass.ts';
 
 /** Maximum number of characters in the list, which is enough for about 1,000 entries. */
-const lengthMax = 128 * 1024;
+const lengthMax = 64 * 1024;
 /** The same for the entries of one node, so that one host cannot fill the list. */
 const nodeLengthMax = 32 * 1024;
 const servicesMax = 100;
 
-/** Leaves out what is silenced or in maintenance at `wallMs` (Unix milliseconds). */
+/**
+ * Returns in `Affects` the entries that `listed` lacks, except what is silenced or in maintenance. `heldKeys`
+ * are the keys of the problems that have no alert because of this problem.
+ */
 export function affectedBy(
-  state: Readonly<State>,
+  pass: Pass,
   problem: Problem,
-  wallMs: number,
-): Pick<ProblemEvidence, 'Services' | 'Affects' | 'AffectsMore'> {
+  heldKeys: Iterable<string>,
+  listed: readonly Affected[] = [],
+): Pick<ProblemEvidence, 'Services' | 'Affects'> {
+  const { state } = pass.input;
+  const lost = [problem, ...cutOffWith(state, problem)].flatMap((each) => instancesLostWith(state, each));
+  const Services = [...new Set(lost.map(({ serviceName }) => serviceName))].slice(0, servicesMax);
+  if (state.level < affectsLevel) return Services.length > 0 ? { Services } : {};
   const entries = new Map<string, Affected>();
   const lengths = new Map<string, number>();
   let length = 0;
-  for (const subject of subjectsBehind(state, problem)) {
-    const { node: Node, service: Service, serviceName: ServiceName, check: Check, labels: Labels } = subject;
-    const nodeLength = lengths.get(Node) ?? 0;
-    if (nodeLength > nodeLengthMax || plannedOf(state, namedOf(subject), wallMs) !== null) continue;
-    const entry = {
-      Node,
-      Service,
-      ServiceName,
-      Check,
-      Site: subject.site ?? siteOf(state, Node),
-      Tags: [...subject.tags],
-      Labels,
-    };
-    const text = JSON.stringify(entry);
-    if (entries.has(text)) continue;
-    length += text.length;
-    if (length > lengthMax) break;
-    lengths.set(Node, nodeLength + text.length);
-    entries.set(text, entry);
-  }
-  const Affects = [...entries.values()];
-  const instances = Affects.filter(
-    ({ Node, Service, Check }) => Node !== '' && Service !== '' && Check === '',
-  );
-  const Services = [...new Set(instances.map(({ ServiceName }) => ServiceName))].slice(0, servicesMax);
-  const mayList = state.level >= affectsLevel;
-  return {
-    ...(Services.length > 0 && { Services }),
-    ...(mayList && Affects.length > 0 && { Affects }),
-    ...(mayList && length > lengthMax && { AffectsMore: true }),
+  const add = (entry: Affected) => {
+    const key = affectedKey(entry);
+    if (entries.has(key)) return;
+    entries.set(key, entry);
+    length += key.length;
+    lengths.set(entry.Node, (lengths.get(entry.Node) ?? 0) + key.length);
   };
+  listed.forEach(add);
+  for (const subject of length > lengthMax ? [] : subjectsBehind(pass, problem, lost, heldKeys)) {
+    const { node: Node, service: Service, serviceName: ServiceName, check: Check, labels: Labels } = subject;
+    const isNodeFull = Node !== '' && (lengths.get(Node) ?? 0) > nodeLengthMax;
+    if (isNodeFull || plannedOf(state, namedOf(subject), pass.now.wallMs) !== null) continue;
+    const Site = subject.site ?? siteOf(state, Node);
+    add({ Node, Service, ServiceName, Check, Site, Tags: [...subject.tags], Labels });
+    if (length > lengthMax) break;
+  }
+  if (length > lengthMax) add(everything);
+  const Affects = [...entries.values()].slice(listed.length);
+  if (Services.length > 0) return { Services, Affects };
+  return Affects.length > 0 ? { Affects } : {};
 }
 
-function* subjectsBehind(state: Readonly<State>, problem: Problem): Generator<ProblemSubject> {
-  const services = new Set([problem.serviceName]);
-  const listed = new Set(problem.kind === 'service' ? [] : [variantOf(withSite(state, problem))]);
-  for (const failure of [problem, ...heldBackBy(state, problem)]) {
-    const own = failure === problem ? [] : [subjectOf(state.catalog, failure.node, failure.check)];
-    for (const subject of [...own, ...instancesLostWith(state, failure)]) {
-      services.add(subject.serviceName);
-      listed.add(variantOf(withSite(state, subject)));
-      yield subject;
+function* subjectsBehind(
+  pass: Pass,
+  problem: Problem,
+  lost: readonly ProblemSubject[],
+  heldKeys: Iterable<string>,
+): Generator<ProblemSubject> {
+  const { state } = pass.input;
+  const held = [...heldKeys].sort().flatMap((key) => pass.newest(key) ?? []);
+  const services = [problem, ...held].filter(({ kind }) => kind === 'service');
+  const down = new Set(services.map(({ serviceName }) => serviceName));
+  for (const { node, check } of cutOffWith(state, problem)) yield subjectOf(state.catalog, node, check);
+  for (const instance of lost) {
+    // If the service of a failed host survives elsewhere, no route by tag or label is notified.
+    const isRouted = instance.node !== problem.node || down.has(instance.serviceName);
+    yield isRouted ? instance : { ...instance, tags: [], labels: {} };
+  }
+  yield* held.filter(({ kind }) => kind !== 'service');
+  for (const service of services) {
+    const instances = lost.filter(({ serviceName }) => serviceName === service.serviceName);
+    // The instances in other failed sites belong to the alerts of those sites.
+    if (instances.some(({ node }) => node !== problem.node)) continue;
+    // A route selects a whole service by any instance. Whoever selects one of its causes has that alert.
+    const causes = service === problem ? [] : decisiveCauses(pass, service);
+    const told = [...instances, ...causes].map((each) => withSite(state, each));
+    const variants = new Set(told.map(variantOf));
+    for (const each of instanceSubjects(state, service)) {
+      if (variants.has(variantOf(each))) continue;
+      variants.add(variantOf(each));
+      const isOfOtherAlert =
+        each.site !== siteOf(state, problem.node) && told.some(({ site }) => site === each.site);
+      yield isOfOtherAlert ? { ...each, site: '' } : each;
     }
   }
-  // A route selects a whole service by the tags and labels of any instance.
-  for (const name of services) {
-    const row = state.problems.get('')?.get(name);
-    if (row?.ended !== null) continue;
-    // Of the checks of a service, only the causes of its problem are notified in its place.
-    if (name === problem.serviceName && ![row.key, ...row.causes].includes(problem.key)) continue;
-    if (!variants.has(row))
-      variants.set(
-        row,
-        new Map([...instanceSubjects(state, row.subject)].map((each) => [variantOf(each), each])),
-      );
-    for (const [variant, subject] of variants.get(row)!) if (!listed.has(variant)) yield subject;
-  }
 }
-
-/** The instances of a failed service that differ in tags, labels or site. Many alerts need them at once. */
-const variants = new WeakMap<ProblemRow, ReadonlyMap<string, ProblemSubject>>();
 
 function variantOf({ serviceName, tags, labels, site = '' }: ProblemSubject): string {
   return JSON.stringify([serviceName, tags, labels, site]);

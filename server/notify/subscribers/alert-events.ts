@@ -3,9 +3,12 @@
  * of their own: the event log is one more receiver, with the default routes, and each of its incidents is one
  * alert.
  */
+import type { ProblemEvidence } from '../../../proto/schema/event.ts';
 import { defaultRoutesTo } from '../../../proto/schema/notify/settings.ts';
-import type { Announcement } from '../../state/fsm/tables/announcements.ts';
+import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { type Announcement, canGrow } from '../../state/fsm/tables/announcements.ts';
 import type { Incident } from '../../state/fsm/tables/notify.ts';
+import { notifiedCause } from '../reconcile/due.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import { affectedBy } from './affected.ts';
 import { announcementOf, endOf, endWithoutProblem } from './event-content.ts';
@@ -15,13 +18,60 @@ export const eventLogReceiver = '(events)';
 export const eventLogRoutes = defaultRoutesTo([eventLogReceiver]);
 
 /** Announces an incident of `eventLogReceiver`, or its end. */
-export function alertAnnouncement(pass: Pass, { id, members }: Incident, isEnd: boolean): Announcement {
+export function alertAnnouncement(
+  pass: Pass,
+  { id, members }: Incident,
+  isEnd: boolean,
+  heldKeys: Iterable<string>,
+): Announcement {
   const { problem: problemId, severity, alert } = members[0]!;
   const name = `alert ${id}`;
   const problem = pass.problem(problemId);
   if (problem === undefined) return endWithoutProblem(name);
   if (isEnd) return endOf(pass, name, problem, alert);
   const announcement = announcementOf(name, { ...problem, status: alert.status }, severity);
-  Object.assign(announcement.subject!.Evidence, affectedBy(pass.input.state, problem, pass.now.wallMs));
+  Object.assign(
+    announcement.subject!.Evidence,
+    affectedBy(pass, problem, heldKeys, listedIn(pass, name, problem)?.Affects),
+  );
   return announcement;
+}
+
+/** Announces that an open alert stands for more than it lists. Returns null if it does not. */
+export function additionTo(pass: Pass, incident: Incident, heldKeys: Iterable<string>): Announcement | null {
+  const problem = pass.problem(incident.members[0]!.problem);
+  if (problem?.ended !== null || incident.members[0]!.severity !== 'critical') return null;
+  const listed = listedIn(pass, `alert ${incident.id}`, problem);
+  if (listed === undefined || !canGrow(listed)) return null;
+  if (pass.suppression(problem) !== null || pass.acknowledgedBy(problem) !== null) return null;
+  const announcement = alertAnnouncement(pass, incident, false, heldKeys);
+  return announcement.subject!.Evidence.Affects?.length ? announcement : null;
+}
+
+/** Returns the evidence of the open alert, unless the next announcement would open the alert anew. */
+function listedIn({ input: { state } }: Pass, name: string, problem: Problem): ProblemEvidence | undefined {
+  const known = state.announced.get(name);
+  if (known?.ServiceName !== problem.serviceName || known.Offset <= state.lostHistory.offset)
+    return undefined;
+  return known.Evidence as ProblemEvidence;
+}
+
+/**
+ * Returns the key of the problem whose alert stands for this problem: its failed parent, or the check or host
+ * that has taken a whole service down.
+ */
+export function standInOf(pass: Pass, problem: Problem): string | undefined {
+  const { ended, paused, isStarting, severity, kind } = problem;
+  if (ended !== null || paused !== '' || isStarting || severity !== 'critical') return undefined;
+  const suppression = pass.suppression(problem);
+  const parent = suppression?.parent;
+  if (parent === undefined && (suppression !== null || kind !== 'service')) return undefined;
+  const recipient = pass.recipient(problem, eventLogReceiver);
+  if (recipient === undefined) return undefined;
+  if (parent === undefined) {
+    const hasAlert = pass.memberships(problem).some(({ incident }) => incident.receiver === eventLogReceiver);
+    return hasAlert ? undefined : notifiedCause(pass, problem, recipient)?.key;
+  }
+  const isDue = pass.hasReached(pass.now.clusterMs + recipient.delayMs - problem.failingMs);
+  return isDue ? pass.input.state.problems.get(parent.node)?.get(parent.check)?.key : undefined;
 }

@@ -7,7 +7,8 @@ import { keysOf, keyTable, type Schema } from './schema-keys.ts';
 const kinds: Readonly<Record<EventKind, string>> = {
   'alert.opened':
     'A problem has begun of which a receiver without routes is notified. See [Alerts](event-log.md#alerts).',
-  'alert.changed': 'The severity of an alert has changed. `Ref` is the offset of its `alert.opened`.',
+  'alert.changed':
+    'The severity of an alert, or what it stands for, has changed. `Ref` is the offset of its `alert.opened`.',
   'alert.resolved':
     'An alert has ended. `To` is `passing`, and `Output` says whether the check has recovered, is only a warning now, or was removed. `Ref` is the offset of its `alert.opened`.',
   'problem.opened':

@@ -35,7 +35,12 @@ export class ProblemSubscriber {
     if (Kind.endsWith('.resolved')) this.open.delete(Ref);
     else this.open.set(Ref, event);
     if (before?.To !== From) return `event ${Offset} is from ${From}, but problem ${Ref} was ${before?.To}`;
-    return To === From && Suppressed === before.Suppressed ? `event ${Offset} changes nothing` : '';
+    const [listed, earlier] = [event, before].map(
+      ({ Evidence }) => (Evidence as ProblemEvidence).Affects?.length ?? 0,
+    );
+    return listed! <= earlier! && To === From && Suppressed === before.Suppressed
+      ? `event ${Offset} changes nothing`
+      : '';
   }
 
   /**

@@ -108,7 +108,8 @@ export class SimLeader {
 
   #hear(event: HealthEvent): void {
     for (const subscriber of this.#subscribers) this.#report(subscriber.apply(event));
-    if (event.Kind.startsWith('alert.'))
+    // A subscriber to all alerts does not get the events that only add to `Affects`.
+    if (event.Kind.startsWith('alert.') && event.From !== event.To)
       this.messages.push(messageOf(event, Math.floor(this.#clock.nowMs() / 1_000)));
   }
 

@@ -1,7 +1,9 @@
 /** Compares subscribers that have a filter with receivers that have the same route. */
+
 import { everyEvent } from '../../../proto/filter/event-filter.ts';
+import { eventView } from '../../../proto/filter/event-view.ts';
 import { compileSubscription } from '../../../proto/filter/problem-ends.ts';
-import type { Observer } from './observer.ts';
+import type { Message, Observer } from './observer.ts';
 
 export const selections = [
   { receiver: 'of-host', match: { node: 'lisbon-1' }, filter: { nodes: ['lisbon-1'] } },
@@ -9,22 +11,37 @@ export const selections = [
   { receiver: 'of-pattern', match: { node: '*-2' }, filter: { expression: 'Node matches "-2$"' } },
 ];
 
-/** Returns the first failure that only the subscriber or only the receiver has heard of, or ''. */
+/** Returns the first failure of which the two have heard a different number of beginnings or ends, or ''. */
 export function subscribersDifference({ events, messages }: Observer): string {
   // All receivers get the other warnings of the servers, which stand for no host.
   const isCompared = (name: string) => !/\/_(?!server_remote)/.test(name);
   for (const { receiver, filter } of selections) {
+    const ofAlerts = { ...everyEvent, kinds: ['alert.*'], ...filter };
+    const view = eventView(
+      ofAlerts,
+      compileSubscription(ofAlerts, () => undefined),
+    );
     const heard = events
-      .filter(compileSubscription({ ...everyEvent, kinds: ['alert.*'], ...filter }, () => undefined))
-      .map(({ Node, Check }) => `${Node}/${Check}`);
-    const told = messages
-      .filter((message) => message.receiver === receiver)
-      .flatMap(({ alerts }) => alerts.map(({ node, check }) => `${node}/${check}`));
-    const name = [...heard, ...told]
-      .filter(isCompared)
-      .find((each) => heard.includes(each) !== told.includes(each));
-    if (name !== undefined)
-      return `only the ${told.includes(name) ? 'receiver' : 'subscriber'} ${receiver} knows of ${name}`;
+      .flatMap((event) => view(event) ?? [])
+      .map(({ Kind, Node, Check }) => `${Kind} ${Node}/${Check}`);
+    const told = stepsOf(messages.filter((message) => message.receiver === receiver));
+    for (const step of new Set([...heard, ...told].filter(isCompared))) {
+      const [got, sent] = [heard, told].map((steps) => steps.filter((each) => each === step).length);
+      if (got !== sent) return `${step}: the subscriber ${receiver} has ${got}, and the receiver ${sent}`;
+    }
   }
   return '';
+}
+
+/** Returns the beginnings and ends in these messages. Later messages of an incident repeat its failures. */
+function stepsOf(messages: readonly Message[]): string[] {
+  const steps = new Map<string, string>();
+  for (const { incident, kind, alerts } of messages) {
+    const hasEnded = kind === 'resolved' || kind === 'steady';
+    for (const { node, check } of alerts) {
+      const step = `alert.${hasEnded ? 'resolved' : 'opened'} ${node}/${check}`;
+      steps.set(`${incident} ${step}`, step);
+    }
+  }
+  return [...steps.values()];
 }

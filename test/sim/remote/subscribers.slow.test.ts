@@ -117,6 +117,35 @@ test.each([
   }
 });
 
+test('a cursor gets one beginning and its end if a dependent fails after its site, across a reconnect', async () => {
+  const { cluster, system, observer, run } = await startedShop({ node: 'lisbon' });
+  const filter = { ...everyEvent, kinds: ['alert.*'], nodes: ['vpn'] };
+  const heard: HealthEvent[] = [];
+  const listen = async (ms: number) => {
+    const stop = new AbortController();
+    const request = { after: heard.at(-1)?.Offset ?? null, logId: '', filter, cursor: 'pager' };
+    void (async () => {
+      for await (const record of system.leader!.api!.rpc.stream('events.read', request, stop))
+        if ('Kind' in record) heard.push(record);
+    })();
+    await run(ms);
+    stop.abort();
+  };
+  cluster.link('lisbon').isUp = false;
+  await listen(90_000);
+  expect([heard, observer.told('dependent')]).toEqual([[], []]);
+  system.devices.set('vpn', false);
+  await run(40_000);
+  await listen(1_000);
+  const { Offset } = heard[0]!;
+  expect((await callLeader(system, 'problems.opened', { filter })).events).toMatchObject([{ Offset }]);
+  system.devices.set('vpn', true);
+  cluster.link('lisbon').isUp = true;
+  await listen(minuteMs);
+  expect(heard).toMatchObject([{ Kind: 'alert.opened' }, { Kind: 'alert.resolved', Ref: Offset }]);
+  expect(heard.map(lineOf)).toEqual(observer.told('dependent'));
+});
+
 test('a check that depends on a remote host is notified once that host would have failed', async () => {
   const { system, observer, run } = await startedShop({ node: 'r2' });
   observer.mark();

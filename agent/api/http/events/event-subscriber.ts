@@ -1,7 +1,8 @@
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { needsCatalog } from '../../../../proto/filter/event-filter.ts';
+import { type EventView, eventView } from '../../../../proto/filter/event-view.ts';
 import { compileSubscription } from '../../../../proto/filter/problem-ends.ts';
-import type { HealthEvent, StreamRecord } from '../../../../proto/schema/event.ts';
+import type { StreamRecord } from '../../../../proto/schema/event.ts';
 import { isRewind, positionOf } from '../../../../proto/schema/stream-position.ts';
 import { type EventStreamRequest, followEvents } from '../../../link/servers/event-feed.ts';
 import type { RouteContext } from '../route.ts';
@@ -43,7 +44,7 @@ export class EventSubscriber implements FanOutTarget {
    * the subscriber can never use the shared feed: either it reads with a cursor, or it filters by tags or
    * labels, which only the servers know.
    */
-  readonly #matches: ((event: HealthEvent) => boolean) | null;
+  readonly #view: EventView | null;
   /**
    * Offset after which the subscriber starts when it reads the event log directly from the servers. Null
    * means that it starts at the offset of its cursor, which the servers know.
@@ -71,7 +72,12 @@ export class EventSubscriber implements FanOutTarget {
     this.#after = cursor === undefined ? start.position : after;
     this.#wantsAll = Object.values(filter).every((part) => part.length === 0);
     const canAttach = cursor === undefined && !needsCatalog(filter);
-    this.#matches = canAttach ? compileSubscription(filter, () => undefined) : null;
+    this.#view = canAttach
+      ? eventView(
+          filter,
+          compileSubscription(filter, () => undefined),
+        )
+      : null;
     this.#sentMs = context.clock.nowMs();
   }
 
@@ -130,7 +136,7 @@ export class EventSubscriber implements FanOutTarget {
   }
 
   #isNearEnd(): boolean {
-    return this.#matches !== null && this.#position >= this.#start.lastOffset;
+    return this.#view !== null && this.#position >= this.#start.lastOffset;
   }
 
   #untilDetached(): Promise<void> {
@@ -170,7 +176,8 @@ export class EventSubscriber implements FanOutTarget {
     // A `Position` record in the shared feed means that the servers have skipped events that the token may
     // not read. Only remember the new offset here: `onTick` sends it to the client later.
     if ('Position' in record) return this.#skip(record);
-    return 'Offset' in record && !this.#matches!(record) ? this.#skip(record) : this.#send(record);
+    const shown = 'Offset' in record ? this.#view!(record) : record;
+    return shown === null ? this.#skip(record) : this.#send(shown);
   }
 
   #advance(record: StreamRecord): void {

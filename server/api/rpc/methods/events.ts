@@ -2,6 +2,7 @@
 
 import { readableEvent, requireEventRead } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
+import { eventView } from '../../../../proto/filter/event-view.ts';
 import { compileSubscription } from '../../../../proto/filter/problem-ends.ts';
 import type { EventSearch, FoundEvents, RpcCalls, RpcStreams } from '../../../../proto/rpc/rpc.ts';
 import { runPromptly } from '../../../../proto/runtime/slices/scheduler.ts';
@@ -11,7 +12,7 @@ import { positionOf } from '../../../../proto/schema/stream-position.ts';
 import { fetchFromPeers } from '../../../events/backfill.ts';
 import { catalogLookups } from '../../../events/catalog-lookups.ts';
 import { searchEvents } from '../../../events/search.ts';
-import { type SubscriptionItem, subscribe } from '../../../events/subscription.ts';
+import { subscribe } from '../../../events/subscription.ts';
 import type { CursorProgress } from '../../../leader/cursor-progress.ts';
 import type { Consensus } from '../../../raft/consensus/consensus.ts';
 import { holdMs } from '../../../raft/consensus/forward-to-leader.ts';
@@ -101,8 +102,7 @@ async function* readUntil(
     if (cursor === undefined && (caller.kind === 'agent' || caller.kind === 'unknown')) {
       yield* readWhileLed(context, consensus, params, caller, ended);
     } else if (cursor === undefined) {
-      for await (const item of await subscribeHere(context, consensus, params, caller, ended.signal))
-        yield recordOf(item, caller);
+      yield* subscribeHere(context, consensus, params, caller, ended.signal);
     } else {
       yield* readWithCursor(context, consensus, { ...params, cursor }, caller, ended.signal);
     }
@@ -111,29 +111,27 @@ async function* readUntil(
   }
 }
 
-async function subscribeHere(
+async function* subscribeHere(
   context: MethodContext,
   consensus: Consensus,
   { after, logId, filter, positions = false }: ReadParams,
   caller: Caller,
   signal: AbortSignal,
   progress?: CursorProgress,
-): Promise<AsyncIterable<SubscriptionItem>> {
+): AsyncGenerator<Read['item'], void, undefined> {
   const compile = () => compileSubscription(filter, ...catalogLookups(() => consensus.fsm.state));
-  const isWanted = await runPromptly(context.clock, compile);
-  const selects = (event: HealthEvent) => {
+  const view = eventView(filter, await runPromptly(context.clock, compile));
+  // `subscribe` yields a selected event before it examines the next one.
+  let selected: HealthEvent | null = null;
+  const matches = (event: HealthEvent) => {
     const access = caller.access();
     const shown = readableEvent(access, event);
-    if (shown !== null) return isWanted(shown);
     // If the token has lost its permission to read events, end the stream instead of silently skipping the
     // event.
-    requireEventRead(access);
-    return false;
-  };
-  const matches = (event: HealthEvent) => {
-    const isSelected = selects(event);
-    progress?.examine(event.Offset, isSelected);
-    return isSelected;
+    if (shown === null) requireEventRead(access);
+    selected = shown && view(shown);
+    progress?.examine(event.Offset, selected !== null);
+    return selected !== null;
   };
   const ports = {
     source: consensus.events,
@@ -143,13 +141,8 @@ async function subscribeHere(
     fetchFromPeers: (from: number, until: AbortSignal) =>
       fetchFromPeers(context, { after: from, logId: consensus.events.logId }, until),
   };
-  return subscribe(ports, { after, logId, matches, positions }, signal);
-}
-
-function recordOf(item: SubscriptionItem, caller: Caller): Read['item'] {
-  if (!('event' in item)) return item.notice;
-  // The rights of the token may have changed since the event was selected.
-  return readableEvent(caller.access(), item.event.event) ?? { Position: item.event.offset };
+  for await (const item of subscribe(ports, { after, logId, matches, positions }, signal))
+    yield 'event' in item ? selected! : item.notice;
 }
 
 /**
@@ -170,8 +163,7 @@ async function* readWhileLed(
   });
   let at = params.after;
   try {
-    for await (const item of await subscribeHere(context, consensus, params, caller, ended.signal)) {
-      const record = recordOf(item, caller);
+    for await (const record of subscribeHere(context, consensus, params, caller, ended.signal)) {
       at = positionOf(record, at);
       yield record;
     }
@@ -216,13 +208,13 @@ async function* readWithCursor(
     const { progress } = lease;
     if (confirmed < Math.min(after, last)) {
       const earlier = { ...params, after: confirmed, positions: true };
-      const items = await subscribeHere(context, consensus, earlier, caller, released.signal, progress);
+      const items = subscribeHere(context, consensus, earlier, caller, released.signal, progress);
       void examineEarlierEvents(items, Math.min(after, last), progress);
     } else progress.hasEarlierEvents = true;
     // Send the start offset, so that the subscriber can resume from it after an election, even if no event
     // follows.
     yield { Position: after };
-    for await (const item of await subscribeHere(
+    for await (const record of subscribeHere(
       context,
       consensus,
       { ...params, after },
@@ -230,8 +222,8 @@ async function* readWithCursor(
       signal,
       progress,
     )) {
-      lease.deliver('event' in item ? item.event.offset : undefined);
-      yield recordOf(item, caller);
+      lease.deliver('Offset' in record ? record.Offset : undefined);
+      yield record;
       lease.accepted();
     }
   } finally {
@@ -246,13 +238,13 @@ async function* readWithCursor(
  * can tell whether the subscriber has left one of them unacknowledged.
  */
 async function examineEarlierEvents(
-  items: AsyncIterable<SubscriptionItem>,
+  items: AsyncIterable<Read['item']>,
   until: number,
   progress: CursorProgress,
 ): Promise<void> {
   try {
     for await (const item of items) {
-      if (positionOf('event' in item ? item.event.event : item.notice, 0) < until) continue;
+      if (positionOf(item, 0) < until) continue;
       progress.hasEarlierEvents = true;
       return;
     }

@@ -7,6 +7,7 @@ import type { Access } from '../../../../proto/acl/access.ts';
 import { canReadService, readableEvent, requireEventRead } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { compileEventFilter } from '../../../../proto/filter/event-filter.ts';
+import { eventView } from '../../../../proto/filter/event-view.ts';
 import { filterSliced, mapSliced, sortSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced, type Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import { withKeys } from '../../../../proto/runtime/with-keys.ts';
@@ -53,11 +54,13 @@ export const problemMethods = defineMethods(problemsRpc, {
       const opened = [...announced.values()].filter(({ Offset }) => Offset > lostHistory.offset);
       const kinds = filter.kinds.length > 0 ? filter.kinds : ['problem.*'];
       const matches = compileEventFilter({ ...filter, kinds }, ...catalogLookups(() => consensus.fsm.state));
+      const view = eventView({ ...filter, kinds }, matches);
       const wanted = mapSliced(opened, (event) => {
         const shown = readableEvent(access, event);
-        return shown !== null && matches(shown) ? [shown] : [];
+        return (shown && view(shown)) ?? [];
       });
-      return { events: (await runSliced(context.clock, wanted, 'reads')).flat(), ...position };
+      const found = (await runSliced(context.clock, wanted, 'reads')).flat();
+      return { events: found.sort((a, b) => a.Offset - b.Offset), ...position };
     },
   },
   'node.retire': {

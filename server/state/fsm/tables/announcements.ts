@@ -4,13 +4,14 @@
  * now, so repeating it writes no second event.
  */
 
+import { affectedKey } from '../../../../proto/schema/affected.ts';
 import { earlierStatesMax } from '../../../../proto/schema/constants.ts';
 import type { EventDraft, HealthEvent, ProblemEvidence } from '../../../../proto/schema/event.ts';
 import type { Change } from '../change.ts';
 import { type MemberState, siteOf } from '../site-members.ts';
 import type { SkippedIndexesState } from './skipped-indexes.ts';
 
-/** The command level from which `Evidence` may have `Site`, `Affects` and `AffectsMore`. */
+/** The command level from which `Evidence` may have `Site` and `Affects`. */
 export const affectsLevel = 3;
 
 export interface Announcement extends Pick<EventDraft, 'Output' | 'ObservedAt'> {
@@ -70,10 +71,13 @@ export function announce(
     const followUp = { From: known.To, Ref: known.Offset };
     const end = endOf(known, announcement, change.state.lostHistory.offset);
     if (end === null) {
-      if (To === known.To && Suppressed === known.Suppressed) return;
-      const Evidence = withEarlierState(known);
-      emit('changed', known, { ...followUp, Evidence, ObservedAt: '' });
-      announced.set(name, { ...known, To, Output, Suppressed, Evidence });
+      const update = (From: string, Evidence: ProblemEvidence) => {
+        emit('changed', known, { ...followUp, From, Evidence, ObservedAt: '' });
+        announced.set(name, { ...known, To, Output, Suppressed, Evidence });
+      };
+      if (To !== known.To || Suppressed !== known.Suppressed) update(known.To, withEarlierState(known));
+      const longer = withAddedEntries(announced.get(name)!, announcement, change.state.events.last + 1);
+      if (longer !== null) update(To, longer);
       return;
     }
     emit('resolved', known, { ...followUp, To: 'passing', Output: end, Suppressed: known.Suppressed });
@@ -83,6 +87,26 @@ export function announce(
   const Site = change.state.level >= affectsLevel ? siteOf(change.state, subject.Node) : '';
   emit('opened', subject, Site === '' ? {} : { Evidence: { ...subject.Evidence, Site } });
   announced.set(name, change.events.at(-1)!);
+}
+
+/** Returns the evidence with the new entries of `Affects`, or null if there are none. See `event-view.ts`. */
+function withAddedEntries(
+  known: HealthEvent,
+  { subject, To }: Announcement,
+  Added: number,
+): ProblemEvidence | null {
+  const evidence = known.Evidence as ProblemEvidence;
+  if (To !== 'critical' || subject?.Evidence.Affects === undefined || !canGrow(evidence)) return null;
+  const { Affects = [] } = evidence;
+  const keys = new Set(Affects.map(affectedKey));
+  const added = subject.Evidence.Affects.filter((entry) => !keys.has(affectedKey(entry)));
+  if (added.length === 0) return null;
+  return { ...evidence, Affects: [...Affects, ...added.map((entry) => ({ ...entry, Added }))] };
+}
+
+/** False for an alert from before `affectsLevel` that subscribers have selected by its `Services`. */
+export function canGrow({ Affects, Services }: ProblemEvidence): boolean {
+  return Affects !== undefined || Services === undefined;
 }
 
 /** Returns the `Output` with which the events of `known` end, or null if they continue. */

@@ -92,17 +92,15 @@ function unpackAnnouncement(packed: ReturnType<typeof packAnnouncement>): Announ
 type Subject = NonNullable<Announcement['subject']>;
 
 function packSubject({ Node, Service, ServiceName, Check, Evidence }: Subject) {
-  const { ID, Kind, Since, Tags, Labels, Services, Affects, AffectsMore } = Evidence;
+  const { ID, Kind, Since, Tags, Labels, Services, Affects } = Evidence;
   const packed = [Node, Service, ServiceName, Check, ID, Kind, Since, Tags, Labels, Services] as const;
-  return (Affects ?? AffectsMore) === undefined ? packed : ([...packed, Affects, AffectsMore] as const);
+  return Affects === undefined ? packed : ([...packed, Affects] as const);
 }
 
 function unpackSubject(packed: ReturnType<typeof packSubject>): Subject {
-  const [Node, Service, ServiceName, Check, ID, Kind, Since, Tags, Labels, Services, Affects, AffectsMore] =
-    packed;
+  const [Node, Service, ServiceName, Check, ID, Kind, Since, Tags, Labels, Services, Affects] = packed;
   const Evidence: ProblemEvidence = { ID, Kind, Since, Tags, Labels };
   if (Services !== undefined) Evidence.Services = Services;
   if (Affects !== undefined) Evidence.Affects = Affects;
-  if (AffectsMore !== undefined) Evidence.AffectsMore = AffectsMore;
   return { Node, Service, ServiceName, Check, Evidence };
 }

@@ -78,7 +78,7 @@ test('notify.save is read from the Raft log as it was written, with and without 
         { ...announcement, subject: null },
         {
           ...announcement,
-          subject: { ...subject, Evidence: { ...subject.Evidence, Affects: [], AffectsMore: true } },
+          subject: { ...subject, Evidence: { ...subject.Evidence, Affects: [] } },
         },
         { ...announcement, subject: { ...subject, Evidence: { ...subject.Evidence, Services: ['shop'] } } },
       ],
