@@ -85,14 +85,25 @@ function* subjectsBehind(
     const causes = service === problem ? [] : decisiveCauses(pass, service);
     const told = [...instances, ...causes].map((each) => withSite(state, each));
     const variants = new Set(told.map(variantOf));
-    for (const each of instanceSubjects(state, service)) {
+    for (const each of distinctInstances(pass, service)) {
       if (variants.has(variantOf(each))) continue;
-      variants.add(variantOf(each));
       const isOfOtherAlert =
         each.site !== siteOf(state, problem.node) && told.some(({ site }) => site === each.site);
       yield isOfOtherAlert ? { ...each, site: '' } : each;
     }
   }
+}
+
+const instancesByRow = new WeakMap<object, readonly ProblemSubject[]>();
+
+/** Returns the instances that differ in tags, labels or site. They are cached, because there can be thousands. */
+function distinctInstances({ input, before }: Pass, service: Problem): readonly ProblemSubject[] {
+  const row = before.problems.get(service.id) ?? service;
+  if (!instancesByRow.has(row)) {
+    const all = [...instanceSubjects(input.state, service)];
+    instancesByRow.set(row, [...new Map(all.map((each) => [variantOf(each), each])).values()]);
+  }
+  return instancesByRow.get(row)!;
 }
 
 function variantOf({ serviceName, tags, labels, site = '' }: ProblemSubject): string {
