@@ -205,7 +205,13 @@ export function parseFleetDefinition<Kind extends FleetKind>(
     refuse([], 'may refer to files and variables only in the keys of a check type, such as http or header');
   }
   if (found.errors.length > 0) return { ok: false, errors: found.errors };
-  return { ok: true, definition: definition!, warnings: found.warnings };
+  // Only a valid definition is searched, because an invalid one can be nested to any depth.
+  const hasSecret = kind !== 'cron_jobs' && hasLiteralSecret(value);
+  return {
+    ok: true,
+    definition: { ...definition!, ...(hasSecret && { hasSecret }) },
+    warnings: found.warnings,
+  };
 }
 
 /** Returns the command level that the cluster must have reached to store this valid definition. */
@@ -237,13 +243,7 @@ function buildFleetCheck({ select, ...raw }: Raw<'fleet_checks'>, parsing: Parsi
   if (replacesDefault && isDefaultCheckId(id))
     parsing.refuse('replaces_default', `needs a check with an id of its own, such as ${replacesDefault}-db`);
   const definition = { ...check.definition, ...(replacesDefault && { replacesDefault }) };
-  return {
-    ...check,
-    definition,
-    name: id,
-    select: selector,
-    ...(hasLiteralSecret(parsing.value) && { hasSecret: true }),
-  };
+  return { ...check, definition, name: id, select: selector };
 }
 
 function buildTarget(raw: Raw<'targets'>, parsing: Parsing): Target {
@@ -282,7 +282,6 @@ function buildTarget(raw: Raw<'targets'>, parsing: Parsing): Target {
     spread: from.spread ?? '',
     select: { ...select, meta: [...select.meta, ...selectorOf({ site: from.site }, ['from'], refuse).meta] },
     checks,
-    ...(hasLiteralSecret(parsing.value) && { hasSecret: true }),
   };
 }
 
