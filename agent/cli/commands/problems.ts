@@ -1,5 +1,6 @@
 /** `rollcall problems`: what is wrong now, and who was notified. */
 import { Command, Option } from 'commander';
+import { groupBy } from '../../../proto/runtime/group-by.ts';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { ProblemCounts } from '../../../proto/schema/lists.ts';
@@ -151,14 +152,16 @@ export function formatEntries(
 }
 
 /**
- * Returns a line for each kind of node behind a failed link, such as `12 hosts (failed): till-1, till-2 …`.
+ * Returns a line for each kind and status of the nodes behind a failed link, such as
+ * `12 hosts (failed): till-1, till-2 …`.
  */
 function behindLinkLines(problems: readonly ApiProblem[], kinds?: ReadonlyMap<string, NodeKind>): string[] {
   return nodeKinds.flatMap((kind) => {
     const ofKind = problems.filter(({ Node }) => (kinds?.get(Node) ?? 'host') === kind);
-    const names = [...new Set(ofKind.map(({ Node }) => Node))].sort();
-    if (names.length === 0) return [];
-    return `${kindCount(names.length, kind)} (${ofKind[0]!.Status}): ${joinNames(names)}`;
+    return [...groupBy(ofKind, ({ Status }) => Status)].map(([status, group]) => {
+      const names = [...new Set(group.map(({ Node }) => Node))].sort();
+      return `${kindCount(names.length, kind)} (${status}): ${joinNames(names)}`;
+    });
   });
 }
 

@@ -140,7 +140,8 @@ const hostDetails: Columns<ListedNode> = {
 const jobColumns: Columns<ListedNode> = {
   Runs: ({ Figures }) => Figures?.Job && <Runs job={Figures.Job} />,
   'Last run': ({ Figures }) => Figures?.Job && <LastRun job={Figures.Job} />,
-  'Next deadline': ({ Figures }) => Figures?.Job && <Deadline job={Figures.Job} />,
+  'Next deadline': ({ Figures, Status }) =>
+    Figures?.Job && <Deadline job={Figures.Job} isFailing={Status === 'critical'} />,
 };
 
 /** The number of runs that the servers keep. */
@@ -174,12 +175,15 @@ function LastRun({ job: { RunningSince, LastRun: time, Runs: runs } }: { job: Ap
   return hasFailed ? <span class="marked bad">failed {age}</span> : age;
 }
 
-function Deadline({ job: { LateAfter, Runs: runs } }: { job: ApiCronJob }) {
+/** A job can pass its deadline without failing, for example while its site is closed. */
+function Deadline({ job: { LateAfter, Runs: runs }, isFailing }: { job: ApiCronJob; isFailing: boolean }) {
   if (LateAfter === '') return runs[0]?.Result === 'late' ? <span class="marked bad">missed</span> : null;
   const distance = <Relative ms={Date.parse(LateAfter)} isAhead />;
   return Date.parse(LateAfter) > agentNowWallMs.value ? (
     distance
   ) : (
-    <span class="marked bad">missed {distance}</span>
+    <span class={isFailing ? 'marked bad' : 'quiet'}>
+      {isFailing ? 'missed' : 'was'} {distance}
+    </span>
   );
 }

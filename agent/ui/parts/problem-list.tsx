@@ -185,6 +185,15 @@ function RelatedItem({ problem, isAlone }: { problem: ApiProblem; isAlone: boole
       </li>
     );
   }
+  // The card already names the cause, so a device or job behind a link needs no output.
+  if (problem.Causes.length > 0 && problem.Title !== undefined) {
+    return (
+      <li>
+        <Status status={status} short />
+        <a href={hrefOf(problem)}>{problem.Title}</a>
+      </li>
+    );
+  }
   if (Kind === 'node') {
     return (
       <li>

@@ -139,6 +139,8 @@ function* group(problems: readonly Counted[], nodeOf: NodeLookup): Work<Entry[]>
     const problem = combined.problem.listed;
     const { id, kind, node, status, serviceName, checkName } = problem;
     const related = combined.related.map(({ listed }) => listed);
+    // The card of a site lists its hosts before its devices and jobs.
+    if (kind === 'node') related.sort((a, b) => Number(b.kind === 'node') - Number(a.kind === 'node'));
     const isLargeService = kind === 'service' && related.length >= groupMin;
     const entry = { ...single(problem), related, ...(isLargeService ? { key: id, members: related } : {}) };
     // Group checks by name instead of id, because Nomad gives the check of each instance its own id.

@@ -157,8 +157,13 @@ export function contentWithCauses(pass: Pass, { scope }: Incident, members: read
   const unacknowledged = members.flatMap((each) =>
     each.isAcknowledged ? [] : (pass.problem(each.problem) ?? []),
   );
+  // No agent renews the explanation of a failed host, which may have returned and failed again in the lost time.
+  const isOutdated = members.some(({ alert }) => isAboutNode(alert) && spansLoss(state, alert));
   const context = [
     ...releaseLines(state, unacknowledged),
+    ...(isOutdated
+      ? ['These details may be out of date, because the servers have lost their latest events']
+      : []),
     ...causes,
     ...(only ? problemLines(state, only, pass.now.wallMs) : []),
   ].join('\n');

@@ -51,4 +51,5 @@ test.each([
   await run(75_000);
   const firing = observer.told().filter((line) => line.startsWith('firing'));
   expect(firing.sort()).toEqual(['firing a1', 'firing lisbon', 'firing r1']);
+  expect(observer.message('firing a1').text).toContain('may be out of date');
 });

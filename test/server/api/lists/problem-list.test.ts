@@ -132,3 +132,11 @@ test('the shortened output of a failed cron job keeps its last line', () => {
   const { entries } = pageOf([problem('backup', { output })], { outputMax: 300 }, 'job');
   expect(entries[0]!.problem.output).toMatch(/^The job failed.{200,277}disk full$/s);
 });
+
+test('the entry of a site lists its hosts first', () => {
+  const site = failed('porto', 0);
+  const causes = [site.key];
+  const behind = [problem('printer', { causes }), { ...failed('till', 0), causes }];
+  const { entries } = pageOf([site, ...behind], { grouped: true });
+  expect(entries[0]!.related.map(({ node }) => node)).toEqual(['till', 'printer']);
+});

@@ -1,0 +1,13 @@
+import { expect, test } from 'vitest';
+import { formatEntries } from '../../../../agent/cli/commands/problems.ts';
+import { plainDisplay } from '../../../../agent/cli/terminal.ts';
+import { problem } from '../../ui/problem.ts';
+
+test('each host behind a failed site is listed with its own status', () => {
+  const node = (Node: string, Status: 'failed' | 'missing', Causes = ['porto']) =>
+    problem({ ID: Node, Kind: 'node', Node, Status, Causes });
+  const hosts = [node('till-1', 'missing'), node('till-2', 'failed'), node('till-3', 'failed')];
+  const [text] = formatEntries([node('porto', 'failed', []), ...hosts], plainDisplay);
+  expect(text).toContain('1 host (missing): till-1\n');
+  expect(text).toContain('2 hosts (failed): till-2, till-3');
+});
