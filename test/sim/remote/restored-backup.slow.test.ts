@@ -6,6 +6,7 @@ import { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
 import { writeArchive } from '../../../proto/runtime/store/snapshot-archive.ts';
 import { restoreCluster, type SavedCluster } from '../../../server/raft/consensus/restore-cluster.ts';
 import { SimDisk } from '../machine/disk.ts';
+import { apply, callLeader, targetOf } from '../system/applying.ts';
 import { enrollingHost } from '../system/enrollment.ts';
 import { type RemoteCluster, siteOf } from './cluster.ts';
 import { started } from './scenario.ts';
@@ -52,4 +53,25 @@ test.each([
   const firing = observer.told().filter((line) => line.startsWith('firing'));
   expect(firing.sort()).toEqual(['firing a1', 'firing lisbon', 'firing r1']);
   expect(observer.message('firing a1').text).toContain('may be out of date');
+});
+
+test.each([
+  ['before', 150_000],
+  ['after', 0],
+])('a site that fails %s the backup still stands for its device and its cron job', async (_, downMs) => {
+  const { cluster, system, observer, run } = await started({ servers: 1, hosts: siteOf('lisbon', 1) });
+  await apply(system, {
+    targets: [targetOf(system, 'printer', { from: { select: { site: 'lisbon' } } }, { interval: '10s' })],
+    cron_jobs: [{ name: 'sync', every: '1m', grace: '20s' }],
+  });
+  const secret = (await callLeader(system, 'cron.secrets', {})).secrets[0]![1];
+  const till = cluster.host('lisbon-1');
+  void till.api!.cronReports.submit({ secret, body: '', runId: '', isPost: false, signal: 'success' });
+  await run(20_000);
+  till.end('power');
+  await run(downMs);
+  await restore(cluster, await backUp(cluster));
+  observer.mark();
+  await run(180_000);
+  expect(observer.told()).toEqual(['firing lisbon']);
 });

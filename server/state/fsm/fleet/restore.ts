@@ -4,9 +4,11 @@
  * snapshot's.
  */
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
+import { isRemoteHost } from '../../../../proto/schema/catalog.ts';
 import { fleetKinds } from '../../../../proto/schema/constants.ts';
 import type { Change } from '../change.ts';
 import type { CoreState } from '../core-state.ts';
+import { wholeSiteLevel } from '../site-members.ts';
 import { dropRemovedFleetChecks, putNode } from './commands.ts';
 import { newCronRun, rescheduled } from './cron-commands.ts';
 import { cronCheckId, type FleetRow, type FleetState, setAgents, setCronRun } from './state.ts';
@@ -46,12 +48,22 @@ export function restoreFleet(change: Change<FleetState>, saved: CoreState & Flee
   for (const target of [...state.targetAgents.keys()]) {
     if (!state.fleet.targets.has(target)) setAgents(state, target, []);
   }
+  // Targets and cron jobs belong to a site through its hosts. If the site is down or closed, the leader cannot
+  // find these hosts again.
+  const keepsSites = state.level >= wholeSiteLevel;
+  for (const [target, agents] of keepsSites ? saved.targetAgents : []) {
+    const isUnassigned = state.fleet.targets.has(target) && !state.targetAgents.has(target);
+    if (isUnassigned && agents.every((node) => isRemoteHost(catalog.node(node))))
+      setAgents(state, target, [...new Set(agents)]);
+  }
   for (const name of runsBefore.keys()) setCronRun(state, name, null);
   for (const { name, source } of state.fleet.cron_jobs.values()) {
     // Treat a cron job that exists only in the snapshot as newly created. The snapshot lacks the runs since
     // it was taken, so with its saved deadline the job would be late at once.
-    const { secret, lastEnd } = saved.cronRuns.get(name)!;
-    const run = runsBefore.get(name) ?? { ...newCronRun(name, secret, wallMs), lastEnd };
+    const { secret, lastEnd, past, remoteHost } = saved.cronRuns.get(name)!;
+    // `past` says whether a critical job is only late, which a failed site explains.
+    const kept = keepsSites && { past, ...(remoteHost !== undefined && { remoteHost }) };
+    const run = runsBefore.get(name) ?? { ...newCronRun(name, secret, wallMs), lastEnd, ...kept };
     setCronRun(state, name, jobsBefore.get(name)?.source === source ? run : rescheduled(run, wallMs));
   }
 }

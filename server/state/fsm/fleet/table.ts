@@ -79,7 +79,6 @@ export const fleetTable = defineTable({
       schema: z.tuple([z.string(), z.array(z.string()).readonly()]),
       save: ({ targetAgents }) => targetAgents,
       load: (state, [target, agents]) => setAgents(state, target, agents),
-      isRestored: false,
     },
     cronRun: {
       schema: cronRun,

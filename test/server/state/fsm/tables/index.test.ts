@@ -256,8 +256,10 @@ test('a restore brings back the rows of every table that is restored, and raises
   // These are merged by time: see `test/server/state/fsm/availability/record.slow.test.ts`.
   // A cluster keeps its own steps of the clock: see `clock.test.ts`.
   // Its subscribers have not heard what another cluster has announced.
+  // A target keeps only remote agents: see `test/sim/remote/restored-backup.slow.test.ts`.
   const isCopied = ([kind]: StateRecord) =>
-    kind !== 'announced' && !['availability', 'clock'].includes(recordKinds.get(kind)!.table.name);
+    !['announced', 'targetAgents'].includes(kind) &&
+    !['availability', 'clock'].includes(recordKinds.get(kind)!.table.name);
   const rowsOf = (of: State) =>
     JSON.stringify(
       viewState(of).records.slice(1).filter(isRestored).filter(isCopied),
