@@ -164,6 +164,8 @@ export class TargetMonitor {
     // that link. It also keeps the stopped hosts of a site, so that it still belongs to that site.
     const isBehindLink = (node: string) => {
       const row = state().catalog.node(node);
+      // After a restore, the link of a remote host is in doubt until that host has sent its journal.
+      if (row?.remote !== undefined && row.state === 'alive' && row.journalId === '') return true;
       const isStoppedInSite = row?.state !== 'alive' && siteOf(state(), node) !== '';
       return isOutOfReach(row) || isStoppedInSite || linkParentOf(state(), { node, check: '' }) !== null;
     };
