@@ -366,10 +366,18 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
     (w) =>
       request('acl.bootstrap', { token: { ...token(uuid(w)), secretHash: hashSecret(managementSecret) } }),
   ],
+  'enrollment.revokeName': [
+    (w) =>
+      request('node.retire', {
+        node: w.random.chance(0.5) ? anyNode(w) : uuid(w),
+        evenIfAlive: true,
+        evenIfUnknown: true,
+      }),
+  ],
   'enrollment.readmit': [
     (w) =>
       request('enrollment.readmit', {
-        host: applicant(`new-${w.random.int(0, 3)}`, 'join', 'client', uuid(w)).host,
+        host: applicant(`new-${w.random.int(0, 7)}`, 'join', 'client', uuid(w)).host,
       }),
   ],
   'enrollment.enroll': [
@@ -403,6 +411,17 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
         usesMax: null,
         ttlMs: 3_600_000,
         site: site(w),
+      }),
+  ],
+  'joinToken.createLimited': [
+    (w) =>
+      request('joinToken.createLimited', {
+        secretHash: hashSecret(`limited ${uuid(w)}`),
+        role: 'client',
+        description: '',
+        usesMax: null,
+        ttlMs: 60_000,
+        nodes: ['web*'],
       }),
   ],
   'joinToken.create': [

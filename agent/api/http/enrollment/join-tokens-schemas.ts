@@ -7,7 +7,7 @@ import { text } from '../../../../proto/schema/api/fields.ts';
 import { joinToken } from '../../../../proto/schema/api/join-tokens.ts';
 import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
 import { duration } from '../../../../proto/schema/definitions/duration.ts';
-import { joinTokenMsMax, siteName } from '../../../../proto/schema/rpc/enrollment.ts';
+import { joinTokenMsMax, nodePatterns, siteName } from '../../../../proto/schema/rpc/enrollment.ts';
 
 export const joinTokenBody = z.strictObject({
   role: z.enum(roles),
@@ -22,6 +22,13 @@ export const joinTokenBody = z.strictObject({
     .optional()
     .describe(
       'Patterns for the services that its hosts may register. Default: any, or none for the role `remote`.',
+    ),
+  nodes: nodePatterns.optional().describe('Patterns for the names that its hosts may take. Default: any.'),
+  replace: z
+    .boolean()
+    .optional()
+    .describe(
+      'Lets a host take the name of a remote host of the same site that is not running. Needs `site` or `nodes`.',
     ),
   site: siteName.optional().describe('The site of its hosts. Only for the role `remote`. Default: none.'),
 });

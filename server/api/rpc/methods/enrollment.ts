@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { fingerprintOf, joinTokenId } from '../../../../proto/enrollment/join-token.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { isFormerCluster, sameCluster } from '../../../../proto/rpc/handshake/handshake.ts';
+import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { anyService } from '../../../../proto/schema/api/allowed-services.ts';
 import { type ApiJoinToken, listedHostsMax } from '../../../../proto/schema/api/join-tokens.ts';
 import {
@@ -27,7 +28,8 @@ import {
 } from '../../../state/fsm/enrollment/rules.ts';
 import { siteProblem } from '../../../state/fsm/enrollment/site-names.ts';
 import type { EnrollmentState } from '../../../state/fsm/enrollment/state.ts';
-import { defineMethods, idempotentWrite, leaderRead, localRead } from '../method.ts';
+import { isReadmissionOpen } from '../../enrollment/readmission.ts';
+import { defineMethods, idempotentWrite, leaderRead, localRead, type MethodRequest } from '../method.ts';
 import { needsAclsText } from '../remote-access.ts';
 import type { MethodContext } from './context.ts';
 
@@ -45,41 +47,18 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
   'joinToken.create': {
     access: 'acl:write',
     ...idempotentWrite,
-    handle: async ({ ttlMs, ...draft }, { context, consensus: { raftNode } }) => {
-      const caFingerprint = fingerprintOf(authorityOf(context).ca);
-      if (draft.role === 'server' && draft.services !== undefined)
-        throw new ExpectedError(
-          'BAD_REQUEST',
-          'the services of a server cannot be limited, because a server has all rights',
-        );
-      const nowWallMs = context.clock.wallMs();
-      const token = { ...draft, expiresWallMs: nowWallMs + ttlMs };
-      await raftNode.propose({ kind: 'joinToken.create', v: 1, token });
-      const { addresses } = raftNode.status().membership;
-      const servers = [context.id, ...context.otherServers()].flatMap((id) => addresses[id] || []);
-      return { token: listedNew(token, nowWallMs), caFingerprint, servers: servers.slice(0, addressesMax) };
-    },
+    handle: (params, request) => createToken('joinToken.create', params, request),
   },
   'joinToken.createRemote': {
     access: 'acl:write',
     ...idempotentWrite,
-    handle: async ({ ttlMs, ...draft }, request) => {
-      const { context } = request;
-      const { raftNode, fsm } = request.consensus;
-      const caFingerprint = fingerprintOf(authorityOf(context).ca);
-      if (fsm.state.level < levelOf('joinToken.createRemote'))
-        throw new ExpectedError('BAD_REQUEST', notFinalizedText('the role remote'));
-      const urls = await context.remoteUrls.refresh();
-      request.authorize();
-      const problem =
-        (context.tokens === null ? needsAclsText : null) ??
-        (urls.length === 0 ? noUrlText : siteProblem(fsm.state, draft.site));
-      if (problem !== null) throw new ExpectedError('BAD_REQUEST', problem);
-      const nowWallMs = context.clock.wallMs();
-      const token = { ...draft, role: 'remote', expiresWallMs: nowWallMs + ttlMs } as const;
-      await raftNode.propose({ kind: 'joinToken.createRemote', v: 1, token });
-      return { token: listedNew(token, nowWallMs), caFingerprint, servers: urls.slice(0, addressesMax) };
-    },
+    handle: (params, request) =>
+      createToken('joinToken.createRemote', { ...params, role: 'remote' }, request),
+  },
+  'joinToken.createLimited': {
+    access: 'acl:write',
+    ...idempotentWrite,
+    handle: (params, request) => createToken('joinToken.createLimited', params, request),
   },
   'server.remoteUrl': {
     access: 'servers',
@@ -182,7 +161,8 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
       const { host } = params;
       const { datacenter } = authorityOf(context);
       requireInitialized(fsm.state);
-      if (mayReadmit(fsm.state, host)) {
+      const now = { clusterMs: raftNode.clusterMs, wallMs: context.clock.wallMs() };
+      if (isReadmissionOpen(fsm.state, host.node, now) && mayReadmit(fsm.state, host)) {
         const accessorIds = makeAccessorIds(context.random);
         await raftNode.propose({ kind: 'enrollment.readmit', v: 1, ...params, accessorIds, datacenter });
       }
@@ -196,7 +176,8 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
     handle: async (params, { context, consensus: { raftNode, fsm } }) => {
       const { datacenter } = authorityOf(context);
       requireInitialized(fsm.state);
-      if (mayReadmitRemote(fsm.state, params)) {
+      const now = { clusterMs: raftNode.clusterMs, wallMs: context.clock.wallMs() };
+      if (isReadmissionOpen(fsm.state, params.host.node, now) && mayReadmitRemote(fsm.state, params)) {
         const accessorIds = makeAccessorIds(context.random);
         await raftNode.propose({
           kind: 'enrollment.readmitRemote',
@@ -213,8 +194,7 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
   // Servers do not use this method, because they sign their own certificates.
   'enrollment.renew': {
     access: ({ node }, { caller }) => caller.access().require('node:write', node),
-    // A follower that lags behind could state an earlier site, which `enrollment.readmitRemote` would take
-    // for the newer one.
+    // A follower that lags behind could state an earlier site, and the host would be locked out.
     runsOn: ({ node }, { consensus }) =>
       consensus.fsm.state.enrolledNodes.get(node)?.role === 'remote' ? 'leader' : 'any',
     idempotency: 'read',
@@ -227,6 +207,54 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
     },
   },
 });
+
+async function createToken(
+  kind: 'joinToken.create' | 'joinToken.createRemote' | 'joinToken.createLimited',
+  { ttlMs, ...draft }: ParamsOf<'joinToken.createLimited'>,
+  request: MethodRequest,
+) {
+  const { context } = request;
+  const { raftNode, fsm } = request.consensus;
+  const caFingerprint = fingerprintOf(authorityOf(context).ca);
+  if (fsm.state.level < levelOf(kind)) {
+    const feature =
+      kind === 'joinToken.createRemote' ? 'the role remote' : 'a join token with --node or --replace';
+    throw new ExpectedError('BAD_REQUEST', notFinalizedText(feature));
+  }
+  if (draft.role === 'server' && draft.services !== undefined)
+    throw new ExpectedError(
+      'BAD_REQUEST',
+      'the services of a server cannot be limited, because a server has all rights',
+    );
+  if (draft.role !== 'remote' && draft.site !== undefined)
+    throw new ExpectedError('BAD_REQUEST', 'only remote hosts belong to a site: use the role remote');
+  if (draft.mayReplace && (draft.role !== 'remote' || (draft.site ?? draft.nodes) === undefined))
+    throw new ExpectedError(
+      'BAD_REQUEST',
+      '--replace needs --role remote, and --site or --node to say which hosts may be replaced',
+    );
+  const { addresses } = raftNode.status().membership;
+  const servers =
+    draft.role === 'remote'
+      ? await remoteUrlsFor(draft.site, request)
+      : [context.id, ...context.otherServers()].flatMap((id) => addresses[id] || []);
+  const nowWallMs = context.clock.wallMs();
+  const token = { ...draft, expiresWallMs: nowWallMs + ttlMs };
+  await raftNode.propose({ kind, v: 1, token });
+  return { token: listedNew(token, nowWallMs), caFingerprint, servers: servers.slice(0, addressesMax) };
+}
+
+/** Returns the URLs of the remote ports. Throws BAD_REQUEST if no remote host of this site could enroll. */
+async function remoteUrlsFor(site: string | undefined, request: MethodRequest): Promise<readonly string[]> {
+  const { context, consensus } = request;
+  const urls = await context.remoteUrls.refresh();
+  request.authorize();
+  const problem =
+    (context.tokens === null ? needsAclsText : null) ??
+    (urls.length === 0 ? noUrlText : siteProblem(consensus.fsm.state, site));
+  if (problem !== null) throw new ExpectedError('BAD_REQUEST', problem);
+  return urls;
+}
 
 function authorityOf({ authority, name }: MethodContext): Authority {
   if (authority !== null) return authority;
@@ -248,6 +276,8 @@ function listed(row: JoinTokenRow, nowWallMs: number, all: Hosts = []): ApiJoinT
     ID: joinTokenId(row.secretHash),
     Role: row.role,
     ...(row.site && { Site: row.site }),
+    ...(row.nodes && { Nodes: row.nodes }),
+    ...(row.mayReplace && { Replace: true }),
     State: joinTokenState(row, nowWallMs),
     Uses: row.uses,
     MaxUses: row.usesMax,

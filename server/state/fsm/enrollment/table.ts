@@ -17,6 +17,7 @@ import {
   type InitialEnrollment,
   type JoinTokenDraft,
   joinTokenDraft,
+  joinTokenLimits,
   joinTokenRow,
   type RevokedHosts,
   siteName,
@@ -32,8 +33,9 @@ import type { ProblemsState } from '../problems/state.ts';
 import { enrolledNodesMax, sharedLimits, tooMany } from '../shared-limits.ts';
 import type { SilencesState } from '../silences/table.ts';
 import { commandList, defineTable, type RestoreContext } from '../table.ts';
+import { mayEvict } from './host-names.ts';
 import { applyServices, removeForbiddenServices, servicesBody } from './limit-services.ts';
-import { applyRetire, retireBody } from './retire-node.ts';
+import { applyRetire, applyRevokeName, retireBody, revokeNameBody } from './retire-node.ts';
 import {
   type Applicant,
   isRepetition,
@@ -58,7 +60,7 @@ type Readmission = TokenFields & Pick<Applicant, 'host'> & Pick<EnrolledNode, 's
 // The commands of level 1 know neither the role `remote` nor sites.
 const gossipRole = { role: z.enum(['client', 'server']) };
 const gossipHost = enrollingHost.extend(gossipRole);
-const gossipToken = joinTokenDraft.omit({ site: true }).extend(gossipRole);
+const gossipToken = joinTokenDraft.omit({ site: true, ...joinTokenLimits }).extend(gossipRole);
 const remoteRole = { role: z.literal('remote') };
 const remoteHost = enrollingHost.extend(remoteRole);
 
@@ -83,7 +85,8 @@ const admitBody = z.object({
   accessorId: boundedName,
 });
 const tokenCreateBody = z.object({ token: gossipToken });
-const remoteTokenCreateBody = z.object({ token: joinTokenDraft.extend(remoteRole) });
+const remoteTokenCreateBody = z.object({ token: joinTokenDraft.omit(joinTokenLimits).extend(remoteRole) });
+const limitedTokenCreateBody = z.object({ token: joinTokenDraft });
 const tokenRevokeBody = z.object({ id: boundedName, withHosts: z.boolean().optional() });
 
 export const enrollmentTable = defineTable({
@@ -147,6 +150,13 @@ export const enrollmentTable = defineTable({
       schema: remoteTokenCreateBody,
       apply: applyTokenCreate,
     },
+    'joinToken.createLimited': {
+      level: 3,
+      version: 1,
+      schema: limitedTokenCreateBody,
+      apply: applyTokenCreate,
+    },
+    'enrollment.revokeName': { level: 3, version: 1, schema: revokeNameBody, apply: applyRevokeName },
     'enrollment.enrollRemote': { level: 2, version: 1, schema: enrollRemoteBody, apply: applyEnroll },
     'enrollment.readmitRemote': {
       level: 2,
@@ -214,29 +224,33 @@ function applyEnroll(
   body: TokenFields & Applicant,
 ): ApplyResult<{ refusal: Refusal | null }> {
   const { state } = change;
-  const refusal = refusalOf(state, body, change.wallMs);
+  const refusal = refusalOf(state, body, change.wallMs, state.level);
   if (refusal !== null) return { refusal };
   const { host, accessorIds, datacenter } = body;
   const id = joinTokenId(body.joinSecretHash);
   const token = state.joinTokens.get(id)!;
   if (!isRepetition(state, body)) state.joinTokens.set(id, { ...token, uses: token.uses + 1 });
   const limits = limitsOfApplicant(state, body, token);
+  const earlier = state.enrolledNodes.get(host.node);
+  const isReplacement = earlier !== undefined && earlier.publicKey !== host.publicKey;
   putEnrolledNode(
     change,
     { ...host, accessorIds, joinTokenId: id, isReplaceable: false, ...limits },
     datacenter,
   );
+  // The node must keep counting as failed or stopped until the new agent starts.
+  if (isReplacement && token.mayReplace) state.revokedNames.delete(host.node);
   if (limits.services !== undefined) removeForbiddenServices(change, host.node);
   change.emit({
     Kind: 'node.enrolled',
     Node: host.node,
-    Output: `enrolled as a ${roleText(host.role, limits.site)} with the join token ${id}`,
+    Output: `enrolled as a ${roleText(host.role, limits.site)} with the join token ${id}${isReplacement ? ', and replaced the earlier host of that name' : ''}`,
     Cause: 'join',
     Evidence: { Role: host.role, JoinToken: id, ...(limits.site && { Site: limits.site }) },
   });
   for (const row of state.enrolledNodes.values()) {
     if (state.enrolledNodes.size <= enrolledNodesMax(state)) break;
-    if (row.isReplaceable) revokeNode(change, row.node);
+    if (mayEvict(token, row, state.level)) revokeNode(change, row.node);
   }
   return { refusal: null };
 }

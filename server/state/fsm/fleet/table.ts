@@ -7,9 +7,12 @@ import { appliedPageLevel, fleetKinds } from '../../../../proto/schema/constants
 import { findAppliedError } from '../../../../proto/schema/notify/applied.ts';
 import { appliedPageSchema } from '../../../../proto/schema/status-page-settings.ts';
 import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
+import type { Change } from '../change.ts';
+import type { EnrollmentState } from '../enrollment/state.ts';
 import { count, defineTable } from '../table.ts';
 import {
   applyDefinitions,
+  applyDefinitionsWithPage,
   applyMaintenance,
   applySiteClosed,
   applyTargetAgents,
@@ -33,7 +36,7 @@ import {
   cronRemotePingRefusal,
 } from './cron-commands.ts';
 import { restoreFleet } from './restore.ts';
-import { cronRun, type FleetState, fleetRow, setAgents, setCronRun } from './state.ts';
+import { cronRun, type FleetState, fleetRow, setAgents, setCronRun, workTopics } from './state.ts';
 
 export const fleetTable = defineTable({
   name: 'applied',
@@ -90,13 +93,19 @@ export const fleetTable = defineTable({
   onClockStep({ cronRuns }, { stepOf }) {
     for (const [name, run] of cronRuns) cronRuns.set(name, afterClockStep(run, stepOf));
   },
+  onEvent({ state, catalog, index }: Change<FleetState & EnrollmentState>, { Kind, Node }) {
+    // A running agent whose name is now fixed may get checks that were withheld.
+    if (Kind === 'node.enrolled' && state.enrolledNodes.get(Node)?.namePatterns !== undefined)
+      catalog.indexes.change(workTopics(Node)[1], index);
+    return false;
+  },
   commands: {
     'fleet.put': { level: 1, version: 1, schema: definitionsBody, apply: applyDefinitions },
     'fleet.putWithPage': {
       level: appliedPageLevel,
       version: 1,
       schema: definitionsWithPageBody,
-      apply: applyDefinitions,
+      apply: applyDefinitionsWithPage,
     },
     'fleet.maintenance': { level: 1, version: 1, schema: maintenanceBody, apply: applyMaintenance },
     'site.closed': { level: 3, version: 1, schema: siteClosedBody, apply: applySiteClosed },
