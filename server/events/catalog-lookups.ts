@@ -1,6 +1,6 @@
 import type { LabelLookup, ServiceLookup, SiteLookup } from '../../proto/filter/event-filter.ts';
 import { labelsOf } from '../../proto/schema/check-labels.ts';
-import { siteOf } from '../state/fsm/site-members.ts';
+import { siteOrMetaOf } from '../state/fsm/site-members.ts';
 import type { State } from '../state/fsm/state.ts';
 
 /** Returns the functions with which an event filter finds the current tags, labels and sites. */
@@ -8,6 +8,6 @@ export function catalogLookups(state: () => Readonly<State>): [ServiceLookup, La
   return [
     (node, id) => state().catalog.service(node, id),
     (node, check) => labelsOf(state().catalog.check(node, check)),
-    (node) => siteOf(state(), node),
+    (node) => siteOrMetaOf(state(), node),
   ];
 }

@@ -13,7 +13,7 @@ import { Job } from '../parts/job.tsx';
 import { useKindInNavigation } from '../parts/navigation.tsx';
 import { usePager } from '../parts/pager.tsx';
 import { ProblemList } from '../parts/problem-list.tsx';
-import { RemoteConnection, SiteHosts } from '../parts/remote.tsx';
+import { RemoteConnection, SiteHosts, SiteMembers } from '../parts/remote.tsx';
 import { Resources } from '../parts/resources.tsx';
 import { SilenceNote } from '../parts/silence-note.tsx';
 import { Since, When } from '../parts/since.tsx';
@@ -46,7 +46,13 @@ export function NodePage({ name }: { name: string }) {
       {node?.Kind === 'target' && node.Figures && <KeyFigures figures={node.Figures} />}
       {node?.State === 'failed' && <FailureStorySection node={name} isFailed />}
       {node?.Kind === 'job' && <Job name={name} />}
-      {node?.Kind === 'site' && <SiteHosts site={name} />}
+      {node?.Kind === 'site' && (
+        <>
+          <SiteHosts site={name} />
+          <SiteMembers site={name} kind="target" />
+          <SiteMembers site={name} kind="job" />
+        </>
+      )}
       {node !== undefined && node.ServiceCount > 0 && (
         <p>
           {node.State === 'alive' ? 'Services' : 'Its services were'}:{' '}

@@ -1,9 +1,12 @@
-/** Shows how a remote host is connected to the servers, and the hosts of a site. */
+/** Shows how a remote host is connected to the servers, and what belongs to a site. */
 import type { ListedNode, ListPage, RemoteHost } from '../../../proto/schema/lists.ts';
 import { countText } from '../../api/text/problems.ts';
 import { type Params, withParams } from '../data/api.ts';
+import { useList } from '../data/lists.ts';
 import { useLive } from '../data/live.ts';
 import { nodeHref } from '../route.ts';
+import { kindLists } from '../text/names.ts';
+import { NodeTable } from './node-tables.tsx';
 import { usePager } from './pager.tsx';
 import { When } from './since.tsx';
 import { Status } from './status.tsx';
@@ -11,7 +14,7 @@ import { Table } from './table.tsx';
 
 /** Interval at which the contacts are polled. They change without any event. */
 const everyMs = 5_000;
-const hostsPerPage = 50;
+const rowsPerPage = 50;
 
 function useRemoteHosts(params: Params): ListPage<ListedNode> | undefined {
   return useLive(withParams('/v1/lists/nodes', { ...params, contacts: true }), { everyMs });
@@ -35,7 +38,7 @@ export function RemoteConnection({ host }: { host: string }) {
 }
 
 export function SiteHosts({ site }: { site: string }) {
-  const pager = usePager(hostsPerPage);
+  const pager = usePager(rowsPerPage);
   const page = useRemoteHosts({ site, kind: 'host', ...pager.page });
   if (page === undefined) return null;
   return (
@@ -50,6 +53,19 @@ export function SiteHosts({ site }: { site: string }) {
           'Last contact': ({ Remote }) => Remote && <Contact remote={Remote} />,
         }}
       />
+      {pager.buttons(page.Matching)}
+    </section>
+  );
+}
+
+export function SiteMembers({ site, kind }: { site: string; kind: 'target' | 'job' }) {
+  const pager = usePager(rowsPerPage);
+  const page = useList('nodes', { site, kind, figures: true, ...pager.page });
+  if (!page?.Total) return null;
+  return (
+    <section>
+      <h2>{kindLists[kind].title}</h2>
+      <NodeTable kind={kind} rows={page.Rows} />
       {pager.buttons(page.Matching)}
     </section>
   );

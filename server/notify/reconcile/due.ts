@@ -8,7 +8,13 @@ import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { hasParent } from '../../state/fsm/problems/dependencies.ts';
 import type { Member } from '../../state/fsm/tables/notify.ts';
-import { beforeParentMs, isParentInDoubt, parentVerdictMs } from '../../state/reads/parent-wait.ts';
+import {
+  beforeParentMs,
+  isParentInDoubt,
+  ownVerdictMs,
+  parentVerdictMs,
+  powerCutVerdictMs,
+} from '../../state/reads/parent-wait.ts';
 import { earliest, never } from '../now.ts';
 import { activeRecipients, defaultDelayMs, groupOf, type Recipient, waitMsOf } from '../routing.ts';
 import { isBeforeLoss } from '../suppression/lost-history.ts';
@@ -313,17 +319,34 @@ export function parentWaitMs(pass: Pass, problem: Problem): number {
   const { state } = pass.input;
   if (problem.paused !== '') return 0;
   if (problem.kind === 'service') {
+    if (problem.causes.length === 0) return powerCutVerdictMs(state, problem.nodes ?? []);
     // A whole service is held back if all its causes are, so it waits with them for a remote parent.
     const waitMs = earliest(pass.causes(problem), (cause) => parentWaitMs(pass, cause));
     return waitMs > beforeParentMs && waitMs !== never ? waitMs : 0;
   }
-  const waitMs = parentVerdictMs(state, problem);
+  const verdictMs = parentVerdictMs(state, problem);
+  if (verdictMs <= beforeParentMs) return problem.ended === null ? verdictMs : 0;
+  // A parent that has cut a remote host or a site off has been silent for as long as they have.
+  const silentMs = problem.status === 'failed' ? ownVerdictMs(state, problem.node) : 0;
+  const waitMs = Math.max(beforeParentMs, verdictMs - silentMs);
   // A link that returns before its verdict leaves no trace, so a shorter failure may only show that outage.
-  if (problem.ended !== null) return waitMs > beforeParentMs ? waitMs : 0;
+  if (problem.ended !== null)
+    return waitMs > beforeParentMs && !keepsFailing(pass, problem, waitMs) ? waitMs : 0;
   // The extra time has a limit, so that a parent with a bad link cannot hide the problem.
-  return waitMs > beforeParentMs && isParentInDoubt(state, problem)
-    ? Math.min(Math.max(waitMs, problem.failingMs + beforeParentMs), 3 * waitMs)
+  return isParentInDoubt(state, problem)
+    ? Math.min(Math.max(waitMs, problem.failingMs + beforeParentMs), 3 * verdictMs)
     : waitMs;
+}
+
+/** This many short failures are notified, even if each of them may only show an outage of a link. */
+const shortFailuresMin = 3;
+
+/** Whether the short failures that are still stored, those of the last 10 minutes, add up to `waitMs`. */
+function keepsFailing(pass: Pass, { key, offset }: Problem, waitMs: number): boolean {
+  const short = pass
+    .problemsWithKey(key)
+    .filter((each) => each.offset <= offset && each.failingMs < waitMs && !each.isMarked && !each.isStarting);
+  return short.length >= shortFailuresMin && short.reduce((sum, each) => sum + each.failingMs, 0) >= waitMs;
 }
 
 /**

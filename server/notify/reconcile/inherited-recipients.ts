@@ -4,7 +4,7 @@ import { subjectOf } from '../../state/fsm/problems/subject.ts';
 import { namedOf, plannedOf } from '../../state/fsm/silences/planned-suppression.ts';
 import { withSite } from '../../state/fsm/site-members.ts';
 import { type HeldBack, heldBackBy, instancesLostWith } from '../held-back.ts';
-import { activeRecipient, differentlyRouted, type Recipient, recipientsOf } from '../routing.ts';
+import { activeRecipient, differentlyRouted, type Recipient, recipientsOf, waitMsOf } from '../routing.ts';
 import type { Suppression } from '../suppression/suppression.ts';
 import { inputOf } from './inputs.ts';
 import type { ReconcileInput } from './types.ts';
@@ -44,7 +44,8 @@ export function withInherited(
     differentlyRouted(
       config.routes,
       subjects
-        .map((each) => withSite(state, each))
+        // A service that runs in several sites counts for the site that has failed.
+        .map((each) => (isSite && each.node === '' ? { ...each, site: problem.node } : withSite(state, each)))
         .filter((each) => plannedOf(state, namedOf(each), pass.now.wallMs) === null),
     ).flatMap((each) => inherit(recipientsOf(config.routes, each, 'critical')));
   const cutOff = held.filter(({ isCutOff }) => isCutOff);
@@ -62,16 +63,37 @@ export function withInherited(
     all.push(...more.filter((each) => isNew(each.receiver, all)));
   // `kind: service` asks for whole services, and not for their instances.
   addNew(routed(instances).filter(({ route }) => route.match.kind === undefined));
+  let ofServices: Recipient[] | undefined;
+  const hearsOfService = (each: Recipient) => {
+    ofServices ??= recipientsOfLostServices(pass, problem);
+    const other = activeRecipient(ofServices, each.receiver, pass.now.wallMs);
+    return other?.route.match.kind !== undefined && waitMsOf(other) <= waitMsOf(each);
+  };
   for (const dependent of pass.suppression(problem) === null ? openProblemsOf(pass, held) : []) {
     const parent = pass.suppression(dependent)?.parent;
     if (parent?.node !== problem.node || parent.check !== problem.check) continue;
     const due = pass
       .recipients(dependent)
       .filter(({ route }) => !all.some((each) => each.route === route))
+      // A route with `kind: service` already tells its receiver that the parent's service is down.
+      .filter((each) => !hearsOfService(each))
       .filter(({ delayMs }) => pass.hasReached(pass.now.clusterMs + delayMs - dependent.failingMs));
     addNew(inherit(due));
   }
   return all;
+}
+
+/** Returns the recipients of the whole services that are down because of the problem. */
+function recipientsOfLostServices(pass: Pass, problem: Problem): Recipient[] {
+  const { state } = pass.input;
+  return [problem, ...instancesLostWith(state, problem)].flatMap(({ serviceName }) => {
+    const row = state.problems.get('')?.get(serviceName);
+    if (row === undefined) return [];
+    pass.inputs.add(inputOf('key', row.key));
+    const service = pass.problem(row.id);
+    const isDown = service?.ended === null && service.paused === '' && service.causes.includes(problem.key);
+    return isDown && pass.suppression(service) === null ? pass.recipients(service) : [];
+  });
 }
 
 /** Returns the critical problems of the dependents and of their services. */

@@ -8,7 +8,7 @@ import type { Affected, ProblemEvidence } from '../../../proto/schema/event.ts';
 import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import { subjectOf } from '../../state/fsm/problems/subject.ts';
 import { namedOf, plannedOf } from '../../state/fsm/silences/planned-suppression.ts';
-import { siteOf, withSite } from '../../state/fsm/site-members.ts';
+import { siteOf, siteOrMetaOf, withSite } from '../../state/fsm/site-members.ts';
 import { affectsLevel } from '../../state/fsm/tables/announcements.ts';
 import { cutOffWith, instancesLostWith } from '../held-back.ts';
 import { instanceSubjects } from '../instance-subjects.ts';
@@ -50,7 +50,7 @@ export function affectedBy(
     const { node: Node, service: Service, serviceName: ServiceName, check: Check, labels: Labels } = subject;
     const isNodeFull = Node !== '' && (lengths.get(Node) ?? 0) > nodeLengthMax;
     if (isNodeFull || plannedOf(state, namedOf(subject), pass.now.wallMs) !== null) continue;
-    const Site = subject.site ?? siteOf(state, Node);
+    const Site = subject.site ?? siteOrMetaOf(state, Node);
     add({ Node, Service, ServiceName, Check, Site, Tags: [...subject.tags], Labels });
     if (length > lengthMax) break;
   }

@@ -35,6 +35,11 @@ export function siteOf(state: MemberState, node: string): string {
   return directSiteOf(state, node) || (row?.appliedAs === undefined ? '' : siteOfParents(state, row));
 }
 
+/** Returns the site by which event filters select a node. As in routes, a node without one has its `meta.site`. */
+export function siteOrMetaOf(state: MemberState, node: string): string {
+  return siteOf(state, node) || (state.catalog.node(node)?.meta?.site ?? '');
+}
+
 /**
  * Returns the sorted names of the site and of all nodes that belong to it. The candidates come from indexes,
  * because thousands of shops can close in the same second.

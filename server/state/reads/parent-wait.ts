@@ -46,10 +46,30 @@ function remoteParents({ catalog }: Readonly<State>, failure: Failure): RemoteRo
     // A site is notified in place of its hosts, so it does not wait for their verdicts.
     if (row?.remote?.site === failure.node) return [];
     if (isRemoteHost(row)) return row.remote.sleeps || row.state === 'left' ? [] : row;
-    // The host with the shortest time decides when its site fails.
-    return hostsOfSite(catalog, name)
-      .filter(isExpectedToAnswer)
-      .sort((a, b) => a.remote.failedAfterMs - b.remote.failedAfterMs)
-      .slice(0, 1);
+    return decidingHost(catalog, name) ?? [];
   });
+}
+
+/** The host with the shortest time decides when its site fails. */
+function decidingHost(catalog: State['catalog'], site: string): RemoteRow | undefined {
+  return hostsOfSite(catalog, site)
+    .filter(isExpectedToAnswer)
+    .sort((a, b) => a.remote.failedAfterMs - b.remote.failedAfterMs)[0];
+}
+
+/** Returns for how many milliseconds a remote host or a site is silent before it fails; 0 for other nodes. */
+export function ownVerdictMs({ catalog }: Readonly<State>, node: string): number {
+  const row = catalog.node(node);
+  return (isRemoteHost(row) ? row : decidingHost(catalog, node))?.remote.failedAfterMs ?? 0;
+}
+
+/**
+ * In a power cut, a UPS shuts one host down while the others just fall silent. So if all these hosts are in one
+ * site that has a stopped host, returns the milliseconds until that site would have failed. Otherwise 0.
+ */
+export function powerCutVerdictMs(state: Readonly<State>, hosts: readonly string[]): number {
+  const [site, ...others] = new Set(hosts.map((name) => state.catalog.node(name)?.remote?.site));
+  if (!site || others.length > 0) return 0;
+  const isStopped = ({ name, remote }: RemoteRow) => !remote.sleeps && state.absentNodes.has(name);
+  return hostsOfSite(state.catalog, site).some(isStopped) ? ownVerdictMs(state, site) + beforeParentMs : 0;
 }

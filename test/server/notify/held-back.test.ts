@@ -7,6 +7,7 @@ import { compileSubscription } from '../../../proto/filter/problem-ends.ts';
 import type { EventFilter } from '../../../proto/rpc/rpc.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { silenceCommand } from '../../sim/histories/commands.ts';
+import { identityOf } from '../fsm-harness.ts';
 import { Scenario } from './scenario.ts';
 
 function received(log: readonly HealthEvent[], parts: Partial<EventFilter>): HealthEvent[] {
@@ -139,4 +140,26 @@ test('a filter by tag hears that its service is below min_passing because of an 
   scenario.seconds(90);
   expect(scenario.sent).toHaveLength(1);
   expect(heard(scenario, { tags: ['blue'] })).toEqual(['alert.opened app/']);
+});
+
+test('a receiver of whole services hears once of a service that takes another one down', () => {
+  const scenario = new Scenario({ receiver: 'ops', match: { kind: 'service' } });
+  scenario.instance('b', 'passing', 'web', { name: 'cart' });
+  for (const status of ['passing', 'critical'] as const) {
+    scenario.instance('a', status, 'app');
+    scenario.check('check-b', { serviceId: 'b', status, definition: { DependsOn: [{ Service: 'shop' }] } });
+    scenario.seconds(60);
+  }
+  expect(scenario.titles()).toEqual([expect.stringContaining('shop is down')]);
+});
+
+test('a filter by site selects a host by its `meta.site`, as a route does', () => {
+  const scenario = new Scenario({ receiver: 'ops', match: { site: 'rack' } });
+  Object.assign(scenario.fsm.fsm.state, { level: 3 });
+  const identity = { ...identityOf('db'), meta: { site: 'rack' } };
+  scenario.write({ kind: 'journal', v: 1, identity, journalId: 'db', records: [] });
+  scenario.fsm.failed('db');
+  scenario.seconds(90);
+  expect(scenario.sent).toHaveLength(1);
+  expect(heard(scenario, { sites: ['rack'] })).toEqual(['alert.opened db/']);
 });

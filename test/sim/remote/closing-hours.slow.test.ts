@@ -216,5 +216,12 @@ test('a failed site also stands for the job of a till that was shut down just be
   switchOn();
   await run(90_000);
   // The service has too few instances from the shutdown on, a minute before the site fails.
-  expect(observer.told()).toEqual(['firing pos', 'firing lisbon', 'resolved pos', 'resolved lisbon']);
+  expect(observer.told()).toEqual(['firing lisbon', 'resolved lisbon']);
+});
+
+test('a service that lacks a stopped till is notified if the site keeps answering', async () => {
+  const { cluster, observer, run } = await startedShop();
+  cluster.host('till-2').stop();
+  await run(80_000);
+  expect(observer.told()).toEqual(['firing pos']);
 });

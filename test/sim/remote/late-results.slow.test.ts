@@ -179,3 +179,30 @@ test.each([0, 7, 40])(
     expect(observer.told().slice(2)).toEqual(['resolved r2', 'firing printer/port']);
   },
 );
+
+test('a device behind a healthy site is notified if it keeps failing for less than the wait', async () => {
+  const { system, observer, run } = await startedWithHost('lisbon', {});
+  await apply(system, { targets: [targetOf(system, 'vpn', { depends_on: [{ node: 'lisbon' }] })] });
+  await run(40_000);
+  for (let count = 0; count < 3; count++) {
+    expect(observer.told()).toEqual([]);
+    system.devices.set('vpn', false);
+    await run(50_000);
+    system.devices.set('vpn', true);
+    await run(80_000);
+  }
+  expect(observer.told()).toEqual(['firing vpn/port', 'resolved vpn/port']);
+});
+
+test.each([[['shop']], [['hub', 'shop']]])(
+  'a site behind another site is not judged twice: %j',
+  async (down) => {
+    const hosts = { r1: { site: 'hub' }, r2: { site: 'shop', file: { node_meta: { depends_on: 'hub' } } } };
+    const { cluster, observer, run } = await started({ servers: 1, hosts });
+    observer.mark();
+    for (const site of down) cluster.link(site).isUp = false;
+    await run(150_000);
+    expect(observer.told()).toEqual([`firing ${down[0]}`]);
+    expect(observer.message(`firing ${down[0]}`).seconds).toEqual(between(45, 80));
+  },
+);

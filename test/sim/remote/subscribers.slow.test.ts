@@ -153,3 +153,23 @@ test('a check that depends on a remote host is notified once that host would hav
   await run(90_000);
   expect(observer.message('firing vpn/port').seconds).toEqual(between(70, 85));
 });
+
+test('the route and the filter of a site do not hear of another site that shares its service', async () => {
+  const sites = ['lisbon', 'porto'];
+  const till = { services: ['till'], file: { services: [{ name: 'till' }] } };
+  const routes = sites.map((site) => ({ receiver: site, match: { site } }));
+  const { cluster, system, observer, run } = await started({
+    servers: 1,
+    hosts: Object.fromEntries(sites.map((site) => [`${site}-1`, { site, ...till }])),
+    serverFile: { notify: { receivers: sites.map(webhook), routes } },
+  });
+  for (const site of sites) {
+    cluster.link(site).isUp = false;
+    await run(90_000);
+  }
+  for (const site of sites) {
+    const filter = { ...everyEvent, kinds: ['alert.*'], sites: [site] };
+    const { events } = await callLeader(system, 'problems.opened', { filter });
+    expect([observer.told(site), events.map(lineOf)]).toEqual([[`firing ${site}`], [`firing ${site}`]]);
+  }
+});

@@ -8,7 +8,7 @@ import { affectedKey } from '../../../../proto/schema/affected.ts';
 import { earlierStatesMax } from '../../../../proto/schema/constants.ts';
 import type { EventDraft, HealthEvent, ProblemEvidence } from '../../../../proto/schema/event.ts';
 import type { Change } from '../change.ts';
-import { type MemberState, siteOf } from '../site-members.ts';
+import { type MemberState, siteOrMetaOf } from '../site-members.ts';
 import type { SkippedIndexesState } from './skipped-indexes.ts';
 
 /** The command level from which `Evidence` may have `Site` and `Affects`. */
@@ -84,7 +84,7 @@ export function announce(
     announced.delete(name);
   }
   if (To === 'passing' || subject === null) return;
-  const Site = change.state.level >= affectsLevel ? siteOf(change.state, subject.Node) : '';
+  const Site = change.state.level >= affectsLevel ? siteOrMetaOf(change.state, subject.Node) : '';
   emit('opened', subject, Site === '' ? {} : { Evidence: { ...subject.Evidence, Site } });
   announced.set(name, change.events.at(-1)!);
 }
