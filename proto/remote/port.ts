@@ -50,6 +50,12 @@ const limits = {
   tlsGraceMs: 15_000,
 };
 
+/**
+ * What a caller may send without a certificate of the CA: enough for TLS and the largest enrollment request.
+ * The time budget does not count the parsing of WebSocket frames.
+ */
+const unverifiedBytesMax = 32 * 1024;
+
 /** Opens the port, or rejects with a Node.js error (`EADDRINUSE` …). */
 export async function listenRemote(
   at: Endpoint,
@@ -134,8 +140,14 @@ class RemotePort {
   ): Promise<void> {
     const { onStream, onEnrollment, onRejected } = this.#events;
     const reject = (text: string) => onRejected(remote, new HandshakeError('tls', 'PROTOCOL', text));
-    // Whatever arrives may stay in a buffer of the WebSocket, of TLS or of the RPC handshake.
-    socket.on('data', (chunk: Buffer) => budgeted.hold(chunk.length)).resume();
+    let bytesLeft = unverifiedBytesMax;
+    const count = ({ length }: Buffer) => {
+      bytesLeft -= length;
+      if (bytesLeft < 0) budgeted.evict('it sent too much before it authenticated');
+      // Whatever arrives may stay in a buffer of the WebSocket, of TLS or of the RPC handshake.
+      else budgeted.hold(length);
+    };
+    socket.prependListener('data', count).resume();
     const stream = await acceptTls(streamOf(webSocket, this.#pacer), remote, budgeted, this.#acceptor).catch(
       (error) => {
         socket.destroy();
@@ -146,8 +158,10 @@ class RemotePort {
     );
     if (stream === undefined) return;
     if (purpose === 'enroll') onEnrollment(stream);
-    else if (stream.certificate?.()?.validUntilWallMs !== undefined) onStream(stream);
-    else {
+    else if (stream.certificate?.()?.validUntilWallMs !== undefined) {
+      bytesLeft = Number.POSITIVE_INFINITY;
+      onStream(stream);
+    } else {
       stream.destroy();
       reject('it showed no certificate that the CA of this cluster has signed');
     }

@@ -11,7 +11,7 @@ import {
   type ConnectionBudget,
   waitForTurn,
 } from '../../../proto/runtime/listeners/connection-budget.ts';
-import { PortQueue } from '../../../proto/runtime/listeners/time-budget.ts';
+import { PortQueue, type Turn } from '../../../proto/runtime/listeners/time-budget.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { QueryParameters } from '../../../proto/text/query-parameters.ts';
 import { answerChallenge } from './access/agent-proof.ts';
@@ -197,7 +197,7 @@ export class RequestHandler {
   }
 
   /** A request waits once: before its handler runs, or else before it is refused. */
-  #waitForTurn(exchange: Exchange): Promise<boolean> {
+  #waitForTurn(exchange: Exchange): Promise<Turn | null> {
     exchange.needsTurn = false;
     return waitForTurn(this.#queue, exchange.request.socket);
   }
@@ -295,12 +295,18 @@ export class RequestHandler {
       // Handlers that stream the body do not wait, because their unread bytes would use memory that no budget
       // counts.
       if (this.burst.ended !== null && !route.streams) await this.burst.ended;
-      if (exchange.needsTurn) {
-        budgeted?.hold(apiRequest.body.length);
-        if (!(await this.#waitForTurn(exchange))) throw new ExpectedError('CONNECTION_LOST');
-        budgeted?.hold(-apiRequest.body.length);
+      if (!exchange.needsTurn) return await route.handler(apiRequest, context);
+      budgeted?.hold(apiRequest.body.length);
+      const turn = await this.#waitForTurn(exchange);
+      if (turn === null) throw new ExpectedError('CONNECTION_LOST');
+      budgeted?.hold(-apiRequest.body.length);
+      const result = await route.handler(apiRequest, context);
+      // These routes take the reports of cron jobs. Status 200 means that the leader has accepted the secret.
+      if (route.access === 'anyone' && route.streams && result.status === 200) {
+        turn.refund();
+        budgeted?.refund();
       }
-      return await route.handler(apiRequest, context);
+      return result;
     };
     return route.queuesUploads ? this.#uploads.run(request, bytesMax, run) : run();
   }

@@ -44,6 +44,8 @@ export interface BudgetedConnection {
   hold(bytes: number): void;
   /** Takes the connection out of the budget and refunds its handshakes, because the caller has authenticated. */
   release(): void;
+  /** Refunds the handshakes, but keeps the limits on the connection. */
+  refund(): void;
   /** Counts the connection in another budget from now on, without a refund. `socket` may be a TLS socket. */
   moveTo(budget: ConnectionBudget, socket: Socket): BudgetedConnection;
   /** Closes the connection, and reports the reason. */
@@ -136,6 +138,9 @@ export class ConnectionBudget {
       evict: (reason) => this.#evict(entry, reason),
       release: () => {
         this.#remove(entry);
+        connection.refund();
+      },
+      refund: () => {
         for (const turn of turns.splice(0)) turn.refund();
       },
       moveTo: (budget, outer) => {
@@ -318,7 +323,7 @@ export function reportTo(onRefused: OnRefused, port: string): (remote: Endpoint,
 }
 
 /** Waits until a request without credentials may be answered. Resolves like `TimeBudget.admit`. */
-export function waitForTurn(port: PortQueue, socket: Socket): Promise<boolean> {
+export function waitForTurn(port: PortQueue, socket: Socket): Promise<Turn | null> {
   return timeBudget.admit(port, sourceOf(peerOf(socket).host), socket);
 }
 

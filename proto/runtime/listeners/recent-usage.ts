@@ -14,10 +14,15 @@ export class RecentUsage<Key> {
     this.#halfLifeMs = halfLifeMs;
   }
 
-  /** A negative `ms` takes time back. */
+  /** Returns milliseconds, and 0 for a key that has got back more than it has used. */
+  of(key: Key): number {
+    return Math.max(0, this.#usedMs.get(key) ?? 0);
+  }
+
+  /** A negative `ms` takes time back. A surplus is set against later use. */
   add(key: Key, ms: number): void {
     this.#age();
-    this.#usedMs.set(key, Math.max(0, (this.#usedMs.get(key) ?? 0) + ms));
+    this.#usedMs.set(key, (this.#usedMs.get(key) ?? 0) + ms);
     if (this.#usedMs.size > keysMax) this.#usedMs.delete(this.#usedMs.keys().next().value!);
   }
 
@@ -26,7 +31,7 @@ export class RecentUsage<Key> {
     let found: Key | undefined;
     let leastMs = Number.POSITIVE_INFINITY;
     for (const key of keys) {
-      const usedMs = this.#usedMs.get(key) ?? 0;
+      const usedMs = this.of(key);
       if (usedMs > leastMs) continue;
       found = key;
       leastMs = usedMs;
@@ -39,7 +44,7 @@ export class RecentUsage<Key> {
     if (halfLives < 0.1) return;
     this.#agedMs = performance.now();
     for (const [key, usedMs] of this.#usedMs) {
-      if (usedMs < negligibleMs) this.#usedMs.delete(key);
+      if (Math.abs(usedMs) < negligibleMs) this.#usedMs.delete(key);
       else this.#usedMs.set(key, usedMs / 2 ** halfLives);
     }
   }

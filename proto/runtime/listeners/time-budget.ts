@@ -4,15 +4,21 @@
  * The budget is a token bucket of milliseconds. Each step, such as a TLS handshake or an answer, takes its
  * time from the bucket, and waits while the bucket is empty. The port that has recently used the least time
  * goes first, and within that port the address that has used the least. A caller that authenticates gets its
- * time refunded, so enrolled agents use up nothing, and stay ahead of a flood.
+ * time refunded.
+ *
+ * A flood keeps that bucket empty, but returning agents need hundreds of handshakes under way before the first
+ * refund. So a second bucket is reserved for the handshakes of addresses that are new or mostly authenticate.
  */
 import type { Duplex } from 'node:stream';
 import { RecentUsage } from './recent-usage.ts';
 
-/** The documented limit is a third. The difference allows for machines on which `unmeasuredMs` is too low. */
-const share = 1 / 5;
-/** Size of the bucket. It covers the several hundred handshakes that are under way after a restart. */
-const creditMsMax = 2_000;
+/** An address may use the reserve while its recent usage is below this, which is about two handshakes. */
+const reserveUsageMsMax = 10;
+/**
+ * A port with UDP queries gets this many times the time of another port. With an equal share, a flood of the
+ * other ports would keep DNS below the rate at which it begins to answer from its cache.
+ */
+const packetWeight = 8;
 /**
  * What each kind of step costs in addition to its measured time. Node.js accepts, reads and closes a
  * connection, and continues a TLS handshake, where no JavaScript can measure that.
@@ -40,6 +46,28 @@ interface Step {
   readonly kind: StepKind;
   readonly work: () => void;
   chargedMs: number;
+  /** Set when the step starts. */
+  bucket?: Bucket;
+}
+
+class Bucket {
+  creditMs: number;
+  readonly #share: number;
+  readonly #sizeMs: number;
+  #refilledMs = performance.now();
+
+  constructor(share: number, sizeMs: number) {
+    this.#share = share;
+    this.#sizeMs = sizeMs;
+    this.creditMs = sizeMs;
+  }
+
+  hasCredit(): boolean {
+    const nowMs = performance.now();
+    this.creditMs = Math.min(this.#sizeMs, this.creditMs + (nowMs - this.#refilledMs) * this.#share);
+    this.#refilledMs = nowMs;
+    return this.creditMs > 0;
+  }
 }
 
 /** The waiting steps of one port. Each listener creates one, and passes it to `TimeBudget`. */
@@ -59,11 +87,11 @@ export class PortQueue {
   }
 
   remove(step: Step): void {
-    const steps = this.#byAddress.get(step.address)?.steps ?? [];
-    const index = steps.indexOf(step);
-    if (index === -1) return;
-    steps.splice(index, 1);
-    if (steps.length === 0) this.#byAddress.delete(step.address);
+    const own = this.#byAddress.get(step.address);
+    if (!own?.steps.includes(step)) return;
+    own.steps.splice(own.steps.indexOf(step), 1);
+    if (step.bucket !== undefined) own.taken += 1;
+    if (own.steps.length === 0) this.#byAddress.delete(step.address);
     this.size -= 1;
   }
 
@@ -73,7 +101,7 @@ export class PortQueue {
    */
   next(): Step {
     const own = this.#byAddress.get(this.usage.least(this.#byAddress.keys()))!;
-    return own.steps.at(own.taken++ % 2 === 0 ? 0 : -1)!;
+    return own.steps.at(own.taken % 2 === 0 ? 0 : -1)!;
   }
 }
 
@@ -84,8 +112,9 @@ export class TimeBudget {
   isEnabled = false;
   readonly #waiting = new Set<PortQueue>();
   readonly #usage = new RecentUsage<PortQueue>(1_000);
-  #creditMs = creditMsMax;
-  #refilledMs = performance.now();
+  /** Both shares together stay below the documented third, because `unmeasuredMs` is too low for some machines. */
+  readonly #common = new Bucket(1 / 5, 2_000);
+  readonly #reserve = new Bucket(1 / 30, 3_000);
   #measuredUntilMs = 0;
   #isScheduled = false;
 
@@ -99,55 +128,64 @@ export class TimeBudget {
       return freeTurn;
     }
     const step = { address, kind, work, chargedMs: 0 };
-    if (this.#waiting.size === 0 && this.#hasCredit()) this.#start(port, step);
+    const bucket = this.#waiting.size === 0 ? this.#bucketFor(port, step) : null;
+    if (bucket !== null) this.#start(port, step, bucket, performance.now());
     else if (port.add(step)) {
       this.#waiting.add(port);
-      if (!this.#isScheduled) this.#schedule();
+      if (!this.#isScheduled) this.#schedule(0);
     } else return null;
     return {
       cancel: () => this.#remove(port, step),
-      refund: () => this.#charge(port, step, -step.chargedMs),
+      refund: () => {
+        // The address gets the time back twice, so each agent behind a proxy makes room for two more.
+        port.usage.add(address, -step.chargedMs);
+        this.#charge(port, step, -step.chargedMs);
+      },
     };
   }
 
   /**
-   * Resolves with true when a request on `socket` may be answered, and charges what the caller does next.
-   * Resolves with false if the socket closes first. Closes the socket if too many requests are waiting.
+   * Resolves when a request on `socket` may be answered, and charges what the caller does next.
+   * Resolves with null if the socket closes first. Closes the socket if too many requests are waiting.
    */
-  async admit(port: PortQueue, address: string, socket: Duplex): Promise<boolean> {
-    if (!this.isEnabled) return true;
+  async admit(port: PortQueue, address: string, socket: Duplex): Promise<Turn | null> {
+    if (!this.isEnabled) return freeTurn;
     return new Promise((resolve) => {
       const onClose = () => {
         turn?.cancel();
-        resolve(false);
+        resolve(null);
       };
       // Each pipelined request adds a listener.
       socket.setMaxListeners(0).once('close', onClose);
-      const turn = this.run(port, address, 'request', () => {
+      const turn: Turn | null = this.run(port, address, 'request', () => {
         socket.off('close', onClose);
-        resolve(true);
+        // `turn` is not assigned yet if the step starts at once.
+        queueMicrotask(() => resolve(turn));
       });
       if (turn === null) socket.destroy();
       if (socket.destroyed) onClose();
     });
   }
 
-  #hasCredit(): boolean {
-    const nowMs = performance.now();
-    this.#creditMs = Math.min(creditMsMax, this.#creditMs + (nowMs - this.#refilledMs) * share);
-    this.#refilledMs = nowMs;
-    return this.#creditMs > 0;
+  /** Returns null if the step has to wait. */
+  #bucketFor(port: PortQueue, { kind, address }: Step): Bucket | null {
+    if (kind === 'handshake' && port.usage.of(address) < reserveUsageMsMax && this.#reserve.hasCredit())
+      return this.#reserve;
+    return this.#common.hasCredit() ? this.#common : null;
   }
 
   #charge(port: PortQueue, step: Step, ms: number): void {
+    if (step.bucket === undefined) return;
     step.chargedMs += ms;
-    this.#creditMs -= ms;
-    this.#usage.add(port, ms);
+    step.bucket.creditMs -= ms;
+    // A port must not save up refunds, or a later flood of that port would hold up the others.
+    this.#usage.add(port, Math.max(-this.#usage.of(port), step.kind === 'packet' ? ms / packetWeight : ms));
     port.usage.add(step.address, ms);
   }
 
-  #start(port: PortQueue, step: Step, onMeasured?: () => void): void {
-    const startMs = performance.now();
+  #start(port: PortQueue, step: Step, bucket: Bucket, startMs: number, onMeasured?: () => void): void {
+    step.bucket = bucket;
+    this.#remove(port, step);
     this.#charge(port, step, unmeasuredMs[step.kind]);
     const measure = () => {
       // Steps that start together must not be charged for the same time.
@@ -166,21 +204,28 @@ export class TimeBudget {
     if (port.size === 0) this.#waiting.delete(port);
   }
 
-  /** Waking up costs time too, so an empty bucket is looked at only every 10 ms. */
-  #schedule(): void {
+  #schedule(delayMs: number): void {
     this.#isScheduled = true;
-    setTimeout(() => this.#startWaiting(performance.now() + turnMsMax), this.#hasCredit() ? 0 : 10).unref();
+    setTimeout(() => this.#startWaiting(performance.now() + turnMsMax), delayMs).unref();
   }
 
   #startWaiting(untilMs: number): void {
-    if (this.#waiting.size === 0) this.#isScheduled = false;
-    else if (!this.#hasCredit() || performance.now() >= untilMs) this.#schedule();
-    else {
-      const port = this.#usage.least(this.#waiting);
+    // Choosing among thousands of addresses can take longer than the step, so it is charged too.
+    const startMs = performance.now();
+    const ports = new Set(this.#waiting);
+    while (ports.size > 0 && startMs < untilMs) {
+      const port = this.#usage.least(ports);
       const step = port.next();
-      this.#remove(port, step);
-      this.#start(port, step, () => this.#startWaiting(untilMs));
+      const bucket = this.#bucketFor(port, step);
+      if (bucket !== null) {
+        this.#start(port, step, bucket, startMs, () => this.#startWaiting(untilMs));
+        return;
+      }
+      ports.delete(port);
     }
+    if (this.#waiting.size === 0) this.#isScheduled = false;
+    // Waking up costs time too, so empty buckets are looked at only every 10 ms.
+    else this.#schedule(ports.size > 0 ? 0 : 10);
   }
 }
 

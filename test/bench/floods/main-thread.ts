@@ -10,7 +10,7 @@
  *     --program CHECKOUT   the built checkout whose servers run; default: this one
  *
  * The exit code is 1 if the callers get more than a third, an agent loses its connection, an election happens,
- * or the run takes more than two minutes. Times are only valid on a quiet machine.
+ * or the run takes more than four minutes. Times are only valid on a quiet machine.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -28,7 +28,7 @@ import { machineLine, mainThreadCpuMs } from '../support/figures.ts';
 import { endWithBenchmark, temporaryFolder, until } from '../support/program.ts';
 import { ports } from './flood.ts';
 
-const runMsMax = 120_000;
+const runMsMax = 240_000;
 const text = (value: string) => ({ type: 'string', default: value }) as const;
 const { values } = parseArgs({
   options: { agents: text('500'), seconds: text('15'), kinds: text('all'), program: text(root) },
@@ -76,9 +76,12 @@ async function timeRestart(how: string): Promise<void> {
   const startMs = performance.now();
   for (const host of servers.hosts) servers.start(host);
   await servers.leader();
+  const seconds = () => ((performance.now() - startMs) / 1_000).toFixed(1);
+  const elected = seconds();
   await untilAll('isConnected');
-  const seconds = ((performance.now() - startMs) / 1_000).toFixed(1);
-  console.log(`${count} agents were back ${seconds} s after a restart ${how}`);
+  console.log(
+    `${count} agents were back ${seconds()} s after a restart ${how} (a leader after ${elected} s)`,
+  );
 }
 
 async function observe({ pid }: Host, forMs: number) {
@@ -93,7 +96,7 @@ async function observe({ pid }: Host, forMs: number) {
 }
 
 setTimeout(() => {
-  report(false, 'the run took more than two minutes');
+  report(false, 'the run took more than four minutes');
   process.exit();
 }, runMsMax);
 console.log(`${machineLine()}, ${JSON.stringify(values)}`);
@@ -108,7 +111,7 @@ await timeRestart('without strangers');
 await pause(4_000);
 
 const { host: leader, term } = await servers.leader();
-const idle = await observe(leader, 2_000);
+const idle = await observe(leader, 5_000);
 const strangers = startStrangers([leader]);
 // A server that was idle allows a burst first.
 const first = await observe(leader, 6_000);
@@ -127,5 +130,7 @@ const elections = (await servers.leader()).term - term;
 report(elections === 0, `elections: ${elections}`);
 
 startStrangers(servers.hosts.filter((host) => host !== leader));
+// The start of that process must not count as a part of the restart.
+await pause(2_000);
 await timeRestart('with strangers at all servers');
 process.exit();

@@ -62,7 +62,8 @@ async function repeat(kind: string, host: string, localAddress: string): Promise
   for (;;)
     await calls[kind]!(host, localAddress).then(
       () => answers[kind]!++,
-      () => pause(100),
+      // Quick retries would take the cores that the servers need to start.
+      () => pause(1_000),
     );
 }
 

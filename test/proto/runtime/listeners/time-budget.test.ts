@@ -49,22 +49,31 @@ test.each([2, 50])(
   },
 );
 
-test('1,000 agents behind one address get ahead of a flood on their port', async () => {
-  const port = new PortQueue();
-  useUp(port);
-  for (let address = 0; address < 20; address++) flood(port, `flood-${address}`, 5);
-  await vi.advanceTimersByTimeAsync(10_000);
-  let connected = 0;
-  for (let agent = 0; agent < 1_000; agent++) {
-    const authenticate = () => {
-      turn!.refund();
-      connected += 1;
-    };
-    const turn = budget.run(port, 'proxy', 'handshake', () => void setTimeout(authenticate, 5));
-  }
-  await vi.advanceTimersByTimeAsync(2_000);
-  expect(connected).toBe(1_000);
-});
+test.each([1, 1_000])(
+  '1,000 distant agents at %i addresses get ahead of a flood of all ports',
+  async (addresses) => {
+    const port = new PortQueue();
+    useUp(port);
+    for (let address = 0; address < 20; address++) flood(port, `flood-${address}`, 5);
+    for (let other = 0; other < 8; other++) flood(new PortQueue(), 'flood', 5);
+    await vi.advanceTimersByTimeAsync(10_000);
+    let connected = 0;
+    for (let agent = 0; agent < 1_000; agent++) {
+      const authenticate = () => {
+        turn!.refund();
+        connected += 1;
+      };
+      const turn = budget.run(
+        port,
+        `agent-${agent % addresses}`,
+        'handshake',
+        () => void setTimeout(authenticate, 150),
+      );
+    }
+    await vi.advanceTimersByTimeAsync(2_000);
+    expect(connected).toBe(1_000);
+  },
+);
 
 test('a flood from many addresses does not hold up a busy caller on another port', async () => {
   const [remote, dns] = [new PortQueue(), new PortQueue()];
@@ -78,12 +87,12 @@ test('a flood from many addresses does not hold up a busy caller on another port
 test('one address cannot fill the queue, and a closed connection leaves it', async () => {
   const port = new PortQueue();
   for (let step = 0; step < 5_000; step++) budget.run(port, 'flood', 'handshake', () => {});
-  expect(await budget.admit(port, 'flood', new PassThrough())).toBe(false);
+  expect(await budget.admit(port, 'flood', new PassThrough())).toBeNull();
   const socket = new PassThrough();
   const admitted = budget.admit(port, 'other', socket);
   expect(port.size).toBe(2_049);
   socket.destroy();
-  expect([await admitted, port.size]).toEqual([false, 2_048]);
+  expect([await admitted, port.size]).toEqual([null, 2_048]);
 });
 
 test('only a connection that authenticates gets its handshake refunded', async () => {
@@ -106,5 +115,6 @@ test('only a connection that authenticates gets its handshake refunded', async (
     return started;
   };
   expect(await countHandshakes((connection) => connection.release())).toBe(1_000);
-  expect(await countHandshakes(() => {})).toBe(500);
+  // The two buckets hold 5 s, which is 1,250 handshakes.
+  expect((await countHandshakes(() => {})) + (await countHandshakes(() => {}))).toBe(1_250);
 });
