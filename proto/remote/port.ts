@@ -51,10 +51,10 @@ const limits = {
 };
 
 /**
- * What a caller may send without a certificate of the CA: enough for TLS and the largest enrollment request.
- * The time budget does not count the parsing of WebSocket frames.
+ * How many WebSocket messages and pings a caller may send without a certificate of the CA, because the time
+ * budget does not count their parsing. TLS and an enrollment need only a few.
  */
-const unverifiedBytesMax = 32 * 1024;
+const unverifiedMessagesMax = 64;
 
 /** Opens the port, or rejects with a Node.js error (`EADDRINUSE` …). */
 export async function listenRemote(
@@ -140,14 +140,13 @@ class RemotePort {
   ): Promise<void> {
     const { onStream, onEnrollment, onRejected } = this.#events;
     const reject = (text: string) => onRejected(remote, new HandshakeError('tls', 'PROTOCOL', text));
-    let bytesLeft = unverifiedBytesMax;
-    const count = ({ length }: Buffer) => {
-      bytesLeft -= length;
-      if (bytesLeft < 0) budgeted.evict('it sent too much before it authenticated');
-      // Whatever arrives may stay in a buffer of the WebSocket, of TLS or of the RPC handshake.
-      else budgeted.hold(length);
+    let messages = 0;
+    const count = () => {
+      if (++messages > unverifiedMessagesMax) budgeted.evict('it sent too much before it authenticated');
     };
-    socket.prependListener('data', count).resume();
+    webSocket.on('message', count).on('ping', count).on('pong', count);
+    // Whatever arrives may stay in a buffer of the WebSocket, of TLS or of the RPC handshake.
+    socket.on('data', (chunk: Buffer) => budgeted.hold(chunk.length)).resume();
     const stream = await acceptTls(streamOf(webSocket, this.#pacer), remote, budgeted, this.#acceptor).catch(
       (error) => {
         socket.destroy();
@@ -159,7 +158,7 @@ class RemotePort {
     if (stream === undefined) return;
     if (purpose === 'enroll') onEnrollment(stream);
     else if (stream.certificate?.()?.validUntilWallMs !== undefined) {
-      bytesLeft = Number.POSITIVE_INFINITY;
+      webSocket.off('message', count).off('ping', count).off('pong', count);
       onStream(stream);
     } else {
       stream.destroy();
