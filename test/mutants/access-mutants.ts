@@ -198,7 +198,7 @@ const checks: readonly Mutant[] = [
   {
     name: 'stall-not-verified',
     bug: 'a gossip event writes a critical check',
-    test: 'test/server/leader/agent-monitor.slow.test.ts',
+    test: 'test/server/leader/agent-monitor.release.test.ts',
     file: 'server/leader/agent-monitor.ts',
     from: '!isStalled || ',
     to: '',
