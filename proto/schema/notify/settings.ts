@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { durationRule, parseDuration } from '../../text/duration.ts';
 import { builtInChecks } from '../built-in-checks.ts';
+import { withheldLabels } from '../refused-check.ts';
 import { isTimezone, parseTimeRange, parseWeekdays, type RouteHours } from './hours.ts';
 import { findTemplateError } from './placeholders.ts';
 import { type ReceiverConfig, receiverConfig } from './receivers.ts';
@@ -296,7 +297,12 @@ export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
 export function defaultRoutesTo(all: string[]): RouteConfig[] {
   // These warnings mean that failures were lost, are not stored, or arrive late.
   const check = [builtInChecks.data.id, builtInChecks.sizeLimit.id, builtInChecks.rateLimit.id];
-  return [...originalRoutesTo(all), routeOf({ receiver: all, match: { check }, group: 'check' })];
+  return [
+    ...originalRoutesTo(all),
+    routeOf({ receiver: all, match: { check }, group: 'check' }),
+    // An upgrade or an enrollment can withhold a check, and then nobody reads the warning of `apply`.
+    routeOf({ receiver: all, match: { labels: withheldLabels }, group: 'check' }),
+  ];
 }
 
 /**

@@ -9,7 +9,7 @@ import { mapSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { FleetCheckDefinition } from '../../../proto/schema/definitions/fleet.ts';
-import { refused } from '../../../proto/schema/refused-check.ts';
+import { refused, withheldLabels } from '../../../proto/schema/refused-check.ts';
 import type { AgentWork } from '../../../proto/schema/rpc/fleet.ts';
 import { hasLiteralSecret } from '../../../proto/text/literal-secrets.ts';
 import { parsed } from '../../state/fsm/fleet/definitions.ts';
@@ -73,14 +73,14 @@ export function* workOf(
 
 /** The host reports a withheld check as a warning, so that nobody takes the missing check for good health. */
 function placeholderOf({ definition }: FleetCheckDefinition): FleetCheckDefinition {
-  const { id, labels, ...rest } = definition;
+  const { id, name, labels = {} } = definition;
+  // Routes and silences select a check by its name and labels.
   const kept = {
-    ...rest,
-    id,
-    name: id,
+    ...definition,
+    name: hasLiteralSecret(name) ? id : name,
     notes: '',
     token: '',
-    ...(labels && !hasLiteralSecret(labels) && { labels }),
+    labels: { ...(!hasLiteralSecret(labels) && labels), ...withheldLabels },
   };
   return { definition: refused(kept, withheldReason('select')), rights: [] };
 }

@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
 import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
+import { notifyConfigOf, notifySchema } from '../../../../proto/schema/notify/settings.ts';
 import { type JoinTokenDraft, nodePatterns } from '../../../../proto/schema/rpc/enrollment.ts';
 import { workOf } from '../../../../server/leader/fleet/agent-work.ts';
+import { recipientsOf } from '../../../../server/notify/routing.ts';
 import { metaOf } from '../../../../server/state/fsm/catalog/host-fields.ts';
 import { applicant, joinTokenOf, tokenFields } from '../../api/enrollment/fixtures.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
@@ -53,7 +55,18 @@ test.each<[Partial<JoinTokenDraft>, object, boolean]>([
   [{ nodes: [node] }, { node: '*-db' }, true],
 ])('with the token %j and the selector %j, a remote host gets the secret: %s', (token, select, isSent) => {
   const cluster = clusterWith(token);
-  cluster.define({ fleet_checks: [{ ...check, notes: check.http, token: 'hunter22', select }] });
+  cluster.define({
+    fleet_checks: [
+      {
+        ...check,
+        name: check.http,
+        labels: { url: check.http },
+        notes: check.http,
+        token: 'hunter22',
+        select,
+      },
+    ],
+  });
   cluster.define({ targets: [{ name: 'shop', checks: [check], from: { select } }] });
   cluster.commit({ kind: 'targets.assign', v: 1, moves: [['shop', [node]]] });
   const { checks, targets } = cluster.work().work!;
@@ -73,6 +86,22 @@ test('a withheld check is a placeholder until the host enrolls with a token for 
   const after = cluster.work(before.digest);
   expect(after.index).toBeGreaterThan(before.index);
   expect(after.work!.checks.map(({ definition }) => definition.spec.type)).toEqual(['http', 'http']);
+});
+
+test.each([
+  ['the default routes', undefined],
+  [
+    'a route for its name and labels',
+    [{ receiver: 'ops', match: { check: 'Orders', labels: { team: 'shop' } } }],
+  ],
+])('a withheld check is notified by %s', (_, given) => {
+  const cluster = clusterWith({});
+  cluster.define({ fleet_checks: [{ ...check, name: 'Orders', labels: { team: 'shop' } }] });
+  const { id, name, labels = {} } = cluster.work().work!.checks[0]!.definition;
+  const receivers = [{ name: 'ops', type: 'webhook', url: 'https://example.com/' }];
+  const { routes } = notifyConfigOf(notifySchema.parse({ receivers, routes: given }));
+  const host = { node, datacenter: 'dc1', service: '', serviceName: '', tags: [], meta: {} };
+  expect(recipientsOf(routes, { ...host, check: id, checkName: name, labels }, 'warning')).toHaveLength(1);
 });
 
 test('the digest does not depend on a withheld secret', () => {
