@@ -52,7 +52,7 @@ export async function enrollRemote(
   const paragraphs = [
     hasChanged
       ? `${nodeName} is enrolled as a ${role}. Its configuration is ${configDir}/enrollment.yaml.\n`
-      : `${nodeName} is already enrolled as a ${role}. Nothing was changed.\n${note}`,
+      : `${nodeName} is already enrolled as a ${role}. Nothing was changed on this host.\n${note}`,
     ...access.paragraphs,
     `This host opens no port to the network. It connects to ${token.servers.join(' or ')}${proxy === null ? '' : `, through the proxy ${proxyText(proxy)}`}.\n`,
     ...(gossipFlags.some((name) => flags[name] !== undefined)
@@ -68,8 +68,8 @@ export async function enrollRemote(
 }
 
 /**
- * Enrolls the host and writes its files. `proxy` is the proxy to save. Returns an extra line for the output,
- * or ''.
+ * Enrolls the host and writes its files. `proxy` is the proxy to save. Returns a line that says what the
+ * servers did, because a join token can fix the host's name without a change to its files.
  */
 async function enroll(
   attempt: Attempt,
@@ -93,7 +93,7 @@ async function enroll(
     ...(proxy === null ? [paths.proxy] : []),
   ];
   for (const path of unused) await files.remove(path);
-  return isGranted ? '' : answer.note;
+  return isGranted ? 'The servers have accepted the join token.\n' : answer.note;
 }
 
 function formerClientAdvice(node: string, { subjectAltName }: X509Certificate): string {
