@@ -50,6 +50,12 @@ const limits = {
   tlsGraceMs: 15_000,
 };
 
+/**
+ * How many WebSocket messages and pings a caller may send without a certificate of the CA, because the time
+ * budget does not count their parsing. TLS and an enrollment need only a few.
+ */
+const unverifiedMessagesMax = 64;
+
 /** Opens the port, or rejects with a Node.js error (`EADDRINUSE` …). */
 export async function listenRemote(
   at: Endpoint,
@@ -134,6 +140,11 @@ class RemotePort {
   ): Promise<void> {
     const { onStream, onEnrollment, onRejected } = this.#events;
     const reject = (text: string) => onRejected(remote, new HandshakeError('tls', 'PROTOCOL', text));
+    let messages = 0;
+    const count = () => {
+      if (++messages > unverifiedMessagesMax) budgeted.evict('it sent too much before it authenticated');
+    };
+    webSocket.on('message', count).on('ping', count).on('pong', count);
     // Whatever arrives may stay in a buffer of the WebSocket, of TLS or of the RPC handshake.
     socket.on('data', (chunk: Buffer) => budgeted.hold(chunk.length)).resume();
     const stream = await acceptTls(streamOf(webSocket, this.#pacer), remote, budgeted, this.#acceptor).catch(
@@ -146,8 +157,10 @@ class RemotePort {
     );
     if (stream === undefined) return;
     if (purpose === 'enroll') onEnrollment(stream);
-    else if (stream.certificate?.()?.validUntilWallMs !== undefined) onStream(stream);
-    else {
+    else if (stream.certificate?.()?.validUntilWallMs !== undefined) {
+      webSocket.off('message', count).off('ping', count).off('pong', count);
+      onStream(stream);
+    } else {
       stream.destroy();
       reject('it showed no certificate that the CA of this cluster has signed');
     }
