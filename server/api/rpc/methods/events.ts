@@ -256,10 +256,13 @@ async function examineEarlierEvents(
 
 /**
  * The offset that a subscriber says it has seen, and whether its word is enough to declare for all that
- * events were lost.
+ * events were lost. Such a loss lets hosts enroll by their certificates, so it cannot be declared through the
+ * remote port, or with a token that another server has forwarded, perhaps from that port.
  */
 export function offsetClaim(caller: Caller, after: number): Last['params'] {
-  return { after, isOperator: caller.access().allows('operator:write') };
+  const mayBeRemote =
+    caller.remoteHost !== undefined || (caller.kind === 'server' && caller.credentials.token !== undefined);
+  return { after, isOperator: !mayBeRemote && caller.access().allows('operator:write') };
 }
 
 /** Calls `events.last` on the leader. Returns null if no leader is reachable. */

@@ -91,7 +91,8 @@ test('with port 0, another port is chosen if the first is in use for TCP', async
     spy.mockRestore();
     other.close();
   });
-  const running = await startDns({} as DnsContext, { host: '127.0.0.1', port: 0 });
+  const context = { config: () => ({}) } as DnsContext;
+  const running = await startDns(context, { host: '127.0.0.1', port: 0 });
   await running.stop();
   expect(spy.mock.calls.length).toBeGreaterThan(1);
 });
