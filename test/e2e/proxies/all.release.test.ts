@@ -40,10 +40,7 @@ describeWithPeers(
         const node = { Node: `switch-${client.port}`, Address: '192.0.2.1', Check: { Name: 'ping', Status } };
         expect(await client.ask('PUT', '/v1/catalog/register', {}, JSON.stringify(node))).toBe('200 true');
       }
-      await page
-        .locator('.map')
-        .getByRole('link', { name: `switch-${client.port}: critical` })
-        .waitFor();
+      await page.locator('.host tr', { hasText: `switch-${client.port} ping is critical` }).waitFor();
       await page.goto(`${client.url}/ui/nodes/server-1/checks/${encodeURIComponent(checkId)}`);
       await page.getByRole('button', { name: 'Run now' }).click();
       await page.getByText(/after \d+ ms: Memory/).waitFor();
