@@ -64,6 +64,7 @@ export const joinTokenDraft = z.object({
 /** The fields of a join token that need command level 3. */
 export const joinTokenLimits = { nodes: true, mayReplace: true } as const;
 export type JoinTokenDraft = z.infer<typeof joinTokenDraft>;
+export type DraftWithoutLimits = Omit<JoinTokenDraft, keyof typeof joinTokenLimits>;
 
 export const joinTokenRow = joinTokenDraft.extend({
   uses: z.int().nonnegative(),
@@ -149,7 +150,7 @@ export const rejoinRequest: z.ZodType<RejoinRequest> = z.object({
 export interface InitialEnrollment {
   readonly host: EnrollingHost;
   readonly caFingerprint: string;
-  readonly joinTokens: readonly JoinTokenDraft[];
+  readonly joinTokens: readonly DraftWithoutLimits[];
 }
 
 const newJoinToken = joinTokenDraft

@@ -20,7 +20,9 @@ test('no sequence of requests breaks the state machine, its snapshots, notificat
 }, async () => {
   const fuzzer = await Fuzzer.start();
   let faults = 0;
-  for (let n = 0; n * sequenceLength < requests; n++) {
+  const uncommitted = () => Object.keys(generators).filter((kind) => !fuzzer.committed.has(kind));
+  // Each new generator alters what a seed does, so no fixed number of requests is sure to have every command.
+  for (let n = 0; n * sequenceLength < (uncommitted().length > 0 ? 3 * requests : requests); n++) {
     const fault = await fuzzer.run(firstSeed + n);
     // At once, because a long run takes hours.
     if (fault !== null) process.stderr.write(`FAULT ${fault}\n`);
@@ -28,6 +30,6 @@ test('no sequence of requests breaks the state machine, its snapshots, notificat
     if (n % 20 === 19) process.stderr.write(`${(n + 1) * sequenceLength} requests, ${faults} faults\n`);
   }
   expect(faults).toBe(0);
-  expect(Object.keys(generators).filter((kind) => !fuzzer.committed.has(kind))).toEqual([]);
+  expect(uncommitted()).toEqual([]);
   expect(fuzzer.notifications).toBeGreaterThan(0);
 });

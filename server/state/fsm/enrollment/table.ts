@@ -11,6 +11,7 @@ import { listedHostsMax } from '../../../../proto/schema/api/join-tokens.ts';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import {
+  type DraftWithoutLimits,
   type EnrolledNode,
   enrolledNode,
   enrollingHost,
@@ -154,7 +155,7 @@ export const enrollmentTable = defineTable({
       level: 3,
       version: 1,
       schema: limitedTokenCreateBody,
-      apply: applyTokenCreate,
+      apply: applyLimitedTokenCreate,
     },
     'enrollment.revokeName': { level: 3, version: 1, schema: revokeNameBody, apply: applyRevokeName },
     'enrollment.enrollRemote': { level: 2, version: 1, schema: enrollRemoteBody, apply: applyEnroll },
@@ -287,7 +288,12 @@ function readmit(change: TableChange, body: Readmission): ApplyResult {
   return {};
 }
 
-function applyTokenCreate(change: TableChange, { token }: { token: JoinTokenDraft }): ApplyResult {
+/** The type of `body` is the format of the commands below level 3, which must not change. */
+function applyTokenCreate(change: TableChange, body: { token: DraftWithoutLimits }): ApplyResult {
+  return applyLimitedTokenCreate(change, body);
+}
+
+function applyLimitedTokenCreate(change: TableChange, { token }: { token: JoinTokenDraft }): ApplyResult {
   const { joinTokens, enrolledNodes } = change.state;
   const id = joinTokenId(token.secretHash);
   if (joinTokens.has(id)) return unchanged;
