@@ -7,8 +7,11 @@ import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { workersMax } from './test/ports.ts';
 
-/** Most tests of the API and of the commands start an agent, so together they take too long for `npm test`. */
-const slow = ['test/**/*.slow.test.ts', 'test/agent/{api,cli}/**/*.test.ts'];
+/** Most tests in these folders start agents or programs, so together they take too long for `npm test`. */
+const slow = [
+  'test/**/*.slow.test.ts',
+  'test/{agent/api,agent/cli,server/api,server/leader,checks/host}/**/*.test.ts',
+];
 const simulations = 'test/sim/**/*.slow.test.ts';
 const realProcesses = 'test/{e2e,interop,torture}/**/*.test.ts';
 const release = 'test/**/*.release.test.ts';
