@@ -37,6 +37,8 @@ export function subscribersDifference({ events, messages }: Observer): string {
 function stepsOf(messages: readonly Message[]): string[] {
   const steps = new Map<string, string>();
   for (const { incident, kind, alerts } of messages) {
+    // Every receiver hears of a lost quorum, during which the servers cannot log an alert.
+    if (kind === 'quorum_lost' || kind === 'quorum_back') continue;
     const hasEnded = kind === 'resolved' || kind === 'steady';
     for (const { node, check } of alerts) {
       const step = `alert.${hasEnded ? 'resolved' : 'opened'} ${node}/${check}`;
