@@ -73,6 +73,7 @@ export const agentAnswers: {
 } = {
   'agent.keyring': { schema: keyringAnswer, bytesMax: 8 * kib },
   'agent.maintenance': { schema: z.object({}), bytesMax: kib },
+  'agent.move': { schema: z.object({}), bytesMax: kib },
   'agent.output': { schema: z.object({ outputs }), bytesMax: 2 * mib },
   'agent.ping': { schema: z.object({}), bytesMax: kib },
   'agent.results': { schema: z.object({ results: listOf(result, outputChecksMax) }), bytesMax: 2 * mib },

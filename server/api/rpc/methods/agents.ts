@@ -64,6 +64,8 @@ export const agentMethods = defineMethods(agentRpc, {
   },
   // A server has no token of its own, so it answers with an empty secret.
   'agent.token': { access: 'servers', ...localRead, handle: () => ({ secret: '' }) },
+  // The agent of a server has no connection to replace.
+  'agent.move': { access: 'servers', ...localRead, handle: () => ({}) },
   'agent.output': {
     access: ({ node, checks }, request) => requireChecksRead(node, checks, request),
     ...localRead,

@@ -85,6 +85,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'agent.output': [ownNode, { node, checks: ['serfHealth'] }],
   'agent.ping': [servers, { node }],
   'agent.run': [managers, { node, check: 'x' }],
+  'agent.move': [servers, {}],
   'agent.token': [servers, {}],
   'agent.keyring': [servers, { node, operation: 'list', key: '', version: 0 }],
   'keyring.run': [managers, { operation: 'install', key: '' }],
