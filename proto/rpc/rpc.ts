@@ -61,7 +61,7 @@ export interface CallOptions {
 }
 
 /**
- * Interface for making RPC calls. It is implemented for a single connection, for the pool of servers, and for
+ * Interface for making RPC calls. It is implemented for a single connection, for the link to the servers, and for
  * the server in this process.
  */
 export interface Rpc {

@@ -1,5 +1,6 @@
 /** Fake servers with a common event log, and switches for failures. */
-import type { KnownServer, ServerConnection } from '../../agent/link/servers/server-pool.ts';
+import type { KnownServer } from '../../agent/link/servers/known-servers.ts';
+import type { ServerConnection } from '../../agent/link/servers/server-source.ts';
 import { type ErrorCode, ExpectedError } from '../../proto/errors.ts';
 import type { RpcStreams } from '../../proto/rpc/rpc.ts';
 import type { Endpoint } from '../../proto/runtime/host.ts';

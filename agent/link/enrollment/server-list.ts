@@ -9,7 +9,7 @@ import { writeFileAtomically } from '../../../proto/runtime/store/atomic-file.ts
 import { formatAddress, parseAddress } from '../../../proto/text/address.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import { filesIn } from '../../config/enrollment-paths.ts';
-import type { KnownServer } from '../servers/server-pool.ts';
+import type { KnownServer } from '../servers/known-servers.ts';
 
 /**
  * Maximum number of saved addresses. A cluster has three or five servers, and the rest of the list holds

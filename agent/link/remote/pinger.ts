@@ -1,21 +1,18 @@
-/** Pings the server on one connection, and says whether the agent should look for another connection. */
-import { isExpected } from '../../../proto/errors.ts';
-import type { ResultOf } from '../../../proto/rpc/rpc.ts';
-import type { Clock, Timer } from '../../../proto/runtime/host.ts';
-
 /**
- * `silent`: no data has arrived for two ping intervals. `noLeader`: two answers in a row had no leader, and
- * the server has had none for a ping interval. After a shorter time an election is probably under way, which
- * the handshakes of all agents would only delay.
+ * Pings the server of a remote agent. The connection is `silent` when no data has arrived for two ping intervals.
+ * It has `noLeader` when two answers in a row had none, and the server has had none for a ping interval. After a
+ * shorter time an election is probably under way, which the handshakes of all agents would only delay.
  */
-export type Health = 'good' | 'silent' | 'noLeader';
+import { isExpected } from '../../../proto/errors.ts';
+import type { Clock, Timer } from '../../../proto/runtime/host.ts';
+import type { Health, Monitor, PingAnswer } from '../servers/server-source.ts';
 
 export interface PingerPorts {
   readonly clock: Clock;
   readonly intervalMs: number;
   /** When data last arrived on the connection, on the monotonic clock. */
   receivedMs(): number;
-  ping(): Promise<ResultOf<'remote.ping'>>;
+  ping(): Promise<PingAnswer>;
   onChange(health: Health): void;
 }
 
@@ -29,7 +26,7 @@ const quickPingsPerSpread = 3;
 /** The number of such pings in a row, so that a long outage does not multiply the traffic. */
 const quickPingsMax = 24;
 
-export class Pinger {
+export class Pinger implements Monitor {
   readonly #ports: PingerPorts;
   #health: Health = 'good';
   #answersWithoutLeader = 0;
@@ -38,7 +35,7 @@ export class Pinger {
   #stopped = false;
 
   /** `answer` is the answer to the first ping, which has just arrived. */
-  constructor(ports: PingerPorts, answer: ResultOf<'remote.ping'>) {
+  constructor(ports: PingerPorts, answer: PingAnswer) {
     this.#ports = ports;
     this.#pingIn(ports.intervalMs);
     this.#onAnswer(answer);
@@ -46,6 +43,10 @@ export class Pinger {
 
   get health(): Health {
     return this.#health;
+  }
+
+  get silentSinceMs(): number | undefined {
+    return this.#health === 'silent' ? this.#ports.receivedMs() : undefined;
   }
 
   /**
@@ -81,11 +82,7 @@ export class Pinger {
     });
   }
 
-  #onAnswer({
-    hasLeader,
-    leaderlessMs = Number.POSITIVE_INFINITY,
-    spreadMs = 0,
-  }: ResultOf<'remote.ping'>): void {
+  #onAnswer({ hasLeader, leaderlessMs = Number.POSITIVE_INFINITY, spreadMs = 0 }: PingAnswer): void {
     if (this.#stopped) return;
     const { intervalMs } = this.#ports;
     this.#answersWithoutLeader = hasLeader ? 0 : this.#answersWithoutLeader + 1;

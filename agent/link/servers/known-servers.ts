@@ -3,11 +3,18 @@
  * a server.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { StoredValue } from '../../../proto/runtime/host.ts';
+import type { Endpoint, StoredValue } from '../../../proto/runtime/host.ts';
 import { isReachable } from '../../../proto/schema/member-report.ts';
 import type { Member, Membership } from '../../gossip/core/membership.ts';
 import { serverAddressFromTags } from '../../gossip/runtime/member-tags.ts';
-import type { KnownServer } from './server-pool.ts';
+
+export interface KnownServer {
+  /** The server's node id; '' if only its address is known. */
+  readonly nodeId: string;
+  readonly name: string;
+  /** RPC address. */
+  readonly address: Endpoint;
+}
 
 /** Maximum number of saved servers, including servers that have failed. */
 const savedMax = 16;

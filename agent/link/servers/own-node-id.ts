@@ -13,9 +13,10 @@ import { isReachable } from '../../../proto/schema/member-report.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { ConflictingNode } from '../../gossip/core/gossip-event.ts';
 import type { Member, Membership } from '../../gossip/core/membership.ts';
+import { GossipServers } from './gossip-servers.ts';
 import { knownServers, type SavedServers } from './known-servers.ts';
 import { inUse, NodeIdCheck } from './node-id-check.ts';
-import type { ServerPool } from './server-pool.ts';
+import type { ServerLink } from './server-link.ts';
 
 export interface OwnNodeIdPorts {
   readonly config: AgentConfig;
@@ -104,13 +105,13 @@ export class OwnNodeId {
 
   /**
    * Asks the servers at intervals whether another agent has this node id, and also soon after gossip shows
-   * another member with the id. `pool` is null on a server.
+   * another member with the id. `link` is null on a server.
    */
-  monitor(membership: Membership, pool: ServerPool | null, onCopy: () => void): void {
+  monitor(membership: Membership, link: ServerLink | null, onCopy: () => void): void {
     const { config, folder, random } = this.#ports;
     this.#membership = membership;
     this.#copyListener = onCopy;
-    const ask = () => (pool === null ? this.check.askServers(this.#addresses()) : this.check.ask(pool));
+    const ask = () => (link === null ? this.check.askServers(this.#addresses()) : this.check.ask(link));
     const hasOurId = (member: Member) =>
       member.tags.id === folder.meta.nodeId && member.name !== config.nodeName && isReachable(member);
     this.check.repeat(ask, () => {

@@ -1,8 +1,8 @@
-/** What the links to the servers do with a call that has no connection, or has lost it. */
+/** What the link to the servers does with a call that has no connection, or has lost it. */
 
 import { ExpectedError } from '../../../proto/errors.ts';
 import { afterWait } from '../../../proto/rpc/delivery-times.ts';
-import type { CallMethod, ParamsOf, RpcCalls, StreamMethod } from '../../../proto/rpc/rpc.ts';
+import type { CallMethod, ParamsOf, RpcCalls, RpcMethod } from '../../../proto/rpc/rpc.ts';
 
 /**
  * Creates the NO_SERVERS error. Its message begins with Consul's wording, which API clients recognise.
@@ -13,10 +13,10 @@ export function noServersError(reason: string): ExpectedError {
 }
 
 /**
- * Whether a stream is a reason to connect without a delay. Every agent opens `fleet.indexes` again as soon as
+ * Whether a request is a reason to connect without a delay. Every agent opens `fleet.indexes` again as soon as
  * its connection has closed, so that stream must wait, or else all agents of a server would connect at once.
  */
-export function needsConnection(method: StreamMethod): boolean {
+export function needsConnection(method: RpcMethod): boolean {
   return method !== 'fleet.indexes';
 }
 

@@ -3,8 +3,10 @@
  * connection shows the servers that the agent is running. A single connection is not enough: if its server
  * went silent, the agent would be logged as failed before it noticed.
  */
+import { setMaxListeners } from 'node:events';
+import { isExpected } from '../../../proto/errors.ts';
 import type { Clock, Timer } from '../../../proto/runtime/host.ts';
-import type { ServerConnection } from './server-change.ts';
+import type { ServerConnection } from './server-source.ts';
 
 /**
  * How long the standby connections stay open after the last call of `keep`. The agent calls `keep` whenever a
@@ -19,8 +21,9 @@ export interface StandbyHost<Server> {
   readonly clock: Clock;
   /** Returns all known servers except the server in use, including servers that gossip lists as failed. */
   others(): readonly Server[];
-  /** Connects to a server. Resolves with undefined on failure. */
-  connect(server: Server): Promise<ServerConnection | undefined>;
+  connect(server: Server, signal: AbortSignal): Promise<ServerConnection>;
+  /** See `LinkPorts`. */
+  prepare?(connection: ServerConnection): Promise<void>;
 }
 
 export class StandbyConnections<Server extends { readonly nodeId: string }> {
@@ -28,10 +31,12 @@ export class StandbyConnections<Server extends { readonly nodeId: string }> {
   /** Node ids of the servers that are being connected to. `#open` is also keyed by node id. */
   readonly #connecting = new Set<string>();
   readonly #open = new Map<string, ServerConnection>();
+  readonly #stopping = new AbortController();
   #triedMs = Number.NEGATIVE_INFINITY;
   #end: Timer | undefined;
 
   constructor(host: StandbyHost<Server>) {
+    setMaxListeners(0, this.#stopping.signal);
     this.#host = host;
   }
 
@@ -41,14 +46,23 @@ export class StandbyConnections<Server extends { readonly nodeId: string }> {
    */
   keep(): void {
     const { clock, others } = this.#host;
-    if (clock.nowMs() - this.#triedMs < retryMs) return;
+    if (clock.nowMs() - this.#triedMs < retryMs || this.#stopping.signal.aborted) return;
     this.#triedMs = clock.nowMs();
     this.#end?.cancel();
-    this.#end = clock.after(keptMs, () => void this.close());
+    this.#end = clock.after(keptMs, () => void this.#close());
     for (const server of others()) void this.#connect(server);
   }
 
-  async close(): Promise<void> {
+  closeTo(nodeId: string): void {
+    void this.#open.get(nodeId)?.close();
+  }
+
+  stop(): Promise<void> {
+    this.#stopping.abort();
+    return this.#close();
+  }
+
+  async #close(): Promise<void> {
     this.#end?.cancel();
     this.#end = undefined;
     const connections = [...this.#open.values()];
@@ -60,10 +74,16 @@ export class StandbyConnections<Server extends { readonly nodeId: string }> {
     const { nodeId } = server;
     if (this.#connecting.has(nodeId) || this.#open.get(nodeId)?.usable) return;
     this.#connecting.add(nodeId);
-    const connection = await this.#host.connect(server);
-    this.#connecting.delete(nodeId);
-    if (connection === undefined) return;
-    if (this.#end === undefined) await connection.close();
-    else this.#open.set(nodeId, connection);
+    try {
+      const connection = await this.#host.connect(server, this.#stopping.signal);
+      if (this.#end === undefined) return await connection.close();
+      this.#open.set(nodeId, connection);
+      await this.#host.prepare?.(connection);
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+      this.closeTo(nodeId);
+    } finally {
+      this.#connecting.delete(nodeId);
+    }
   }
 }

@@ -10,12 +10,12 @@ import { compareIntervalMs, scaleFactor } from '../../../proto/rpc/sync-interval
 import { startTask } from '../../../proto/runtime/tasks/tasks.ts';
 import type { HttpGossip } from '../../api/http/context.ts';
 import { KeyRotation, type SavedRotation } from '../../gossip/runtime/key-rotation.ts';
-import { assignedServer } from '../../link/servers/assigned-server.ts';
 import { ClusterDirectory } from '../../link/servers/cluster-directory.ts';
+import { GossipServers } from '../../link/servers/gossip-servers.ts';
 import { knownServers, otherDatacenterReason } from '../../link/servers/known-servers.ts';
 import { ObservationReporter } from '../../link/servers/observation-reporter.ts';
 import { SeenLeaves } from '../../link/servers/seen-leaves.ts';
-import { ServerPool } from '../../link/servers/server-pool.ts';
+import type { ServerLink } from '../../link/servers/server-link.ts';
 import { withToken } from '../../link/servers/with-token.ts';
 import { diagnoseAgent } from '../doctor/diagnose-agent.ts';
 import { adoptCluster, type Cluster } from './cluster.ts';
@@ -29,22 +29,22 @@ export async function startGossipCluster(context: AgentContext, local: LocalPart
   const { config, current, identity } = context;
   const parts = await startGossipParts(context, local);
   const { gossip, server, nodeId, retryJoin, runHistory } = parts;
-  const pool = server === null ? connectToServers(context, local, parts) : null;
-  const rpc = server?.rpc ?? pool!;
+  const link = server === null ? connectToServers(context, local, parts) : null;
+  const rpc = server?.rpc ?? link!;
   const clusterSize = followCluster(context, parts, rpc);
   const reporter = reportOtherNodes(context, parts, rpc);
   runHistory.startReports(rpc);
   return {
     rpc,
-    link: pool,
+    link,
     server,
     gossip: httpGossip(context, local, parts, rpc),
     nodeId: nodeId.check,
     compareIntervalMs: () => compareIntervalMs * scaleFactor(clusterSize()),
-    monitorNodeId: (onCopy) => nodeId.monitor(gossip, pool, onCopy),
+    monitorNodeId: (onCopy) => nodeId.monitor(gossip, link, onCopy),
     startJoining: () => {
       startRetryJoin(context, parts);
-      startRejoin(context, parts, pool);
+      startRejoin(context, parts, link);
     },
     configure: (next) => retryJoin.configure(next),
     leave: async (forGood) => {
@@ -52,7 +52,7 @@ export async function startGossipCluster(context: AgentContext, local: LocalPart
       void runHistory.end('left');
       reporter.reportLeave(gossip.self());
       if (config.enrollment !== null)
-        pool
+        link
           ?.call('liveness.confirmLeave', { node: identity.node, nodeId: identity.nodeId })
           .catch((error: unknown) => {
             if (!isExpected(error)) throw error;
@@ -76,7 +76,7 @@ function connectToServers(
   { config, host: { clock, random, network }, folder, logger, running, onBug }: AgentContext,
   { agentTokens }: LocalParts,
   { gossip, nodeId, savedServers, handlers, keys }: GossipParts,
-): ServerPool {
+): ServerLink {
   const { nodeName: node, datacenter } = config;
   const isEnrolled = config.enrollment !== null;
   const { calls } = handlers;
@@ -95,8 +95,12 @@ function connectToServers(
     handlers: {
       calls: {
         ...calls,
+        'agent.move': async ({ to }, peer) => {
+          servers.move(peer, to);
+          return {};
+        },
         'agent.ping': (params, peer) => {
-          pool.connectToAll();
+          servers.standby.keep();
           return calls!['agent.ping']!(params, peer);
         },
       },
@@ -104,7 +108,7 @@ function connectToServers(
     defer: process.nextTick,
     onBug,
   });
-  const pool: ServerPool = new ServerPool({
+  const servers: GossipServers = new GossipServers({
     clock,
     random,
     isEnrolled,
@@ -112,29 +116,28 @@ function connectToServers(
       const confirmed = isEnrolled ? savedServers.reachable(gossip) : [];
       return confirmed.length > 0 ? confirmed : knownServers(gossip, datacenter);
     },
-    assignedServer: () => assignedServer(gossip, datacenter, node),
     memberCount: () => gossip.members().length,
     noServersReason: () => otherDatacenterReason(gossip, datacenter),
     savedServers: () => savedServers.current(),
-    connect: async (address, signal) => {
-      const connection = await connectRpc(address, host, { signal });
+    connect: (address, signal) => connectRpc(address, host, { signal }),
+    prepare: async (connection) => {
       // Make sure that no other agent has this node id before sending any change to the servers. An agent
       // with a copied data directory would otherwise overwrite the services of the original.
       if (!(await nodeId.check.ask(connection))) nodeId.check.askSoon();
       await adoptCluster(folder, connection.peer.clusterId);
-      return connection;
     },
   });
-  gossip.onChange(() => pool.serversChanged());
-  pool.onConnected(() => {
-    logger.info(`connected to server ${pool.status().used?.name ?? ''}`);
+  const { link } = servers;
+  gossip.onChange(() => servers.serversChanged());
+  link.onConnected(() => {
+    logger.info(`connected to server ${link.status().used?.name ?? ''}`);
   });
-  pool.start();
-  running.onStop(() => pool.stop());
+  link.connectNow();
+  running.onStop(() => servers.stop());
   gossip.onMessage(({ kind }) => {
-    if (kind === 'no-replies') pool.connectToAll();
+    if (kind === 'no-replies') servers.standby.keep();
   });
-  return pool;
+  return link;
 }
 
 /**

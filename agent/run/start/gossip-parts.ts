@@ -14,11 +14,11 @@ import type { GossipKeys, KeyringCopy } from '../../gossip/runtime/thread-messag
 import { nameConflictAdvice } from '../../link/enrollment/advice.ts';
 import { serversAtEnrollment } from '../../link/enrollment/server-list.ts';
 import type { EmbeddedServer, ListeningServer } from '../../link/servers/embedded-server.ts';
+import type { KnownServer } from '../../link/servers/known-servers.ts';
 import { otherDatacenterReason, SavedServers } from '../../link/servers/known-servers.ts';
 import { OwnNodeId } from '../../link/servers/own-node-id.ts';
 import { openRunFile } from '../../link/servers/run-file.ts';
 import type { RunHistory, SavedRun } from '../../link/servers/run-history.ts';
-import type { KnownServer } from '../../link/servers/server-pool.ts';
 import { GossipThreadMessages } from '../../local/gossip-messages.ts';
 import { NameTakenError } from '../../startup-errors.ts';
 import { announceFailure } from './announce-failure.ts';

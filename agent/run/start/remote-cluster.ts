@@ -2,7 +2,7 @@
 
 import { assert } from '../../../proto/assert.ts';
 import { isExpected } from '../../../proto/errors.ts';
-import { makeRpcHost, type RpcConnection } from '../../../proto/rpc/client.ts';
+import { makeRpcHost } from '../../../proto/rpc/client.ts';
 import type { NodeIdClaim } from '../../../proto/rpc/rpc.ts';
 import { remoteCompareIntervalMs } from '../../../proto/rpc/sync-interval.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
@@ -11,11 +11,11 @@ import { nameConflictAdvice } from '../../link/enrollment/advice.ts';
 import { connectRemote, isRefusal } from '../../link/remote/connect.ts';
 import { LinkHistory } from '../../link/remote/link-history.ts';
 import { monitorPauses } from '../../link/remote/pauses.ts';
-import { RemoteLink } from '../../link/remote/remote-link.ts';
-import { ServerUrls } from '../../link/remote/server-urls.ts';
+import { RemoteServers } from '../../link/remote/remote-servers.ts';
 import { inUse, NodeIdCheck } from '../../link/servers/node-id-check.ts';
 import { openRunFile } from '../../link/servers/run-file.ts';
 import type { SavedRun } from '../../link/servers/run-history.ts';
+import type { ServerConnection } from '../../link/servers/server-source.ts';
 import { reportSecondAgent } from '../../local/name-conflict.ts';
 import { diagnoseAgent } from '../doctor/diagnose-agent.ts';
 import { adoptCluster, beginRun, type Cluster } from './cluster.ts';
@@ -42,24 +42,33 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
   assert(config.remote !== null && remoteNetwork !== undefined, 'a remote agent has URLs and a network');
   const runFile = await openRunFile<SavedRun>(host.directDisk ?? host.disk, folder.part('local'));
   const token = () => agentTokens?.current().agent;
+  const { calls } = makeAgentRpcHandlers(
+    node,
+    local.services,
+    { answer: (claim, isVerified) => idCheck.answer(claim, isVerified) },
+    {
+      token,
+      targetCheck: (id) => parts.fleet.targetCheck(id),
+      runHistory: () => runHistory,
+      gossip: () => null,
+      notePauses: async () => lookForPause(),
+    },
+  );
   const rpcHost = makeRpcHost({
     clock,
     random,
     network: host.network,
     identity: () => ({ kind: 'agent', nodeId, node, clusterId: folder.meta.clusterId ?? '' }),
     ownToken: token,
-    handlers: makeAgentRpcHandlers(
-      node,
-      local.services,
-      { answer: (claim, isVerified) => idCheck.answer(claim, isVerified) },
-      {
-        token,
-        targetCheck: (id) => parts.fleet.targetCheck(id),
-        runHistory: () => runHistory,
-        gossip: () => null,
-        notePauses: async () => lookForPause(),
+    handlers: {
+      calls: {
+        ...calls,
+        'agent.move': async (_, peer) => {
+          void link.move(peer);
+          return {};
+        },
       },
-    ),
+    },
     defer: process.nextTick,
     onBug,
   });
@@ -89,7 +98,7 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
 
   let hasConnected = false;
   let isLeaving = false;
-  const prepare = async (connection: RpcConnection) => {
+  const prepare = async (connection: ServerConnection) => {
     // An agent with a copied data directory would overwrite the checks of the original, so the node id is
     // checked first.
     const asked = idCheck.ask(connection).then((hasAnswer) => hasAnswer || idCheck.askSoon());
@@ -101,7 +110,7 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
   const history = new LinkHistory(clock, logger);
   const askToReadmit = readmission(context);
   let isSyncDelayed = () => false;
-  const link = new RemoteLink({
+  const servers: RemoteServers = new RemoteServers({
     clock,
     random,
     history,
@@ -109,7 +118,8 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
     isSyncDelayed: () => isSyncDelayed(),
     onReturn: (sinceMs) => local.services.runner.afterOutage(sinceMs),
     failedAfterMs: config.remote.failedAfterMs,
-    urls: new ServerUrls(config.remote.urls, local.store.value('remote-urls'), random),
+    urls: config.remote.urls,
+    sentUrls: local.store.value('remote-urls'),
     connect: (url, signal) =>
       connectRemote(remoteNetwork, url, rpcHost, signal).catch(async (error: unknown) => {
         if (!isExpected(error) || !isRefusal(error)) throw error;
@@ -117,6 +127,7 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
         return connectRemote(remoteNetwork, url, rpcHost, signal);
       }),
   });
+  const { link } = servers;
   running.onStop(() => link.stop());
 
   const runHistory = beginRun(context, runFile);
@@ -124,11 +135,11 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
   running.onStop(() => stopping.abort());
   const onPause = (pauseMs: number, suspendedMs: number) => {
     runHistory.notePause(pauseMs, suspendedMs);
-    if (pauseMs < 2 * link.pingMs) return;
+    if (pauseMs < 2 * servers.pingMs) return;
     logger.info(`this agent has not run for ${Math.round(pauseMs / 1_000)} s`);
     // The network and the services of a host that wakes up need time, as after a boot.
     local.services.runner.afterPause(suspendedMs);
-    link.doubt();
+    servers.doubt();
   };
   const lookForPause = monitorPauses(
     { clock, suspendedMs: host.suspendedMs ?? (() => 0), onPause },
@@ -143,7 +154,7 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
     server: null,
     gossip: null,
     nodeId: idCheck,
-    slowLink: { reportMs: link.pingMs, lastOutageMs: () => link.lastOutageMs() },
+    slowLink: { reportMs: servers.pingMs, lastOutageMs: () => servers.lastOutageMs() },
     serversWallMs: () => runHistory.serversWallMs() ?? clock.wallMs(),
     compareIntervalMs: () => remoteCompareIntervalMs,
     monitorNodeId: (onCopy) => {
@@ -161,7 +172,7 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
     leave: async () => {
       isLeaving = true;
       void runHistory.end('left');
-      await confirmLeave(context, link);
+      await confirmLeave(context, servers);
       // Later data would show the servers that the agent is back.
       await link.stop();
     },
@@ -171,8 +182,9 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
 
 async function confirmLeave(
   { host: { clock }, identity: { node, nodeId }, logger }: AgentContext,
-  link: RemoteLink,
+  servers: RemoteServers,
 ): Promise<void> {
+  const { link } = servers;
   const confirmed = new AbortController();
   const send = () =>
     link.call('liveness.confirmLeave', { node, nodeId }).then(
@@ -182,7 +194,7 @@ async function confirmLeave(
       },
     );
   const unsubscribe = link.onConnected(() => void send());
-  const timer = clock.after(leaveDoubtMs, () => link.status().used !== null && link.doubt());
+  const timer = clock.after(leaveDoubtMs, () => link.status().used !== null && servers.doubt());
   link.connectNow();
   void send();
   await sleep(clock, leaveMsMax, confirmed.signal);

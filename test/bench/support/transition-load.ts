@@ -1,12 +1,12 @@
 /**
  * The agents of `transitions.ts`, all in one process. Each has the real journal, state, anti-entropy, server
- * pool and RPC. Their disks are in memory, because the benchmark measures the path from the journal to the
+ * link and RPC. Their disks are in memory, because the benchmark measures the path from the journal to the
  * subscribers.
  */
 
 import { AntiEntropy } from '../../../agent/link/journal/anti-entropy.ts';
 import { Journal } from '../../../agent/link/journal/journal.ts';
-import { ServerPool } from '../../../agent/link/servers/server-pool.ts';
+import { GossipServers } from '../../../agent/link/servers/gossip-servers.ts';
 import { LocalState } from '../../../agent/local/local-state.ts';
 import { connectRpc, makeRpcHost } from '../../../proto/rpc/client.ts';
 import { tcp } from '../../../proto/rpc/tcp.ts';
@@ -80,13 +80,13 @@ class LoadAgent {
       defer: setImmediate,
       onBug,
     });
-    const pool = new ServerPool({
+    const link = new GossipServers({
       clock,
       random,
       connect: (address, signal) => connectRpc(address, host, { signal }),
       servers: () => servers.map((address) => ({ nodeId: '', name: address.host, address })),
       savedServers: () => [],
-    });
+    }).link;
     const own = {
       node: this.name,
       nodeId,
@@ -98,14 +98,14 @@ class LoadAgent {
     const sync = new AntiEntropy({
       clock,
       random,
-      rpc: pool,
+      rpc: link,
       journal: this.#journal,
       state: this.#state,
       identity: own,
-      onConnected: (listener) => pool.onConnected(listener),
+      onConnected: (listener) => link.onConnected(listener),
       logger: silent,
     });
-    pool.start();
+    link.connectNow();
     sync.start();
   }
 }

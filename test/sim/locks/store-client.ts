@@ -2,7 +2,8 @@
  * What the simulated clients of the store have in common: connections, and calls whose answers go to the
  * checkers.
  */
-import { ServerPool } from '../../../agent/link/servers/server-pool.ts';
+import { GossipServers } from '../../../agent/link/servers/gossip-servers.ts';
+import type { ServerLink } from '../../../agent/link/servers/server-link.ts';
 import { isExpected } from '../../../proto/errors.ts';
 import type {
   KeyOperation,
@@ -35,8 +36,8 @@ export abstract class StoreClient implements Client {
   protected isStopped = false;
   readonly #client: RpcClient;
   readonly #direct = new Map<string, Rpc>();
-  /** Half of the clients use the pool of an agent, which repeats some calls. */
-  readonly #pool: ServerPool | null;
+  /** Half of the clients use the link of an agent, which repeats some calls. */
+  readonly #link: ServerLink | null;
   #values = 0;
 
   constructor(name: string, cluster: ServerCluster, observer: StoreObserver) {
@@ -48,19 +49,19 @@ export abstract class StoreClient implements Client {
     this.process = host.boot();
     const peer = { nodeId: name, node: name, kind: 'agent', clusterId: '' } as const;
     this.#client = { host, site: host.site, process: this.process, peer: () => peer };
-    this.#pool = this.random.chance(0.5)
-      ? new ServerPool({
+    this.#link = this.random.chance(0.5)
+      ? new GossipServers({
           clock: this.process,
           random: this.random.fork('pool'),
           connect: (address, signal) => cluster.rpcNetwork.dial(this.#client, address, signal),
           servers: () => cluster.servers.map(knownServer),
           savedServers: () => [],
-        })
+        }).link
       : null;
   }
 
   start(): void {
-    this.#pool?.start();
+    this.#link?.connectNow();
     this.background(async () => {
       while (!this.isStopped) await this.round();
     });
@@ -87,9 +88,9 @@ export abstract class StoreClient implements Client {
     return new Promise((resolve) => this.cluster.clock.after(this.random.between(fromMs, toMs), resolve));
   }
 
-  /** Default: the pool, or any server. */
+  /** Default: the link, or any server. */
   protected rpc(site?: string): Rpc {
-    if (site === undefined && this.#pool !== null) return this.#pool;
+    if (site === undefined && this.#link !== null) return this.#link;
     const host = site ?? this.random.pick(this.cluster.servers).host.site;
     if (!this.#direct.has(host))
       this.#direct.set(

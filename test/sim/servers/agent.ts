@@ -1,11 +1,13 @@
 /**
- * One simulated agent: the real journal, state, anti-entropy, server pool and event feed, with checks that
+ * One simulated agent: the real journal, state, anti-entropy, server link and event feed, with checks that
  * change their status at random and subscribers that resume after a restart.
  */
 
 import { AntiEntropy } from '../../../agent/link/journal/anti-entropy.ts';
 import { Journal } from '../../../agent/link/journal/journal.ts';
-import { type KnownServer, ServerPool } from '../../../agent/link/servers/server-pool.ts';
+import { GossipServers } from '../../../agent/link/servers/gossip-servers.ts';
+import type { KnownServer } from '../../../agent/link/servers/known-servers.ts';
+import type { ServerLink } from '../../../agent/link/servers/server-link.ts';
 import { LocalState } from '../../../agent/local/local-state.ts';
 import type { OwnCheck } from '../../../proto/schema/catalog.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
@@ -103,7 +105,8 @@ export class SimAgent implements FakeMember {
     const { process } = running;
     const own = random.fork(`process ${host.starts}`);
     const view = gossip.listen(this);
-    const pool = this.#pool(process, view, own);
+    const servers = this.#servers(process, view, own);
+    const { link } = servers;
     const ports = { disk: host.disk.ofProcess(), clock: process, random: own };
     const journal = await Journal.open(ports, 'journal', { segmentBytes: 4_096 });
     this.transitions.reopened(journal.lastRevision);
@@ -112,20 +115,20 @@ export class SimAgent implements FakeMember {
       { wallMs: () => process.wallMs(), record: (draft) => void journal.append(draft) },
       { services: [], checks: this.#checksByRevision.at(-1)! },
     );
-    Object.assign(running, { journal, state, sync: this.#sync(process, own, pool, journal, state) });
+    Object.assign(running, { journal, state, sync: this.#sync(process, own, link, journal, state) });
     for (let number = 0; number < checks; number++) {
       state.putCheck(checkOf(number));
       this.#checksByRevision[journal.lastRevision] = state.ownChecks();
     }
-    view.onChange(() => pool.serversChanged());
-    pool.start();
+    view.onChange(() => servers.serversChanged());
+    link.connectNow();
     running.sync!.start();
     this.#changeStatuses(running, own);
     const subscriptions = this.#ports.subscribers.map((subscriber) =>
       subscribe({
         clock: process,
         random: own,
-        source: () => ({ rpc: pool, signal: new AbortController().signal }),
+        source: () => ({ rpc: link, signal: new AbortController().signal }),
         position: () => subscriber.at,
         receive: (record) => subscriber.receive(record),
         stopped: () => process.stopped,
@@ -134,11 +137,11 @@ export class SimAgent implements FakeMember {
     await Promise.all(subscriptions);
   }
 
-  #pool(process: VirtualProcess, view: FakeGossipView, random: SeededRandom): ServerPool {
+  #servers(process: VirtualProcess, view: FakeGossipView, random: SeededRandom): GossipServers {
     const { host, rpcNetwork, savedServers } = this.#ports;
     const peer = { nodeId: this.id, node: host.name, kind: 'agent', clusterId: '' } as const;
     const client: RpcClient = { host, site: host.site, process, peer: () => peer };
-    return new ServerPool({
+    return new GossipServers({
       clock: process,
       random,
       connect: (address, signal) => rpcNetwork.dial(client, address, signal),
@@ -154,7 +157,7 @@ export class SimAgent implements FakeMember {
   #sync(
     process: VirtualProcess,
     random: SeededRandom,
-    pool: ServerPool,
+    link: ServerLink,
     journal: Journal,
     state: LocalState,
   ): AntiEntropy {
@@ -169,11 +172,11 @@ export class SimAgent implements FakeMember {
     return new AntiEntropy({
       clock: process,
       random,
-      rpc: pool,
+      rpc: link,
       journal,
       state,
       identity,
-      onConnected: (subscriber) => pool.onConnected(subscriber),
+      onConnected: (subscriber) => link.onConnected(subscriber),
       logger: { debug() {}, info() {}, warn() {}, error() {} },
     });
   }

@@ -3,7 +3,7 @@
  * by `faults.ts`.
  */
 
-import type { KnownServer } from '../../../agent/link/servers/server-pool.ts';
+import type { KnownServer } from '../../../agent/link/servers/known-servers.ts';
 import { isExpected } from '../../../proto/errors.ts';
 import type { Entry, Membership } from '../../../proto/raft/raft.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type EventStreamRequest, followEvents } from '../../../../agent/link/servers/event-feed.ts';
-import { ServerPool } from '../../../../agent/link/servers/server-pool.ts';
+import { GossipServers } from '../../../../agent/link/servers/gossip-servers.ts';
 import type { Rpc } from '../../../../proto/rpc/rpc.ts';
 import type { StreamRecord } from '../../../../proto/schema/event.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
@@ -21,14 +21,14 @@ const filter = {
 function setUp() {
   const clock = new VirtualClock();
   const servers = new FakeServers();
-  const pool = new ServerPool({
+  const link = new GossipServers({
     clock,
     random: new SeededRandom('feed'),
     connect: (address) => servers.connect(address),
     servers: () => servers.known('s1', 's2', 's3'),
     savedServers: () => [],
-  });
-  return { clock, servers, pool };
+  }).link;
+  return { clock, servers, link };
 }
 
 /** Reads in the background and adds to `seen`. */
@@ -50,12 +50,12 @@ const offsets = (records: readonly StreamRecord[]) =>
   records.map((record) => 'Offset' in record && record.Offset);
 
 test('each event is read once and in order while servers fail', async () => {
-  const { clock, servers, pool } = setUp();
-  const listener = listen(pool, clock);
+  const { clock, servers, link } = setUp();
+  const listener = listen(link, clock);
   for (let round = 0; round < 12; round++) {
     servers.append(10);
     await clock.settleFor(5);
-    const used = pool.status().used!.name;
+    const used = link.status().used!.name;
     servers.kill(used);
     servers.append(10);
     await clock.settleFor(3_000);
@@ -68,11 +68,11 @@ test('each event is read once and in order while servers fail', async () => {
 });
 
 test('a request for new events misses none when the server fails before the first event', async () => {
-  const { clock, servers, pool } = setUp();
+  const { clock, servers, link } = setUp();
   servers.append(5);
-  const listener = listen(pool, clock, { after: null });
+  const listener = listen(link, clock, { after: null });
   await clock.settleFor(5);
-  servers.kill(pool.status().used!.name);
+  servers.kill(link.status().used!.name);
   servers.append(2);
   await clock.settleFor(5_000);
   expect(offsets(listener.seen)).toEqual([6, 7]);
@@ -80,9 +80,9 @@ test('a request for new events misses none when the server fails before the firs
 });
 
 test('the stream waits while no server is available, and continues with the next one', async () => {
-  const { clock, servers, pool } = setUp();
+  const { clock, servers, link } = setUp();
   servers.append(1);
-  const listener = listen(pool, clock);
+  const listener = listen(link, clock);
   await clock.settleFor(5);
   for (const name of ['s1', 's2', 's3']) servers.kill(name);
   await clock.settleFor(60_000);
@@ -94,22 +94,22 @@ test('the stream waits while no server is available, and continues with the next
 });
 
 test('a stream that cannot start throws', async () => {
-  const { clock, servers, pool } = setUp();
+  const { clock, servers, link } = setUp();
   for (const name of ['s1', 's2', 's3']) servers.down.add(name);
-  await expect(listen(pool, clock).done).rejects.toMatchObject({ code: 'NO_SERVERS' });
+  await expect(listen(link, clock).done).rejects.toMatchObject({ code: 'NO_SERVERS' });
 });
 
 test('a new event log with another id ends the stream with an error', async () => {
-  const { clock, pool } = setUp();
-  await expect(listen(pool, clock, { after: null, logId: 'another' }).done).rejects.toMatchObject({
+  const { clock, link } = setUp();
+  await expect(listen(link, clock, { after: null, logId: 'another' }).done).rejects.toMatchObject({
     code: 'OFFSET_TRIMMED',
   });
 });
 
 test('an error record ends the stream', async () => {
-  const { clock, servers, pool } = setUp();
+  const { clock, servers, link } = setUp();
   servers.log.push(eventAt(1), { Error: { Code: 'OFFSET_TRIMMED', Message: 'gone' } }, eventAt(2));
-  const listener = listen(pool, clock);
+  const listener = listen(link, clock);
   await listener.done;
   expect(listener.seen).toHaveLength(2);
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ServerConnection } from '../../../../agent/link/servers/server-change.ts';
+import type { ServerConnection } from '../../../../agent/link/servers/server-source.ts';
 import { StandbyConnections } from '../../../../agent/link/servers/standby-connections.ts';
 import { sleep } from '../../../../proto/runtime/tasks/notifier.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
@@ -43,7 +43,7 @@ test('each server has one connection, a lost one is replaced, and all end two mi
 test('a connection that opens after the stop is closed', async () => {
   const { clock, standby, made, open } = standbyOf(100);
   standby.keep();
-  await standby.close();
+  await standby.stop();
   await clock.settleFor(200);
   expect(made).toHaveLength(2);
   expect(open()).toEqual([]);

@@ -8,8 +8,7 @@ import { AntiEntropy } from '../../../../agent/link/journal/anti-entropy.ts';
 import { Journal } from '../../../../agent/link/journal/journal.ts';
 import { connectRemote } from '../../../../agent/link/remote/connect.ts';
 import { LinkHistory } from '../../../../agent/link/remote/link-history.ts';
-import { RemoteLink } from '../../../../agent/link/remote/remote-link.ts';
-import { ServerUrls } from '../../../../agent/link/remote/server-urls.ts';
+import { RemoteServers } from '../../../../agent/link/remote/remote-servers.ts';
 import { NodeIdCheck } from '../../../../agent/link/servers/node-id-check.ts';
 import { FleetWork } from '../../../../agent/local/fleet/fleet-work.ts';
 import { LocalState } from '../../../../agent/local/local-state.ts';
@@ -43,8 +42,8 @@ export interface RemoteSettings {
 export interface LightAgent {
   isConnected(): boolean;
   /**
-   * Whether the servers have acknowledged all changes, and the catalog was compared since the last connection
-   * began.
+   * Whether the servers have acknowledged all changes, and the catalog was compared since the agent last
+   * had no connection.
    */
   isInSync(): boolean;
   setStatus(check: string, status: 'passing' | 'critical'): void;
@@ -94,6 +93,10 @@ export async function startLightAgent(
     handlers: {
       calls: {
         'agent.ping': async () => ({}),
+        'agent.move': async (_, peer) => {
+          void link.move(peer);
+          return {};
+        },
         'agent.token': async () => ({ secret }),
         'agent.output': async () => ({ outputs: {} }),
         'agent.runHistory': async () => ({
@@ -119,12 +122,14 @@ export async function startLightAgent(
   });
   const dialer = new RemoteDialer(null);
   const network = { dial: (url: string, signal?: AbortSignal) => dialer.dial(url, credentials, signal) };
-  const link = new RemoteLink({
+  const servers: RemoteServers = new RemoteServers({
     clock,
     random,
     failedAfterMs,
     history: new LinkHistory(clock, logger),
-    urls: new ServerUrls(urls, valueInMemory(), random),
+    urls,
+    sentUrls: valueInMemory(),
+    isSyncDelayed: () => sync.isDelayed,
     connect: (url, signal) => clock.connectInTurn(signal, () => connectRemote(network, url, rpcHost, signal)),
     prepare: async (connection) => {
       const asked = idCheck.ask(connection).then((hasAnswer) => hasAnswer || idCheck.askSoon());
@@ -132,6 +137,7 @@ export async function startLightAgent(
       clusterId = connection.peer.clusterId;
     },
   });
+  const { link } = servers;
   const fleet = await FleetWork.open({
     clock,
     random,
@@ -157,8 +163,8 @@ export async function startLightAgent(
     onConnected: (listener) => link.onConnected(listener),
   });
   let connectedWallMs = 0;
-  link.onConnected(() => {
-    connectedWallMs = clock.wallMs();
+  link.onConnected((isMove) => {
+    if (!isMove) connectedWallMs = clock.wallMs();
     fleet.onConnected();
   });
 
@@ -176,7 +182,7 @@ export async function startLightAgent(
   );
   sync.compareSoon();
   register(state, serviceNames);
-  fleet.start({ reportMs: link.pingMs, lastOutageMs: () => link.lastOutageMs() });
+  fleet.start({ reportMs: servers.pingMs, lastOutageMs: () => servers.lastOutageMs() });
   // A real agent spreads the first runs of its checks.
   clock.after(1_000 * random.unit(), () =>
     state.changeStatus('http', 'passing', 'HTTP GET http://127.0.0.1:8080/: 200 OK Output: ', 'check'),

@@ -3,7 +3,7 @@ import { EventBatch } from '../../../../../agent/api/http/events/event-encoding.
 import { EventFanOut } from '../../../../../agent/api/http/events/event-fan-out.ts';
 import type { EventSink } from '../../../../../agent/api/http/events/event-sinks.ts';
 import { EventSubscriber, keepaliveMs } from '../../../../../agent/api/http/events/event-subscriber.ts';
-import { ServerPool } from '../../../../../agent/link/servers/server-pool.ts';
+import { GossipServers } from '../../../../../agent/link/servers/gossip-servers.ts';
 import { everyEvent } from '../../../../../proto/filter/event-filter.ts';
 import type { EventFilter } from '../../../../../proto/rpc/rpc.ts';
 import type { StreamRecord } from '../../../../../proto/schema/event.ts';
@@ -55,13 +55,13 @@ class FakeSink implements EventSink {
 function setUp() {
   const clock = new VirtualClock();
   const servers = new FakeServers();
-  const rpc = new ServerPool({
+  const rpc = new GossipServers({
     clock,
     random: new SeededRandom('hub'),
     connect: (address) => servers.connect(address),
     servers: () => servers.known('s1', 's2'),
     savedServers: () => [],
-  });
+  }).link;
   let streams = 0;
   const stream = rpc.stream.bind(rpc);
   rpc.stream = ((...args: Parameters<typeof stream>) => {

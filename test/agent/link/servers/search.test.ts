@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { search } from '../../../../agent/link/remote/search.ts';
-import { ServerUrls } from '../../../../agent/link/remote/server-urls.ts';
+import { inRandomOrder, Search } from '../../../../agent/link/servers/search.ts';
 import { RemoteDialError } from '../../../../proto/remote/network.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
 import { SeededRandom } from '../../../sim/machine/random.ts';
@@ -12,32 +11,27 @@ async function attemptsOf(
   attempt: (url: string) => Promise<void>,
   neededAfterMs?: number,
 ) {
-  const [clock, random, stop] = [new VirtualClock(), new SeededRandom('search'), new AbortController()];
-  const urls = new ServerUrls(
-    ['configured'],
-    { read: () => sent, write() {}, saved: async () => {} },
-    random,
-  );
+  const [clock, random] = [new VirtualClock(), new SeededRandom('search')];
   const attempts: Array<{ url: string; ms: number }> = [];
   const noted = (url: string) => {
     attempts.push({ url, ms: clock.nowMs() });
     return attempt(url);
   };
-  const needed = new AbortController();
-  if (neededAfterMs !== undefined) clock.after(neededAfterMs, () => needed.abort());
-  const ports = {
+  const search = new Search({
     clock,
     random,
-    urls,
-    delayMsMax: 10_000,
+    pace: { firstMs: 10_000, maxMs: 10_000, hasDeadline: true },
+    delayMs: neededAfterMs === undefined ? 0 : 30_000,
     isUrgent: neededAfterMs === undefined,
-    needed: needed.signal,
+    addresses: () => inRandomOrder([sent, ['configured']], random),
+    isKnown: () => true,
     attempt: noted,
     onFailure() {},
-  };
-  void search(ports, neededAfterMs === undefined ? 0 : 30_000, stop.signal);
+    onAllFailed() {},
+  });
+  if (neededAfterMs !== undefined) clock.after(neededAfterMs, () => search.hurry());
   await clock.settleFor(durationMs);
-  stop.abort();
+  search.stop();
   return attempts;
 }
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { type KnownServer, ServerPool } from '../../../../agent/link/servers/server-pool.ts';
+import { GossipServers } from '../../../../agent/link/servers/gossip-servers.ts';
+import type { KnownServer } from '../../../../agent/link/servers/known-servers.ts';
 import { type ErrorCode, ExpectedError } from '../../../../proto/errors.ts';
 import { statusOf } from '../../../proto/rpc/memory-network.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
@@ -10,7 +11,7 @@ function setUp(alive: string[], savedServers: string[] = []) {
   const clock = new VirtualClock();
   const servers = new FakeServers();
   const gossip: KnownServer[] = servers.known(...alive);
-  const pool = new ServerPool({
+  const source = new GossipServers({
     clock,
     random: new SeededRandom('pool'),
     connect: (address) => servers.connect(address),
@@ -19,9 +20,9 @@ function setUp(alive: string[], savedServers: string[] = []) {
   });
   const setServers = (...names: string[]) => {
     gossip.splice(0, gossip.length, ...servers.known(...names));
-    pool.serversChanged();
+    source.serversChanged();
   };
-  return { clock, servers, pool, setServers };
+  return { clock, servers, link: source.link, setServers };
 }
 
 function fails(promise: Promise<unknown>): Promise<ErrorCode | 'no failure'> {
@@ -31,11 +32,11 @@ function fails(promise: Promise<unknown>): Promise<ErrorCode | 'no failure'> {
   );
 }
 
-test('the pool uses one server', async () => {
-  const { servers, pool } = setUp(['s1', 's2', 's3']);
-  for (let n = 0; n < 20; n++) await pool.call('status', {});
+test('the link uses one server', async () => {
+  const { servers, link } = setUp(['s1', 's2', 's3']);
+  for (let n = 0; n < 20; n++) await link.call('status', {});
   expect(new Set(servers.calls.map(({ server }) => server)).size).toBe(1);
-  expect(pool.status()).toMatchObject({
+  expect(link.status()).toMatchObject({
     used: { name: servers.calls[0]!.server },
     disconnectedSinceWallMs: null,
   });
@@ -45,102 +46,102 @@ test('the agents are distributed over the servers', async () => {
   const used = new Set<string>();
   for (let seed = 0; seed < 30; seed++) {
     const servers = new FakeServers();
-    const pool = new ServerPool({
+    const link = new GossipServers({
       clock: new VirtualClock(),
       random: new SeededRandom(seed),
       connect: (address) => servers.connect(address),
       servers: () => servers.known('s1', 's2', 's3'),
       savedServers: () => [],
-    });
-    await pool.call('status', {});
-    used.add(pool.status().used!.name);
+    }).link;
+    await link.call('status', {});
+    used.add(link.status().used!.name);
   }
   expect(used.size).toBe(3);
 });
 
 test('calls at the same time share one connection', async () => {
-  const { servers, pool } = setUp(['s1']);
-  await Promise.all(Array.from({ length: 10 }, () => pool.call('status', {})));
+  const { servers, link } = setUp(['s1']);
+  await Promise.all(Array.from({ length: 10 }, () => link.call('status', {})));
   expect(servers.connections.get('s1')).toHaveLength(1);
 });
 
 test('when the server fails, a call without a response is sent to another one', async () => {
-  const { servers, pool } = setUp(['s1', 's2', 's3']);
-  await pool.call('status', {});
-  const first = pool.status().used!.name;
+  const { servers, link } = setUp(['s1', 's2', 's3']);
+  await link.call('status', {});
+  const first = link.status().used!.name;
   servers.answers.status = (_, server) => {
     if (server !== first) return statusOf(7);
     servers.kill(first);
     throw new ExpectedError('CONNECTION_LOST');
   };
-  expect((await pool.call('status', {})).term).toBe(7);
-  expect(pool.status().used!.name).not.toBe(first);
+  expect((await link.call('status', {})).term).toBe(7);
+  expect(link.status().used!.name).not.toBe(first);
 });
 
 test('a write without an idempotency key is not sent twice', async () => {
-  const { servers, pool } = setUp(['s1', 's2']);
+  const { servers, link } = setUp(['s1', 's2']);
   let writes = 0;
   servers.answers['catalog.write'] = () => {
     writes += 1;
     throw new ExpectedError('CONNECTION_LOST');
   };
   const body = { kind: 'catalog.deregister', v: 1, node: 'x', serviceId: '', checkId: '' } as const;
-  expect(await fails(pool.call('catalog.write', { body, idempotencyKey: null }))).toBe('CONNECTION_LOST');
+  expect(await fails(link.call('catalog.write', { body, idempotencyKey: null }))).toBe('CONNECTION_LOST');
   expect(writes).toBe(1);
 });
 
 test('without a server, calls fail with NO_SERVERS at once, and the status has the time of the disconnect', async () => {
-  const { clock, pool } = setUp([]);
-  pool.start();
+  const { clock, link } = setUp([]);
+  link.connectNow();
   await clock.settleFor(90_000);
-  expect(await fails(pool.call('status', {}))).toBe('NO_SERVERS');
-  expect(pool.status()).toMatchObject({ used: null, disconnectedSinceWallMs: clock.wallMs() - 90_000 });
+  expect(await fails(link.call('status', {}))).toBe('NO_SERVERS');
+  expect(link.status()).toMatchObject({ used: null, disconnectedSinceWallMs: clock.wallMs() - 90_000 });
 });
 
 test('unreachable servers are tried in rounds, and calls between two rounds fail at once', async () => {
-  const { clock, servers, pool } = setUp(['s1', 's2']);
+  const { clock, servers, link } = setUp(['s1', 's2']);
   servers.down.add('s1').add('s2');
-  pool.start();
+  link.connectNow();
   await clock.settleFor(1);
-  expect(await fails(pool.call('status', {}))).toBe('NO_SERVERS');
-  expect(pool.status().lastFailure).toContain('connection refused by');
+  expect(await fails(link.call('status', {}))).toBe('NO_SERVERS');
+  expect(link.status().lastFailure).toContain('connection refused by');
   servers.down.delete('s2');
   await clock.settleFor(20_000);
-  expect(pool.status().used?.name).toBe('s2');
+  expect(link.status().used?.name).toBe('s2');
 });
 
 test('the last known servers are used until gossip knows one', async () => {
-  const { pool } = setUp([], ['old']);
-  await pool.call('status', {});
-  expect(pool.status().used?.name).toBe('old');
+  const { link } = setUp([], ['old']);
+  await link.call('status', {});
+  expect(link.status().used?.name).toBe('old');
 });
 
 test('the connection is closed when gossip reports the server as failed, but not if gossip never knew it', async () => {
-  const { clock, pool, setServers } = setUp([], ['old']);
-  await pool.call('status', {});
+  const { clock, link, setServers } = setUp([], ['old']);
+  await link.call('status', {});
   setServers('s1');
-  expect(pool.status().used?.name).toBe('old');
+  expect(link.status().used?.name).toBe('old');
   setServers('s1', 'old');
   setServers('s1');
   await clock.settleFor(1_000);
-  expect(pool.status().used?.name).toBe('s1');
+  expect(link.status().used?.name).toBe('s1');
 });
 
 test('a server that is failed in gossip is used when the others refuse the connection', async () => {
-  const { clock, servers, pool } = setUp(['s1'], ['s1', 's2']);
+  const { clock, servers, link } = setUp(['s1'], ['s1', 's2']);
   servers.down.add('s1');
-  pool.start();
+  link.connectNow();
   await clock.settleFor(1);
-  expect(pool.status().used?.name).toBe('s2');
+  expect(link.status().used?.name).toBe('s2');
 });
 
 test('a new server is tried at once', async () => {
-  const { clock, pool, setServers } = setUp([]);
+  const { clock, link, setServers } = setUp([]);
   let connected = 0;
-  pool.onConnected(() => {
+  link.onConnected(() => {
     connected += 1;
   });
-  pool.start();
+  link.connectNow();
   await clock.settleFor(60_000);
   setServers('s1');
   await clock.settleFor(1);
@@ -148,98 +149,93 @@ test('a new server is tried at once', async () => {
 });
 
 test('a server without a leader is replaced by one with a leader', async () => {
-  const { servers, pool } = setUp(['s1', 's2']);
-  await pool.call('status', {});
-  const first = pool.status().used!.name;
+  const { servers, link } = setUp(['s1', 's2']);
+  await link.call('status', {});
+  const first = link.status().used!.name;
   servers.answers.status = (_, server) => {
     if (server === first) throw new ExpectedError('NO_LEADER');
     return { ...statusOf(8), leader: 's3:8300' };
   };
-  expect((await pool.call('status', {})).term).toBe(8);
+  expect((await link.call('status', {})).term).toBe(8);
 });
 
-test('without a leader the pool does not change the server all the time', async () => {
-  const { servers, pool } = setUp(['s1', 's2']);
+test('without a leader the link does not change the server all the time', async () => {
+  const { servers, link } = setUp(['s1', 's2']);
   servers.answers.status = () => {
     throw new ExpectedError('NO_LEADER');
   };
-  for (let n = 0; n < 10; n++) expect(await fails(pool.call('status', {}))).toBe('NO_LEADER');
+  for (let n = 0; n < 10; n++) expect(await fails(link.call('status', {}))).toBe('NO_LEADER');
   expect([...servers.connections.values()].flat().length).toBeLessThanOrEqual(2);
 });
 
 test('after `stop` calls fail with STOPPING, and there are no new connections', async () => {
-  const { clock, servers, pool } = setUp(['s1']);
-  await pool.call('status', {});
-  await pool.stop();
-  expect(await fails(pool.call('status', {}))).toBe('STOPPING');
+  const { clock, servers, link } = setUp(['s1']);
+  await link.call('status', {});
+  await link.stop();
+  expect(await fails(link.call('status', {}))).toBe('STOPPING');
   await clock.settleFor(60_000);
   expect(servers.connections.get('s1')).toHaveLength(1);
 });
 
 test('without servers, the error has the reason', async () => {
-  const pool = new ServerPool({
+  const link = new GossipServers({
     clock: new VirtualClock(),
     random: new SeededRandom('pool'),
     connect: () => Promise.reject(new Error('not reached')),
     servers: () => [],
     noServersReason: () => 'they are in datacenter "east"',
     savedServers: () => [],
-  });
-  await expect(pool.call('status', {})).rejects.toMatchObject({
+  }).link;
+  await expect(link.call('status', {})).rejects.toMatchObject({
     code: 'NO_SERVERS',
     message: 'No known Consul servers: they are in datacenter "east"',
   });
 });
 
-test('the pool changes the server while one without a leader still holds a call', async () => {
-  const { clock, servers, pool } = setUp(['s1', 's2']);
-  await pool.call('status', {});
-  const first = pool.status().used!.name;
+test('the link changes the server while one without a leader still holds a call', async () => {
+  const { clock, servers, link } = setUp(['s1', 's2']);
+  await link.call('status', {});
+  const first = link.status().used!.name;
   let firstLeader = 's3:8300';
   servers.answers.status = (_, server) => ({
     ...statusOf(1),
     leader: server === first ? firstLeader : 's3:8300',
   });
   servers.answers['leader.time'] = () => new Promise(() => {});
-  void pool.call('leader.time', {});
+  void link.call('leader.time', {});
   await clock.settleFor(4_000);
-  expect(pool.status().used!.name).toBe(first);
+  expect(link.status().used!.name).toBe(first);
   firstLeader = '';
   await clock.settleFor(2_000);
-  expect(pool.status().used!.name).not.toBe(first);
+  expect(link.status().used!.name).not.toBe(first);
 });
 
-test('in a large cluster, an election or a new assignment does not make all agents connect at once', async () => {
+test('in a large cluster, an election does not make all agents connect at once', async () => {
   const clock = new VirtualClock();
   const servers = new FakeServers();
-  let assigned = 's1';
-  const pools = Array.from(
+  const names = ['s1'];
+  const links = Array.from(
     { length: 100 },
     (_, seed) =>
-      new ServerPool({
+      new GossipServers({
         clock,
         random: new SeededRandom(seed),
         connect: (address) => servers.connect(address),
-        servers: () => servers.known('s1', 's2', 's3'),
-        assignedServer: () => assigned,
+        servers: () => servers.known(...names),
         memberCount: () => 5_000,
         savedServers: () => [],
-      }),
+      }).link,
   );
+  for (const link of links) await link.call('status', {});
+  names.push('s2', 's3');
   servers.answers['leader.time'] = () => {
     throw new ExpectedError('NO_LEADER');
   };
-  for (const pool of pools) void fails(pool.call('leader.time', {}));
+  for (const link of links) void fails(link.call('leader.time', {}));
   await clock.settleFor(1_000);
   servers.answers.status = () => ({ ...statusOf(2), leader: 's1:8300' });
   await clock.settleFor(40_000);
   expect(servers.connections.get('s2')!.splice(0).length).toBeLessThan(25);
-  assigned = 's2';
-  for (const pool of pools) pool.serversChanged();
-  await clock.settleFor(8_000);
-  expect(servers.connections.get('s2')!.length).toBeLessThan(25);
-  await clock.settleFor(25_000);
-  expect(servers.connections.get('s2')).toHaveLength(100);
 });
 
 test('an enrolled agent tries the saved addresses although gossip has all servers at the address of a dead one', async () => {
@@ -248,7 +244,7 @@ test('an enrolled agent tries the saved addresses although gossip has all server
   const saved = servers.known('s1', 's2', 's3');
   const tried: string[] = [];
   servers.kill('s1');
-  const pool = new ServerPool({
+  const link = new GossipServers({
     clock,
     random: new SeededRandom('pool'),
     isEnrolled: true,
@@ -258,35 +254,33 @@ test('an enrolled agent tries the saved addresses although gossip has all server
     },
     servers: () => saved.map((server) => ({ ...server, address: saved[0]!.address })),
     savedServers: () => saved,
-  });
-  pool.start();
+  }).link;
+  link.connectNow();
   await clock.settleFor(1_000);
-  expect(tried).toEqual(['s1', pool.status().used?.name]);
+  expect(tried).toEqual(['s1', link.status().used?.name]);
 });
 
 test('in a large cluster, idle agents replace a lost connection over 10 s, and an agent with a call at once', async () => {
   const clock = new VirtualClock();
   const servers = new FakeServers();
-  const pools = Array.from(
+  const links = Array.from(
     { length: 100 },
     (_, seed) =>
-      new ServerPool({
+      new GossipServers({
         clock,
         random: new SeededRandom(seed),
         connect: (address) => servers.connect(address),
-        servers: () => servers.known('s1', 's2'),
-        assignedServer: () => 's1',
+        servers: () => servers.known(...(servers.down.size > 0 ? ['s1', 's2'] : ['s1'])),
         memberCount: () => 5_000,
         savedServers: () => [],
-      }),
+      }).link,
   );
-  for (const pool of pools) await pool.call('status', {});
+  for (const link of links) await link.call('status', {});
   servers.kill('s1');
-  for (const pool of pools) {
-    pool.serversChanged();
-    void fails(pool.stream('fleet.indexes', { node: 'n', nodeId: 'id' }).next());
+  for (const link of links) {
+    void fails(link.stream('fleet.indexes', { node: 'n', nodeId: 'id' }).next());
   }
-  for (const pool of pools.slice(0, 10)) await pool.call('status', {});
+  for (const link of links.slice(0, 10)) await link.call('status', {});
   expect(servers.connections.get('s2')).toHaveLength(10);
   await clock.settleFor(2_000);
   expect(servers.connections.get('s2')!.length).toBeLessThan(40);
@@ -295,7 +289,7 @@ test('in a large cluster, idle agents replace a lost connection over 10 s, and a
 });
 
 test('the times in a batch of changes include the wait for another server', async () => {
-  const { clock, servers, pool } = setUp(['s1', 's2']);
+  const { clock, servers, link } = setUp(['s1', 's2']);
   servers.answers['journal.deliver'] = (_, server) => {
     if (servers.down.size > 0) return { revision: 1 };
     servers.kill(server);
@@ -303,7 +297,7 @@ test('the times in a batch of changes include the wait for another server', asyn
       clock.after(700, () => reject(new ExpectedError('CONNECTION_LOST'))),
     );
   };
-  void pool.call('journal.deliver', { records: [{ ageMs: 5 }], sentAtWallMs: 1_000 } as never);
+  void link.call('journal.deliver', { records: [{ ageMs: 5 }], sentAtWallMs: 1_000 } as never);
   await clock.settleFor(1_000);
   expect(servers.calls.at(-1)!.params).toEqual({ records: [{ ageMs: 705 }], sentAtWallMs: 1_700 });
 });
