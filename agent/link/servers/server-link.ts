@@ -112,14 +112,11 @@ export class ServerLink<Connection extends ServerConnection = ServerConnection> 
   }
 
   /** Follows the advice of `server` to move; see `agent.move`. Failures are not logged, because nothing is lost. */
-  async move(server: RpcPeer, to: readonly string[] = []): Promise<void> {
+  async move(server: RpcPeer, to?: readonly string[]): Promise<void> {
     const from = this.#current;
     if (from?.connection.peer.nodeId !== server.nodeId || this.#move || this.#search) return;
-    const preferred = this.#source.known().flatMap(({ name, address }) => (to.includes(name) ? address : []));
-    const addresses = this.#inOrder(from.address, preferred);
-    while (this.#source.hasSharedAddresses && addresses.length < sharedAttempts) addresses.push(from.address);
     this.#move = new AbortController();
-    for (const address of addresses) {
+    for (const address of this.#moveOrder(from.address, to)) {
       if (this.#current !== from || this.#snapshots > 0) break;
       await this.#attempt(address, this.#move.signal).catch((error: unknown) => {
         if (!isExpected(error)) throw error;
@@ -236,9 +233,19 @@ export class ServerLink<Connection extends ServerConnection = ServerConnection> 
     return true;
   }
 
-  #inOrder(avoided: string | undefined, preferred: readonly string[] = []): string[] {
-    const all = inRandomOrder([preferred, ...this.#source.addresses()], this.#ports.random, avoided);
+  #inOrder(avoided: string | undefined): string[] {
+    const all = inRandomOrder(this.#source.addresses(), this.#ports.random, avoided);
     return all.filter((address) => this.#source.hasSharedAddresses || address !== this.#current?.address);
+  }
+
+  #moveOrder(from: string, to: readonly string[] | undefined): string[] {
+    const addresses = this.#inOrder(from);
+    if (this.#source.hasSharedAddresses) {
+      while (addresses.length < sharedAttempts) addresses.push(from);
+      return addresses;
+    }
+    const allowed = this.#source.known().filter(({ name }) => to?.includes(name) ?? true);
+    return addresses.filter((address) => allowed.some((server) => server.address === address));
   }
 
   #startSearch(delayMs: number, avoided?: string): Search | undefined {
