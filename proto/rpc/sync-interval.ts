@@ -9,7 +9,7 @@
  */
 export const compareIntervalMs = 60_000;
 /**
- * The same for a remote agent. Its traffic may be metered, and it compares after each new connection anyway.
+ * The same for a remote agent. Its traffic may be metered, and it compares after each lost connection anyway.
  */
 export const remoteCompareIntervalMs = 5 * 60_000;
 /** How long the pings of a remote agent may arrive without its results, before the leader warns. */

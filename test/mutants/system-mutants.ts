@@ -7,7 +7,7 @@ export const systemMutants: readonly Mutant[] = [
     bug: 'an agent does not compare its checks with the catalog soon after it connects to a server',
     faults: ['stopHost', 'startHost'],
     file: 'agent/link/journal/anti-entropy.ts',
-    from: '    this.#compareIn(this.#ports.random.unit() * reconnectSpreadMs);\n',
+    from: '    if (!isMove) this.#compareIn(this.#ports.random.unit() * reconnectSpreadMs);\n',
     to: '',
   },
   {

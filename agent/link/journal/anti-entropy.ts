@@ -1,7 +1,7 @@
 /**
  * Keeps the catalog in sync with this agent. Every local change is written to the journal, an on-disk queue,
  * and is sent at once, in order, until the servers acknowledge it. In addition, the agent compares all its
- * services and checks with the catalog at intervals and after each new connection to a server. This repairs
+ * services and checks with the catalog at intervals and after it has lost its connection. This repairs
  * what the journal cannot, such as an entry that an API client deleted, or a catalog that was restored from
  * an old snapshot. A comparison sends a digest first. Only if the digests differ does it send the services
  * and checks, which costs a Raft entry.
@@ -92,8 +92,8 @@ export interface AntiEntropyPorts {
   compareIntervalMs?(): number;
   /** Called when the failure of a check has reached the servers only `ageMs` after it was observed. */
   onLateFailure?(ageMs: number): void;
-  /** Calls `listener` after each new connection to a server. Returns a function that unsubscribes. */
-  onConnected(listener: () => void): () => void;
+  /** See `ServerLink.onConnected`. */
+  onConnected(listener: (isMove: boolean) => void): () => void;
 }
 
 export interface SyncStatus {
@@ -162,7 +162,7 @@ export class AntiEntropy {
     const { journal } = this.#ports;
     this.#unsubscribe = [
       journal.onAppend(() => this.#kick()),
-      this.#ports.onConnected(() => this.#onConnected()),
+      this.#ports.onConnected((isMove) => this.#onConnected(isMove)),
     ];
     this.#compareIn(this.#intervalMs());
     this.#kick();
@@ -204,10 +204,11 @@ export class AntiEntropy {
     return this.#waitingSinceMs === null ? 0 : this.#ports.clock.nowMs() - this.#waitingSinceMs;
   }
 
-  #onConnected(): void {
+  #onConnected(isMove: boolean): void {
     this.#retryTimer?.cancel();
     this.#retryTimer = undefined;
-    this.#compareIn(this.#ports.random.unit() * reconnectSpreadMs);
+    // An agent that has moved was never out of contact, so the catalog is as right as it was before.
+    if (!isMove) this.#compareIn(this.#ports.random.unit() * reconnectSpreadMs);
     this.#kick();
   }
 

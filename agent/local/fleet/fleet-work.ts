@@ -79,6 +79,7 @@ export class FleetWork {
    * means that the checks may have changed.
    */
   #index = 0;
+  #hasMoved = false;
   #mustFetch = false;
   #mustAdmit = false;
 
@@ -121,9 +122,10 @@ export class FleetWork {
 
   /**
    * Reopens the RPC stream that announces changes, so that it uses the new server. Call it after connecting
-   * to a server.
+   * to a server. After a planned move, the agent fetches its checks only if they may have changed.
    */
-  onConnected(): void {
+  onConnected(isMove: boolean): void {
+    this.#hasMoved = isMove;
     this.#stream.abort();
   }
 
@@ -152,9 +154,10 @@ export class FleetWork {
       this.#stream = new AbortController();
       const { signal } = this.#stream;
       try {
-        for await (const _ of rpc().stream('fleet.indexes', agent, { signal })) {
+        for await (const { index } of rpc().stream('fleet.indexes', agent, { signal })) {
           backoff.reset();
-          this.#fetchSoon();
+          if (!this.#hasMoved || index > this.#index) this.#fetchSoon();
+          this.#hasMoved = false;
         }
       } catch (error) {
         if (!isExpected(error) && !signal.aborted) throw error;

@@ -22,7 +22,7 @@ export function useServers(
   { local, agentTokens, savedRights, fleet }: LocalParts,
   { rpc, link, server, compareIntervalMs, monitorNodeId, monitorSync }: Cluster,
 ): ServerConnection {
-  link?.onConnected(() => fleet.onConnected());
+  link?.onConnected((isMove) => fleet.onConnected(isMove));
   const sync = new AntiEntropy({
     clock,
     random,

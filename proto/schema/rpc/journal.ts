@@ -41,8 +41,8 @@ const deliverParams = z.object({
    * If the leader's clock differs from this estimate, either the estimate is wrong, or the request was
    * delayed and the ages are too small. The leader cannot tell which, so it applies nothing and returns the
    * difference as `lateMs`. The agent then corrects its estimate and sends the records with new ages. If this
-   * field is missing, the leader accepts the ages as they are. If the size of a remote agent's batch explains
-   * the difference, the leader adds the difference to the ages.
+   * field is missing, the leader accepts the ages as they are. If the size of a remote agent's batch or an
+   * overload of the servers explains the difference, the leader adds the difference to the ages.
    */
   sentAtWallMs: z.number().optional(),
 });

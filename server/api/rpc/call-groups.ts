@@ -4,8 +4,8 @@
  * subscriber. These cost far more than the calls themselves.
  *
  * When the agents send more than the servers can write, the excess waits here, on the server that has
- * received it. In a socket or at the leader it would delay the heartbeats of Raft, and the leader would
- * return it to the agents because its times have become inexact.
+ * received it. In a socket or at the leader it would delay the heartbeats of Raft. A call waits for as long
+ * as it takes, because an agent sends nothing more until it has the answer, and would repeat a refused call.
  *
  * Calls wait only while many different agents are calling. So neither a quiet cluster nor a single busy agent
  * is delayed.
@@ -23,22 +23,17 @@ export const quietLoad = { agentsMax: 32, periodMs: 250 };
  */
 export const groupMs = 50;
 /**
- * At most `agentsMax` of this server's agents have a call in progress. A call counts for `countedMs` at most,
- * because it may be waiting for its own agent or for that agent's rate limit, which is no load.
+ * How many of this server's agents may have a call in progress. Only the end of a call makes room for the next,
+ * so a slow leader gets fewer calls.
  */
-export const running = { agentsMax: 256, countedMs: 2_000 };
-/**
- * A call that has waited for this long is refused, so that the agent hears of it before its call times out.
- */
-export const waitMsMax = 5_000;
-/**
- * Roughly how long a slow cluster needs for each call of one server, while the other servers have as many.
- */
-const msPerCall = 5;
+export const runningMax = 256;
+/** Maximum size of all waiting calls of this server's agents. */
+export const waitingBytesMax = 128 * 2 ** 20;
+/** A server counts as overloaded for `lastsMs` after `agentsMin` agents have waited for an answer at once. */
+export const overload = { agentsMin: 200, lastsMs: 10_000 };
 
 interface Waiting {
-  readonly node: string;
-  readonly sinceMs: number;
+  readonly bytes: number;
   start(): void;
   refuse(error: ExpectedError): void;
 }
@@ -49,13 +44,16 @@ export class CallGroups {
   readonly #agents = new Set<string>();
   #periodEndMs = Number.NEGATIVE_INFINITY;
   #busyUntilMs = Number.NEGATIVE_INFINITY;
-  /**
-   * The calls of this server's agents, and those that a follower has forwarded. Both are in the order of
-   * their arrival.
-   */
-  readonly #waiting = { own: new Set<Waiting>(), forwarded: new Set<Waiting>() };
-  /** By node name: when the call in progress has started, oldest first. */
-  readonly #startedMs = new Map<string, number>();
+  #overloadedUntilMs = Number.NEGATIVE_INFINITY;
+  /** The waiting calls of this server's agents by node name, in the order of their arrival. */
+  readonly #waiting = new Map<string, Waiting>();
+  #waitingBytes = 0;
+  /** The agents of this server that have a call in progress. */
+  readonly #running = new Set<string>();
+  /** The calls of `runSoon` that wait for the next group. */
+  readonly #next: Array<() => void> = [];
+  /** The agents with a call of `runSoon` that has not ended. */
+  readonly #forwarded = new Set<string>();
   #isScheduled = false;
 
   constructor(clock: Clock) {
@@ -63,30 +61,38 @@ export class CallGroups {
   }
 
   /**
-   * Runs the call of the agent `node`, at once or with a later group. A forwarded call always runs with the
-   * next group, because it has already waited for its turn on the follower. Rejects with BUSY after
-   * `waitMsMax`, and then the call has not run.
+   * Runs the call of the agent `node`, at once or when it is that agent's turn. Rejects with BUSY, without
+   * running the call, if too many bytes are waiting, or if a newer call of the agent takes its place.
    */
-  run<Result>(node: string, call: () => Promise<Result>, isForwarded = false): Promise<Result> {
-    if (!this.#isBusyWith(node) && !this.#isScheduled) return call();
+  run<Result>(node: string, bytes: number, call: () => Promise<Result>): Promise<Result> {
+    if (!this.#mustWait(node)) return call();
+    // An agent makes one call at a time, so it has given up on the earlier call.
+    const earlier = this.#waiting.get(node);
+    const totalBytes = this.#waitingBytes + bytes - (earlier?.bytes ?? 0);
+    if (totalBytes > waitingBytesMax) return Promise.reject(busyError());
+    earlier?.refuse(busyError());
+    this.#waitingBytes = totalBytes;
     this.#schedule();
-    const turn = new Promise<void>((start, refuse) => {
-      this.#waiting[isForwarded ? 'forwarded' : 'own'].add({
-        node,
-        sinceMs: this.#clock.nowMs(),
-        start,
-        refuse,
-      });
-    });
-    return turn.then(isForwarded ? call : () => call().finally(() => this.#startedMs.delete(node)));
+    return new Promise<void>((start, refuse) => this.#waiting.set(node, { bytes, start, refuse })).then(() =>
+      call().finally(() => this.#running.delete(node)),
+    );
   }
 
-  /** Whether more calls wait than the next group can take. */
-  get isFull(): boolean {
-    return this.#waiting.own.size + this.#startedMs.size > running.agentsMax;
+  /** Runs a call that has already waited for its turn on a follower, at once or with the next group. */
+  runSoon<Result>(node: string, call: () => Promise<Result>): Promise<Result> {
+    if (!this.#mustWait(node)) return call();
+    this.#forwarded.add(node);
+    this.#schedule();
+    return new Promise<void>((start) => this.#next.push(start))
+      .then(call)
+      .finally(() => this.#forwarded.delete(node));
   }
 
-  #isBusyWith(node: string): boolean {
+  get isOverloaded(): boolean {
+    return this.#clock.nowMs() < this.#overloadedUntilMs;
+  }
+
+  #mustWait(node: string): boolean {
     const nowMs = this.#clock.nowMs();
     if (nowMs >= this.#periodEndMs) {
       this.#agents.clear();
@@ -94,7 +100,7 @@ export class CallGroups {
     }
     if (this.#agents.size <= quietLoad.agentsMax) this.#agents.add(node);
     if (this.#agents.size > quietLoad.agentsMax) this.#busyUntilMs = this.#periodEndMs + quietLoad.periodMs;
-    return nowMs < this.#busyUntilMs;
+    return nowMs < this.#busyUntilMs || this.#isScheduled || this.#running.size >= runningMax;
   }
 
   #schedule(): void {
@@ -103,36 +109,25 @@ export class CallGroups {
     this.#clock.after(groupMs, () => {
       this.#isScheduled = false;
       this.#startGroup();
-      if (this.#waiting.own.size > 0) this.#schedule();
+      if (this.#waiting.size > 0) this.#schedule();
     });
   }
 
   #startGroup(): void {
-    const { own, forwarded } = this.#waiting;
-    const nowMs = this.#clock.nowMs();
-    for (const call of forwarded) call.start();
-    forwarded.clear();
-    for (const [node, startedMs] of this.#startedMs) {
-      if (nowMs - startedMs < running.countedMs) break;
-      this.#startedMs.delete(node);
-    }
-    for (const call of own) {
-      if (this.#startedMs.size < running.agentsMax) {
-        if (!this.#startedMs.has(call.node)) this.#startedMs.set(call.node, nowMs);
-        call.start();
-      } else if (nowMs - call.sinceMs >= waitMsMax) {
-        call.refuse(busyError(own.size));
-      } else return;
-      own.delete(call);
+    if (this.#waiting.size + this.#running.size + this.#forwarded.size >= overload.agentsMin)
+      this.#overloadedUntilMs = this.#clock.nowMs() + overload.lastsMs;
+    for (const start of this.#next.splice(0)) start();
+    for (const [node, { bytes, start }] of this.#waiting) {
+      if (this.#running.size >= runningMax) return;
+      if (this.#running.has(node)) continue;
+      this.#running.add(node);
+      this.#waiting.delete(node);
+      this.#waitingBytes -= bytes;
+      start();
     }
   }
 }
 
-/**
- * An agent comes back when the calls that are waiting now are done. Otherwise refusing the same calls would
- * keep the server busy.
- */
-function busyError(waitingCalls: number): ExpectedError {
-  const text = 'the servers have no leader, or get more changes than they can write';
-  return new ExpectedError('BUSY', text, { data: { retryAfterMs: waitingCalls * msPerCall } });
+function busyError(): ExpectedError {
+  return new ExpectedError('BUSY', 'the servers have no leader, or get more changes than they can write');
 }

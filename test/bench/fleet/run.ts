@@ -161,6 +161,7 @@ async function runPhase(name: Phase): Promise<void> {
   console.log(
     `  ${(tookMs / 1_000).toFixed(1)} s, CPU ${percents.slice(0, -1).join('/')} % (agents ${percents.at(-1)} %), RSS ${servers.rssMiB().join('/')} MiB (empty ${emptyRssMiB}), ${leader.host.name} leads in term ${term}, ${failedHosts()} hosts have failed so far, ${delaysText(subscriber.delaysMs.slice(first))}`,
   );
+  console.log(`  calls of the light agents: ${await agents.takeCalls()}`);
   Object.assign(figures, found);
   for (const [kind, value] of Object.entries(found))
     console.log(`  ${figureLine(kind as keyof Figures, value)}`);

@@ -37,6 +37,16 @@ const lateMsMax = 500;
  */
 const slowLink = { bytesMin: 1_024, msPerByte: 2 };
 /**
+ * Overloaded servers read their sockets late, so any batch may then be this much later, and the leader corrects
+ * its ages too. Sending it again would add to the load, and the next attempt would be just as late.
+ */
+const overloadDelayMsMax = 10_000;
+/**
+ * A call that has waited for longer than this runs only if its agent is still connected. Otherwise the agent
+ * has stopped, and must not seem to be alive, or it has sent the same changes to another server.
+ */
+const abandonedMs = 5_000;
+/**
  * Length to which outputs are cut in the response to a digest, so that the response stays small with
  * thousands of checks.
  */
@@ -60,7 +70,8 @@ export const journalMethods = defineMethods(journalRpc, {
       const bytes = dataSize(params.records);
       const isLarge = params.identity.settings?.remote && bytes >= slowLink.bytesMin;
       const transferMsMax = isLarge ? bytes * slowLink.msPerByte : 0;
-      if (lateMs < -lateMsMax || lateMs > lateMsMax + transferMsMax) return { revision: 0, lateMs };
+      const delayMsMax = transferMsMax + (context.journalWrites.isOverloaded ? overloadDelayMsMax : 0);
+      if (lateMs < -lateMsMax || lateMs > lateMsMax + delayMsMax) return { revision: 0, lateMs };
       const sentMs = clock.nowMs() - (lateMs > lateMsMax ? lateMs : 0);
       if (bytes > deliveryBytesMax)
         throw new ExpectedError('TOO_LARGE', `journal records have more than ${deliveryBytesMax} bytes`);
@@ -144,11 +155,22 @@ export const journalMethods = defineMethods(journalRpc, {
 });
 
 function inGroups(
-  { identity }: { identity: AgentIdentity },
+  params: { identity: AgentIdentity },
   { context, caller }: MethodRequest,
   run: () => Promise<unknown>,
 ): Promise<unknown> {
-  return context.journalWrites.run(identity.node, run, caller.kind === 'server');
+  const { clock, journalWrites } = context;
+  const { node } = params.identity;
+  // The checks of a server do not wait behind those of the fleet.
+  if (caller.kind === 'server' || caller.kind === 'local') return journalWrites.runSoon(node, run);
+  const sinceMs = clock.nowMs();
+  const isConnected = () =>
+    context.agents(caller.nodeId).some(({ connectionId }) => connectionId === caller.connectionId);
+  return journalWrites.run(node, dataSize(params), () =>
+    clock.nowMs() - sinceMs <= abandonedMs || isConnected()
+      ? run()
+      : Promise.reject(new ExpectedError('CONNECTION_LOST')),
+  );
 }
 
 function ensureNode(request: MethodRequest, identity: AgentIdentity): Promise<void> {

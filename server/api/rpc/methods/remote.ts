@@ -34,7 +34,7 @@ function reportSyncDelay(context: MethodContext, node: string, wasForwarded = fa
   const raftNode = context.consensus()?.raftNode;
   const leader = raftNode?.softState.leader ?? null;
   // Overloaded servers cause the delay themselves, and a warning for each host would add to their load.
-  if (leader === null || context.journalWrites.isFull) return;
+  if (leader === null || context.journalWrites.isOverloaded) return;
   if (raftNode?.isLeader) context.leaderTasks()?.agentMonitor.noteSyncDelay(node);
   else if (!wasForwarded) context.rpc(leader).send('remote.syncDelayed', { node });
 }
@@ -46,7 +46,9 @@ function reportSyncDelay(context: MethodContext, node: string, wasForwarded = fa
 export function answerValidPing(context: MethodContext, params: unknown, { isRemote }: RpcPeer) {
   const { urls, isSyncDelayed } = (params ?? {}) as Record<string, unknown>;
   const isValid = isRemote && context.tokens !== null && Number.isSafeInteger(urls);
-  return isValid && isSyncDelayed === undefined ? pingAnswer(context, urls as number) : undefined;
+  const isPlain =
+    isSyncDelayed === undefined || (isSyncDelayed === true && context.journalWrites.isOverloaded);
+  return isValid && isPlain ? pingAnswer(context, urls as number) : undefined;
 }
 
 function pingAnswer(context: MethodContext, urlsHash: number): ResultOf<'remote.ping'> {

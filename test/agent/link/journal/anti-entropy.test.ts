@@ -41,7 +41,7 @@ class Harness {
   /** Newest record that is on disk. */
   durable = Number.POSITIVE_INFINITY;
   #listeners: Array<() => void> = [];
-  #connected: Array<() => void> = [];
+  #connected: Array<(isMove: boolean) => void> = [];
   readonly sync: AntiEntropy;
 
   constructor() {
@@ -107,9 +107,9 @@ class Harness {
     }
   }
 
-  reconnect(): void {
+  reconnect(isMove = false): void {
     this.cut = false;
-    for (const listener of this.#connected) listener();
+    for (const listener of this.#connected) listener(isMove);
   }
 
   async #respond(method: string, params: unknown): Promise<unknown> {
@@ -199,6 +199,17 @@ test('records are kept while no server responds, and a new connection sends them
   await harness.clock.settleFor(0);
   expect(harness.delivered).toEqual(upTo(20));
   expect(harness.lines.at(-1)).toBe('sync with the servers resumed');
+});
+
+test('a planned move causes no comparison, and cancels none', async () => {
+  const harness = new Harness();
+  harness.sync.start();
+  harness.reconnect();
+  for (let moves = 0; moves < 3; moves++) {
+    harness.reconnect(true);
+    await harness.clock.settleFor(5_000);
+  }
+  expect(harness.compared).toHaveLength(1);
 });
 
 test('a failed request is retried without a new connection', async () => {

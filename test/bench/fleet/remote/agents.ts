@@ -7,6 +7,7 @@ import { getPriority, setPriority } from 'node:os';
 import { cpuMs } from '../../support/figures.ts';
 import { serviceNames } from '../changes.ts';
 import type { CheckChange } from '../messages.ts';
+import { callsText } from './call-counts.ts';
 import { agentConfig, outputOf } from './checks.ts';
 import { Driver } from './driver.ts';
 import type { BulkEnrollment, EnrolledHost } from './enroll.ts';
@@ -104,6 +105,13 @@ export class Agents {
     real.configure({ ...agentConfig(services, serviceUrl + real.name), remote });
     real.start();
     lowerPriority(real.pid!);
+  }
+
+  /** Describes the calls that the light agents have made since this method was last called. */
+  async takeCalls(): Promise<string> {
+    return callsText(
+      await Promise.all(this.#drivers.map((driver) => driver.call('takeCallCounts', undefined))),
+    );
   }
 
   /** Gives a TTL check a result. */

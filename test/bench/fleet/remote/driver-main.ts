@@ -6,6 +6,7 @@ import { Socket, type TcpSocketConnectOpts } from 'node:net';
 import tls from 'node:tls';
 import type { Logger } from '../../../../proto/runtime/logger.ts';
 import type { CheckChange } from '../messages.ts';
+import { countCalls } from './call-counts.ts';
 import { type EnrolledHost, enrollHost, enrollInBulk } from './enroll.ts';
 import { type LightAgent, type RemoteSettings, startLightAgent } from './light-agent.ts';
 
@@ -35,6 +36,7 @@ const logger: Logger = { debug: () => {}, info: () => {}, warn: log, error: log 
 const methods = {
   enroll: ({ node, token }: { node: string; token: string }) => enrollHost(node, token),
   enrollInBulk,
+  takeCallCounts: countCalls(),
   start: async ({
     host,
     settings,

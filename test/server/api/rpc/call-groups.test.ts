@@ -1,11 +1,10 @@
 import { expect, test } from 'vitest';
-import { retryAfterMsOf } from '../../../../proto/errors.ts';
 import {
   CallGroups,
   groupMs,
   quietLoad,
-  running,
-  waitMsMax,
+  runningMax,
+  waitingBytesMax,
 } from '../../../../server/api/rpc/call-groups.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
 
@@ -13,7 +12,7 @@ function setUp() {
   const clock = new VirtualClock();
   const groups = new CallGroups(clock);
   const started: Array<{ node: string; atMs: number }> = [];
-  const call = (node: string) => groups.run(node, async () => started.push({ node, atMs: clock.nowMs() }));
+  const call = (node: string) => groups.run(node, 1, async () => started.push({ node, atMs: clock.nowMs() }));
   const makeBusy = () => {
     for (let at = 0; at < quietLoad.agentsMax; at++) void call(`web-${at}`);
     started.length = 0;
@@ -48,8 +47,8 @@ test('each call of a group has its own result', async () => {
   const { clock, groups, makeBusy } = setUp();
   makeBusy();
   const results = Promise.allSettled([
-    groups.run('a', () => Promise.reject('refused')),
-    groups.run('b', async () => 7),
+    groups.run('a', 1, () => Promise.reject('refused')),
+    groups.run('b', 1, async () => 7),
   ]);
   await clock.settleFor(groupMs);
   expect(await results).toMatchObject([{ reason: 'refused' }, { value: 7 }]);
@@ -61,39 +60,47 @@ function overload(count: number) {
   makeBusy();
   const ends = new Map<string, () => void>();
   const refused: string[] = [];
-  const call = (node: string, isForwarded = false) =>
-    void groups
-      .run(node, () => new Promise<void>((end) => ends.set(node, end)), isForwarded)
-      .catch((error) => refused.push(`${node} ${error.code} ${retryAfterMsOf(error)}`));
+  const work = (name: string) => () => new Promise<void>((end) => ends.set(name, end));
+  const call = (node: string, name = node, bytes = 1) =>
+    void groups.run(node, bytes, work(name)).catch((error) => refused.push(`${name} ${error.code}`));
+  const finish = (name: string) => {
+    ends.get(name)!();
+    return clock.settleFor(2 * groupMs);
+  };
   for (let at = 0; at < count; at++) call(`db-${at}`);
-  return { clock, ends, refused, call };
+  return { clock, groups, refused, work, call, finish, started: () => [...ends.keys()] };
 }
 
-test('further agents wait until a call has ended, but forwarded calls do not', async () => {
-  const { clock, ends, call } = overload(running.agentsMax + 2);
-  call('forwarded', true);
-  await clock.settleFor(10 * groupMs);
-  expect([...ends.keys()].filter((node) => node.startsWith('db-'))).toHaveLength(running.agentsMax);
-  expect(ends.has('forwarded')).toBe(true);
-  ends.get('db-7')!();
-  await clock.settleFor(2 * groupMs);
-  expect([...ends.keys()].slice(running.agentsMax + 1)).toEqual([`db-${running.agentsMax}`]);
-});
-
-test('the many calls of one agent do not make the others wait', async () => {
-  const { clock, ends, call } = overload(0);
-  for (let at = 0; at < 2 * running.agentsMax; at++) call('loud');
-  call('quiet');
+test('further agents wait until a call has ended, however long that takes, but forwarded calls do not', async () => {
+  const { clock, groups, refused, work, finish, started } = overload(runningMax + 2);
+  await clock.settleFor(60_000);
+  void groups.runSoon('forwarded', work('forwarded'));
   await clock.settleFor(groupMs);
-  expect(ends.has('quiet')).toBe(true);
+  expect(started().slice(runningMax)).toEqual(['forwarded']);
+  await finish('db-7');
+  expect(started().slice(runningMax)).toEqual(['forwarded', `db-${runningMax}`]);
+  expect(refused).toEqual([]);
 });
 
-test('calls that do not end make room after a while, and a call that waits too long is refused without running', async () => {
-  const rounds = Math.ceil(waitMsMax / running.countedMs);
-  const last = `db-${rounds * running.agentsMax}`;
-  const { clock, ends, refused } = overload(rounds * running.agentsMax + 1);
-  await clock.settleFor(waitMsMax - groupMs);
-  expect([ends.size, refused]).toEqual([rounds * running.agentsMax, []]);
-  await clock.settleFor(waitMsMax);
-  expect([ends.has(last), refused]).toEqual([false, [`${last} BUSY 5`]]);
+test('an agent that repeats its call keeps its place, and has one call in progress', async () => {
+  const { clock, refused, call, finish, started } = overload(0);
+  call('a', 'first');
+  call('b');
+  call('a', 'second');
+  await clock.settleFor(groupMs);
+  call('a', 'third');
+  call('c');
+  await clock.settleFor(groupMs);
+  expect([started(), refused]).toEqual([['second', 'b', 'c'], ['first BUSY']]);
+  await finish('second');
+  expect(started().at(-1)).toBe('third');
+});
+
+test('a call is refused only while too many bytes are waiting', async () => {
+  const { clock, refused, call, started } = overload(0);
+  for (const node of ['a', 'b', 'c']) call(node, node, waitingBytesMax / 2);
+  await clock.settleFor(groupMs);
+  call('d', 'd', waitingBytesMax);
+  await clock.settleFor(groupMs);
+  expect([started(), refused]).toEqual([['a', 'b', 'd'], ['c BUSY']]);
 });

@@ -142,3 +142,47 @@ test('the changes of many agents share appends to the Raft log, and keep their o
   expect(revisions).toEqual([...Array(79).fill(2), 1]);
   expect(lastIndexes.size).toBeLessThan(15);
 });
+
+/** 300 agents on one follower, whose batches are 3 s late. */
+async function lateFleet() {
+  const cluster = new TestCluster('overload');
+  const leader = await cluster.grow(3);
+  const follower = cluster.servers.find((server) => server !== leader)!;
+  const nodes = Array.from({ length: 300 }, (_, at) => `web-${at}`);
+  for (const node of nodes) leader.gossip.setMember(node, { id: `id-${node}`, host: '10.0.0.9' });
+  const deliver = (node: string) => {
+    const own = { node, nodeId: `id-${node}` };
+    const rpc = localRpc(follower.handlers!, { ...own, kind: 'agent', clusterId: '' }, cluster.clock);
+    const check = { ...tcpCheck, serviceId: '' };
+    return rpc.call('journal.deliver', {
+      identity: { ...identity, ...own },
+      journalId: 'j',
+      records: [{ kind: 'check.put', revision: 1, observedAtWallMs: 0, ageMs: 0, check }],
+      sentAtWallMs: cluster.clock.wallMs() - 3_000,
+    });
+  };
+  await cluster.clock.settleFor(10_000);
+  return { cluster, leader, nodes, deliver };
+}
+
+test('only an overloaded leader accepts a delayed batch, and corrects its times', async () => {
+  const { cluster, leader, nodes, deliver } = await lateFleet();
+  const observedWallMs = cluster.clock.wallMs() - 3_000;
+  const answers = await until(cluster, Promise.all(nodes.map(deliver)));
+  // The first calls run before the overload begins.
+  expect(answers.slice(100).map(({ revision }) => revision)).toEqual(Array(200).fill(1));
+  const event = leader.events.findLast(({ Node, Check }) => Node === 'web-299' && Check === 'door')!;
+  expect(Date.parse(event.ObservedAt)).toBeCloseTo(observedWallMs, -1);
+  await cluster.clock.settleFor(11_000);
+  expect(await until(cluster, deliver('web-0'))).toEqual({ revision: 0, lateMs: expect.any(Number) });
+});
+
+test('a call that has waited long does not run if its agent has no connection any more', async () => {
+  const { cluster, leader, nodes, deliver } = await lateFleet();
+  const { raftNode } = leader.consensus;
+  const propose = raftNode.propose.bind(raftNode);
+  const resumed = new Promise<void>((resolve) => cluster.clock.after(6_000, resolve));
+  vi.spyOn(raftNode, 'propose').mockImplementation((body) => resumed.then(() => propose(body)));
+  const results = await until(cluster, Promise.allSettled(nodes.map(deliver)));
+  expect(results.at(-1)).toMatchObject({ reason: { code: 'CONNECTION_LOST' } });
+});
