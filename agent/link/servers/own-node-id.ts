@@ -13,7 +13,6 @@ import { isReachable } from '../../../proto/schema/member-report.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { ConflictingNode } from '../../gossip/core/gossip-event.ts';
 import type { Member, Membership } from '../../gossip/core/membership.ts';
-import type { ServerLink } from './server-link.ts';
 import { knownServers, type SavedServers } from './known-servers.ts';
 import { inUse, NodeIdCheck } from './node-id-check.ts';
 import type { ServerLink } from './server-link.ts';

@@ -165,7 +165,7 @@ export async function startLightAgent(
   let connectedWallMs = 0;
   link.onConnected((isMove) => {
     if (!isMove) connectedWallMs = clock.wallMs();
-    fleet.onConnected();
+    fleet.onConnected(isMove);
   });
 
   link.connectNow();
