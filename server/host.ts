@@ -35,6 +35,15 @@ export interface AgentConnection {
   ): Promise<RpcCalls[M]['answer']>;
 }
 
+/** The connection of a client agent or a remote agent, which the agent could replace. */
+export interface MovableAgent {
+  readonly isRemote: boolean;
+  /** When data last arrived, on the monotonic clock. */
+  receivedMs(): number;
+  /** Advises the agent to move, if possible to the server `to`. Resolves with whether it has left. */
+  move(to?: string): Promise<boolean>;
+}
+
 /** RPC in both directions: the listener, and connections to the other servers. */
 export interface ServerTransport {
   readonly peerConnections: ServerLinks;
@@ -52,6 +61,12 @@ export interface ServerTransport {
    * does not listen on a port does not have this method.
    */
   usages?(): ServerUsages;
+  /** Returns the connected agents. Those that were last asked to move are at the end. */
+  movableAgents?(): MovableAgent[];
+  /** Whether a remote port accepts connections. Default: false. */
+  readonly hasRemotePort?: boolean;
+  /** Stops listening for remote agents, so that proxies choose another server. Open connections stay. */
+  closeRemotePort?(): void;
   /** Called when this server has joined a cluster. */
   announceCluster(clusterId: string): void;
   stop(): Promise<void>;

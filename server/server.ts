@@ -9,7 +9,7 @@ import { setMaxListeners } from 'node:events';
 import { dirname } from 'node:path';
 import { ExpectedError, isExpected, messageOf } from '../proto/errors.ts';
 import type { Entry, RaftMessage, ServerId } from '../proto/raft/raft.ts';
-import type { ClusterIdentity, Rpc, RpcHandlers, RpcPeer } from '../proto/rpc/rpc.ts';
+import type { ClusterIdentity, Rpc, RpcHandlers, RpcPeer, ServerLoad } from '../proto/rpc/rpc.ts';
 import type { Clock, Disk, Endpoint, Random } from '../proto/runtime/host.ts';
 import type { Logger } from '../proto/runtime/logger.ts';
 import { KeyWrites, serverWaitMs } from '../proto/runtime/slices/key-writes.ts';
@@ -23,6 +23,9 @@ import { aclResetFile } from './api/acl/reset-file.ts';
 import type { HttpRequester } from './api/acl/signing-keys.ts';
 import { TokenAccess } from './api/acl/token-access.ts';
 import { RemoteUrls } from './api/enrollment/remote-urls.ts';
+import { drain } from './api/moves/drain.ts';
+import type { MovePorts } from './api/moves/moves.ts';
+import { rebalance } from './api/moves/rebalance.ts';
 import { CallGroups } from './api/rpc/call-groups.ts';
 import { makeHandlers } from './api/rpc/dispatch.ts';
 import { localRpc } from './api/rpc/in-process.ts';
@@ -47,6 +50,7 @@ import { transferLeadership } from './raft/consensus/transfer-leadership.ts';
 import { withWallClock } from './raft/consensus/wall-clock.ts';
 import type { SoftState } from './raft/core/ready.ts';
 import { findServers } from './raft/find-servers.ts';
+import { Readiness } from './readiness.ts';
 import type { AllowedLabels } from './state/catalog/remote-labels.ts';
 import { EntryFailure, outlineOf } from './state/fsm/entry-failure.ts';
 import type { Applied, Fsm } from './state/fsm/fsm.ts';
@@ -156,6 +160,9 @@ export class Server {
   readonly #handlers: RpcHandlers;
   readonly #skipped: SkippedEntries;
   readonly #stopping = new AbortController();
+  /** Aborts when the server begins to stop, which can be long before `#stopping`. */
+  readonly #draining = new AbortController();
+  readonly #readiness: Readiness;
   readonly #onCluster = new Set<(consensus: Consensus) => void>();
   #address: Endpoint | null = null;
   #isOpening = false;
@@ -242,6 +249,7 @@ export class Server {
       isConnected: (id) => this.#transport.peerConnections.isConnected(id),
       agents: (nodeId) => this.#transport.agents(nodeId),
       contactAgoMs: (node, nodeId) => this.#transport.lastContacts?.agoMs(node, nodeId),
+      load: () => this.#load(),
       bootstrapStatus: () => ({
         ...this.#bootstrap.status(),
         joins: this.#ports.clock.nowMs() - this.#leftMs >= leaveMs,
@@ -285,6 +293,13 @@ export class Server {
       isEnrolled: Boolean(config.enrollment),
     });
     this.#bootstrap = this.#makeBootstrap(rpc);
+    this.#readiness = new Readiness({
+      id: this.id,
+      clock,
+      consensus,
+      isLoading: () => this.isLoading,
+      localRpc: () => this.localRpc(),
+    });
   }
 
   get id(): ServerId {
@@ -338,6 +353,8 @@ export class Server {
     });
     this.#followAddresses();
     this.#bootstrap.start();
+    void this.#readiness.run(this.#draining.signal);
+    void rebalance(this.#movePorts(), this.#draining.signal);
   }
 
   /**
@@ -348,6 +365,22 @@ export class Server {
   get isLoading(): boolean {
     const isReplaying = this.#consensus !== null && this.#consensus.fsm.state.index < this.#storedCommit;
     return this.#isOpening || (isReplaying && !this.#leaderTasks?.wasAskedForContacts);
+  }
+
+  /** Whether this server has a leader, and has caught up since its start. */
+  get isServing(): boolean {
+    return this.#readiness.isServing;
+  }
+
+  /**
+   * Resolves when this server serves, or begins to stop. It does not wait if the server is in no cluster yet,
+   * and only for a short time if the cluster has no quorum.
+   */
+  async ready(): Promise<void> {
+    if (this.clusterIdentity() === null) return;
+    const reason = await this.#readiness.wait(this.#draining.signal);
+    if (reason !== null)
+      this.#ports.logger.warn(`this server has started, but ${reason} yet: do not stop another server now`);
   }
 
   /** Calls `listener` once, as soon as this server belongs to a cluster. */
@@ -371,9 +404,27 @@ export class Server {
     if (!this.#isOutdated) await this.#monitor?.alarm.beforeExit();
   }
 
+  /** Prepares for `stop` by moving the agents to other servers, which can take two minutes. */
+  async drain(cutShort: AbortSignal): Promise<void> {
+    this.#draining.abort();
+    const consensus = this.#consensus;
+    if (consensus === null) return;
+    const { raftNode } = consensus;
+    const ports = {
+      ...this.#movePorts(),
+      leaderlessMs: () => (raftNode.softState.leader === null ? raftNode.lastContactMs : 0),
+      giveUpLeadership: async () => {
+        if (raftNode.isLeader) await this.#giveUpLeadership(consensus);
+      },
+      closeRemotePort: () => this.#transport.closeRemotePort?.(),
+    };
+    await drain(ports, cutShort);
+  }
+
   /** Transfers leadership and stops. The server stays a voter. */
   async stop(): Promise<void> {
     if (this.#stopping.signal.aborted) return;
+    this.#draining.abort();
     await this.#bootstrap.stop();
     this.#stopGossip();
     const consensus = this.#consensus;
@@ -396,6 +447,29 @@ export class Server {
       this.#leftMs = Number.NEGATIVE_INFINITY;
       throw error;
     }
+  }
+
+  #movePorts(): MovePorts {
+    const { peerConnections } = this.#transport;
+    return {
+      clock: this.#ports.clock,
+      logger: this.#ports.logger,
+      agents: () => this.#transport.movableAgents?.() ?? [],
+      ownLoad: () => this.#load(),
+      connectedServers: () => this.#others().filter((id) => peerConnections.isConnected(id)),
+      rpc: (id) => peerConnections.rpc(id),
+    };
+  }
+
+  #load(): ServerLoad {
+    const agents = this.#transport.movableAgents?.() ?? [];
+    const clientAgents = agents.filter(({ isRemote }) => !isRemote).length;
+    return {
+      name: this.#ports.config.name,
+      state: this.#draining.signal.aborted ? 'stopping' : this.isServing ? 'serving' : 'behind',
+      clientAgents,
+      remoteAgents: this.#transport.hasRemotePort ? agents.length - clientAgents : null,
+    };
   }
 
   #makeBootstrap(rpc: (id: ServerId) => Rpc): Bootstrap {

@@ -29,6 +29,16 @@ export const loadRemoteCluster = lazyImport(() => import('./start/remote-cluster
 
 export interface Agent {
   /**
+   * On a server, waits until it has caught up and counts for the quorum, so that another server may stop.
+   * Gives up with a warning if that takes too long.
+   */
+  ready(): Promise<void>;
+  /**
+   * Prepares for a planned `stop`: ends the checks, and on a server moves the connected agents to the other
+   * servers. Takes at most about two minutes, and ends early when `cutShort` aborts.
+   */
+  drain(cutShort: AbortSignal): Promise<void>;
+  /**
    * Stops the agent, after leaving the cluster if `leave_on_terminate` is set. If `failure` is given, the
    * agent announces that failure instead of leaving.
    */
@@ -100,6 +110,12 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
     await cluster.leave(forGood);
   };
   const agent: Agent = {
+    ready: async () => cluster.server?.ready(),
+    drain: async (cutShort) => {
+      // The host may be shutting down, so the checks would see its services stop.
+      stopChecks(local);
+      if (!hasLeft) await cluster.server?.drain(cutShort);
+    },
     stop: async (failure = null) => {
       stopChecks(local);
       try {

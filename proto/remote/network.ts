@@ -7,7 +7,7 @@ import type { ByteStream, OnRejected, StreamServer } from '../rpc/byte-stream.ts
 import type { Endpoint } from '../runtime/host.ts';
 
 export interface ServerStatus {
-  /** Whether this server knows a leader. The health check for reverse proxies fails while it does not. */
+  /** Whether this server has caught up with a leader. Otherwise the health check for proxies fails. */
   hasLeader(): boolean;
   /**
    * Whether this server is still reading its snapshot and replaying its log. The port closes all new

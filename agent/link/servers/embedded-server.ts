@@ -95,6 +95,10 @@ export interface EmbeddedServer {
   secrets(): readonly string[];
   /** Tells the server that `currentConfig` has changed. */
   reload(): void;
+  /** See `Agent.ready`. */
+  ready(): Promise<void>;
+  /** See `Agent.drain`. */
+  drain(cutShort: AbortSignal): Promise<void>;
   /** Removes the server from the Raft configuration. Rejects with QUORUM when too few voters would remain. */
   leave(): Promise<void>;
   /**

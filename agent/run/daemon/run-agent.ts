@@ -30,7 +30,7 @@ import { TlsReloader } from './tls-reloader.ts';
 
 /**
  * If stopping the agent takes longer than this, the process exits anyway. That is safe because the files on
- * disk are valid at all times.
+ * disk are valid at all times. The time in which a server moves its agents away does not count.
  */
 const stopTimeoutMs = 5_000;
 /**
@@ -157,6 +157,7 @@ async function runOnce({
   const ended = new Promise<Error | null>((resolve) => {
     end = resolve;
   });
+  const drainEnd = new AbortController();
   timeBudget.isEnabled = config.server;
   try {
     const options: AgentOptions = {
@@ -181,6 +182,7 @@ async function runOnce({
       configSignature: () => signatureOf(config.configPaths),
       onEnd: (failure) => {
         if (failure === null) normalExitCode = exitCodeAfterLeave();
+        drainEnd.abort();
         end(failure);
       },
     };
@@ -201,19 +203,22 @@ async function runOnce({
       );
       end(null);
     });
-    manager.ready();
     uncaught.end = end;
+    if ((await Promise.race([ended, agent.ready().then(() => 'ready')])) === 'ready') manager.ready();
     const failure = await ended;
     uncaught.end = null;
     // With a new node id or a new address the agent starts again in this process.
     const startsAgain = newAddress !== null || isExpected(failure, 'NODE_ID_IN_USE');
     if (!startsAgain) manager.stopping();
     const exitCode = startsAgain ? exitFailed : failure === null ? normalExitCode : exitCodeOf(failure);
+    const followingEnded = stopFollowing();
+    if (failure === null && !startsAgain)
+      await signals.interruptible(drainEnd, () => agent.drain(drainEnd.signal));
     const timer = setTimeout(
       () => exitProcess(exitCode),
       newAddress === null ? stopTimeoutMs : restartTimeoutMs,
     );
-    await Promise.all([stopFollowing(), agent.stop(failure)]);
+    await Promise.all([followingEnded, agent.stop(failure)]);
     clearTimeout(timer);
     removeSignalHandlers();
     return failure ?? (newAddress === null ? normalExitCode : withAddress(current, newAddress));

@@ -1,6 +1,7 @@
 /**
  * Handles the signals of the agent's process. SIGTERM and SIGINT stop the agent, and a second such signal
- * exits at once. SIGHUP reloads the configuration.
+ * exits at once. On a server that is moving its agents away, the second signal only ends the moves.
+ * SIGHUP reloads the configuration.
  * A signal that arrives while the agent starts is kept until it has started. That includes a restart within
  * the process, for example with a new address. Without a handler, the signal would kill an agent that has
  * already announced itself, and the other members would report a failure.
@@ -19,6 +20,7 @@ export interface SignalHandlers {
 export class Signals {
   #handlers: SignalHandlers | null = null;
   #stopSignal: NodeJS.Signals | null = null;
+  #interruption: AbortController | null = null;
   #isReloadWaiting = false;
   #exitTimer: NodeJS.Timeout | undefined;
   readonly #logger: Logger;
@@ -44,6 +46,13 @@ export class Signals {
     };
   }
 
+  /** Runs a long step of the stop. The next stop signal aborts `interruption` instead of exiting. */
+  async interruptible(interruption: AbortController, step: () => Promise<void>): Promise<void> {
+    this.#interruption = interruption;
+    await step();
+    this.#interruption = null;
+  }
+
   close(): void {
     clearTimeout(this.#exitTimer);
     process.off('SIGTERM', this.#onStop).off('SIGINT', this.#onStop).off('SIGHUP', this.#onReload);
@@ -51,7 +60,8 @@ export class Signals {
 
   readonly #onStop = (signal: NodeJS.Signals): void => {
     if (this.#stopSignal !== null) {
-      exitProcess(exitFailed);
+      if (this.#interruption?.signal.aborted === false) this.#interruption.abort();
+      else exitProcess(exitFailed);
       return;
     }
     this.#stopSignal = signal;

@@ -198,7 +198,7 @@ export async function startServer(
     const at = { host, port: config.ports.remote };
     await transport!
       .listenRemote(context.remoteNetwork!, at, {
-        hasLeader: () => hasLeader(server),
+        hasLeader: () => server.isServing,
         isLoading: () => server.isLoading,
       })
       .catch(async (error: unknown) => {
@@ -251,6 +251,8 @@ function embeddedServer(server: Server, address: Endpoint): EmbeddedServer {
     address,
     hasLeader: () => hasLeader(server),
     raftStatus: () => raftStatus(server),
+    ready: () => server.ready(),
+    drain: (cutShort) => server.drain(cutShort),
     leave: () => server.leave(),
     reportExit: () => server.reportExit(),
     appliedNotify: () => (server.notifyRules.isApplied ? server.notifyRules.config() : null),

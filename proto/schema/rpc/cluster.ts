@@ -83,6 +83,16 @@ export interface ClockReport {
   readonly syncedTerm: number | null;
 }
 
+/** How many agents are connected to one server, and whether it can take more. */
+export interface ServerLoad {
+  readonly name: string;
+  /** A server is `behind` while it has no leader, and until it has caught up after its start. */
+  readonly state: 'behind' | 'serving' | 'stopping';
+  readonly clientAgents: number;
+  /** Null if the server has no remote port. */
+  readonly remoteAgents: number | null;
+}
+
 const clusterIdentity = z.object({
   clusterId: z.uuid(),
   logId: z.uuid(),
@@ -154,6 +164,8 @@ export const clusterRpc = {
     nodeCount: number;
   }>(),
   'server.clock': call(noParams).returns<ClockReport>(),
+  /** Added in 1.2. */
+  'server.load': call(noParams).returns<ServerLoad>(),
   /**
    * The wall clock on which the servers agree, in Unix milliseconds. `steps`: how often that clock has been
    * set. `bootedWallMs`: when the servers last started after all had booted, or 0. `isUnconfirmed`: that was

@@ -46,7 +46,8 @@ export class RpcListener {
   readonly #budgets = new HostBudgets();
   readonly #handshakes = new Set<ByteStream>();
   #lastConnectionId = 0;
-  readonly #servers: StreamServer[] = [];
+  #server: StreamServer | undefined;
+  readonly #remoteServers: StreamServer[] = [];
   #stopping = false;
 
   constructor(host: RpcHost, options: ListenerOptions) {
@@ -62,7 +63,7 @@ export class RpcListener {
       (remote, error) => this.#reportRejected({ remote }, error),
       this.#options.onEnrollment,
     );
-    this.#servers.push(server);
+    this.#server = server;
     return server.address;
   }
 
@@ -74,8 +75,17 @@ export class RpcListener {
       onRejected: (remote, error) => this.#reportRejected({ remote, isRemote: true }, error),
       ...status,
     });
-    this.#servers.push(server);
+    this.#remoteServers.push(server);
     return server.address;
+  }
+
+  get hasRemotePort(): boolean {
+    return this.#remoteServers.length > 0;
+  }
+
+  /** Stops listening on the remote port at once. The promise may wait for its connections to end. */
+  async closeRemotePort(): Promise<void> {
+    await Promise.all(this.#remoteServers.splice(0).map((server) => server.close()));
   }
 
   /** The connections that have completed their handshake. */
@@ -91,7 +101,7 @@ export class RpcListener {
   /** Closes all connections; pending calls may finish within `drainMs`. */
   async stop(drainMs = 0): Promise<void> {
     this.#stopping = true;
-    const closed = Promise.all(this.#servers.map((server) => server.close()));
+    const closed = Promise.all([this.#server?.close(), this.closeRemotePort()]);
     for (const stream of this.#handshakes) stream.destroy();
     await Promise.all([...this.#connections].map((connection) => connection.close(drainMs)));
     await closed;

@@ -1,6 +1,6 @@
 /** The RPC listener of a server, and its connections to the other servers. */
 
-import { ExpectedError } from '../../../proto/errors.ts';
+import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { RemoteNetwork, ServerStatus } from '../../../proto/remote/network.ts';
 import { type Handlers, makeRpcHost, type RpcConnection, type RpcHost } from '../../../proto/rpc/client.ts';
 import type { Rpc, RpcPeer } from '../../../proto/rpc/rpc.ts';
@@ -9,7 +9,7 @@ import { type OnRefused, sourceOf } from '../../../proto/runtime/listeners/conne
 import { ConnectionLimit } from '../../../proto/runtime/listeners/connection-limit.ts';
 import type { ServerUsages } from '../../../proto/schema/rpc/self-monitoring.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
-import type { AgentConnection, ServerTransport, TransportHost } from '../../host.ts';
+import type { AgentConnection, MovableAgent, ServerTransport, TransportHost } from '../../host.ts';
 import type { EnrollmentExchanges } from '../enrollment/exchanges.ts';
 import { withValidAnswers } from './agent-connection.ts';
 import { connectionUsages } from './connection-usage.ts';
@@ -19,6 +19,8 @@ import { PeerConnections } from './peer-connections.ts';
 
 /** Open RPC requests may finish within this time when the server stops. */
 const drainMs = 500;
+/** How long an agent may take to move before the next agent is asked in its place. */
+const moveTimeoutMs = 10_000;
 
 export interface RpcTransportOptions
   extends Pick<RpcHost, 'clock' | 'random' | 'network' | 'keys' | 'onBug' | 'checkCertificate'> {
@@ -42,6 +44,7 @@ export class RpcTransport implements ServerTransport {
   readonly lastContacts: LastContacts;
   /** The connections of agents, keyed by the node id that they claim, newest first. */
   readonly #agents = new Map<string, readonly AgentConnection[]>();
+  readonly #movable = new Set<MovableAgent>();
   readonly #localAgent: Pick<Rpc, 'call'>;
   readonly #identity: () => RpcPeer;
   readonly #listener: RpcListener;
@@ -117,6 +120,18 @@ export class RpcTransport implements ServerTransport {
     return nodeId === own.nodeId ? [withValidAnswers(own.node, this.#localAgent), ...connected] : connected;
   }
 
+  movableAgents(): MovableAgent[] {
+    return [...this.#movable];
+  }
+
+  get hasRemotePort(): boolean {
+    return this.#listener.hasRemotePort;
+  }
+
+  closeRemotePort(): void {
+    void this.#listener.closeRemotePort();
+  }
+
   usages(): ServerUsages {
     return connectionUsages(this.#listener.connections, this.#limit);
   }
@@ -129,7 +144,22 @@ export class RpcTransport implements ServerTransport {
     const { node, nodeId, connectionId } = connection.peer;
     const agent = withValidAnswers(node, connection, connectionId);
     this.#agents.set(nodeId, [agent, ...(this.#agents.get(nodeId) ?? [])]);
+    const movable: MovableAgent = {
+      isRemote: connection.peer.isRemote === true,
+      receivedMs: () => connection.receivedMs,
+      move: async (to) => {
+        if (this.#movable.delete(movable)) this.#movable.add(movable);
+        try {
+          await agent.call('agent.move', to === undefined ? {} : { to: [to] }, { timeoutMs: moveTimeoutMs });
+        } catch (error) {
+          if (!isExpected(error)) throw error;
+        }
+        return !connection.usable;
+      },
+    };
+    if (connection.usable) this.#movable.add(movable);
     connection.onUnusable(() => {
+      this.#movable.delete(movable);
       const left = (this.#agents.get(nodeId) ?? []).filter((each) => each !== agent);
       if (left.length > 0) this.#agents.set(nodeId, left);
       else this.#agents.delete(nodeId);

@@ -7,7 +7,7 @@
  *
  *     --agents 20000
  *     --real N             how many of them are real processes; default: one of 400
- *     --phases idle,burst,steady,failover,rolling,restart   what follows the enrollment and the first join; see `remote/phases.ts`
+ *     --phases idle,burst,steady,failover,rolling,balance,restart   what follows the enrollment and the first join; see `remote/phases.ts`
  *     --seconds 60         of the phases `idle` and `steady`
  *     --burst-seconds 10   in which one check fails on every host
  *     --scheme https       with `http`, the only TLS is that inside the WebSocket
@@ -17,7 +17,7 @@
  *     --profile FOLDER     writes a CPU profile of each server and phase, and prints the live heap
  *     --heap-snapshot      with `--profile`, also writes a heap snapshot of the leader at the end
  *     --program CHECKOUT   the built checkout whose servers and real agents run; default: this one
- *     --compare CHECKOUT   first runs the benchmark of a built checkout of commit 0efe64a1, and prints ratios
+ *     --compare CHECKOUT   first runs the benchmark of a built checkout of 1.1.0 or later with the same options, and prints ratios
  */
 import { mkdirSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -38,7 +38,7 @@ import { Servers } from './remote/servers.ts';
 import { delaysText } from './sampler.ts';
 import { Subscriber } from './subscriber.ts';
 
-const laterPhases = ['idle', 'burst', 'steady', 'failover', 'rolling', 'restart'] as const;
+const laterPhases = ['idle', 'burst', 'steady', 'failover', 'rolling', 'balance', 'restart'] as const;
 type Phase = 'join' | (typeof laterPhases)[number];
 
 const text = (value: string) => ({ type: 'string', default: value }) as const;
@@ -68,7 +68,11 @@ const { network, scheme, profile } = values;
 const failedAfterMs = Number(values['failed-after']) * 1_000;
 
 console.log(`${machineLine()}, ${JSON.stringify(values)}`);
-const others = values.compare === undefined ? {} : await figuresOf(values.compare);
+// Version 1.1.0 has no phase `balance`.
+const sharedArgs = Object.entries({ ...values, phases: chosen.filter((name) => name !== 'balance').join() })
+  .filter(([name]) => !['compare', 'program', 'profile', 'heap-snapshot'].includes(name))
+  .map(([name, value]) => `--${name}=${value}`);
+const others = values.compare === undefined ? {} : await figuresOf(values.compare, sharedArgs);
 
 const logs = new LogCounts();
 const webhook = new CountingWebhook();

@@ -33,7 +33,7 @@ function documented(heading: string): string[] {
   return blocksOf(sectionOf(read(guide), heading)).map(({ text }) => text);
 }
 
-function nginxWith(site: string): ProxySetup['prepare'] {
+export function nginxWith(site: string): ProxySetup['prepare'] {
   return ({ folder, save }) => {
     const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
       (kind) => `${kind}_temp_path ${folder}/${kind};`,

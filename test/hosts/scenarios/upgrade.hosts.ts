@@ -223,7 +223,7 @@ async function installByGuide(host: Host, release: Release, heading: string): Pr
   await expect.poll(() => get(host, '/v1/agent/info')).toMatchObject({ Version: release.version });
 }
 
-/** Installs a release on a server, and then waits exactly as the guide says. */
+/** Installs a release on a server, and checks the list as the guide says. Version 1.1 needs a wait. */
 async function installOnServer(server: Host, release: Release, heading: string): Promise<void> {
   await installByGuide(server, release, heading);
   const states = async () => {

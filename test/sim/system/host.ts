@@ -82,6 +82,8 @@ export class SystemHost {
   #agent: Agent | null = null;
   #api: HttpContext | null = null;
   #stopping = false;
+  /** Whether `systemctl start` would have returned. */
+  isReady = false;
   /** `host.boots` at the last start of the agent. */
   #boots = 0;
   #apiEnd = new AbortController();
@@ -129,6 +131,7 @@ export class SystemHost {
     if (this.host.boots !== this.#boots) this.history.booted();
     this.#boots = this.host.boots;
     this.#stopping = false;
+    this.isReady = false;
     this.isRestarting = false;
     this.#api = null;
     this.#agent = null;
@@ -141,7 +144,7 @@ export class SystemHost {
       });
   }
 
-  /** SIGTERM: the agent leaves and ends. */
+  /** SIGTERM: a server moves its agents away, and then the agent leaves and ends. */
   stop(): void {
     const { host, clock } = this.#ports;
     const { starts } = host;
@@ -150,9 +153,13 @@ export class SystemHost {
     this.history.left('stop', clock.nowMs());
     // If the agent fails while it leaves, `#runAgent` stops it too, which cancels the leave. `rollcall agent`
     // stops it only once.
-    const ended = Promise.resolve(this.#agent?.stop()).catch((error: unknown) => {
-      if (!isExpected(error, 'STOPPING')) throw error;
-    });
+    const agent = this.#agent;
+    const drained = Promise.resolve(agent?.drain(new AbortController().signal));
+    const ended = drained
+      .then(() => agent?.stop())
+      .catch((error: unknown) => {
+        if (!isExpected(error, 'STOPPING')) throw error;
+      });
     void ended.then(() => {
       if (host.up && host.starts === starts) host.kill();
     });
@@ -311,6 +318,9 @@ export class SystemHost {
       });
       if (process.stopped) return null;
       this.#agent = agent;
+      void agent.ready().then(() => {
+        this.isReady = true;
+      });
       if (this.up) this.#returned();
       const failure = await ended;
       if (!isExpected(failure, 'NODE_ID_IN_USE')) this.#fail();

@@ -80,6 +80,7 @@ export const clusterMethods = defineMethods(clusterRpc, {
     ...localRead,
     handle: (_, { consensus }) => consensus.raftNode.wallClock.report(),
   },
+  'server.load': { access: 'servers', ...localRead, handle: (_, { context }) => context.load() },
   'server.leave': {
     access: 'servers',
     runsOn: 'leader',

@@ -1,7 +1,7 @@
 /** The parts of the server that the RPC methods use. */
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { RaftMessage, ServerId } from '../../../../proto/raft/raft.ts';
-import type { BootstrapStatus, ClusterIdentity, Rpc } from '../../../../proto/rpc/rpc.ts';
+import type { BootstrapStatus, ClusterIdentity, Rpc, ServerLoad } from '../../../../proto/rpc/rpc.ts';
 import type { Clock, Random } from '../../../../proto/runtime/host.ts';
 import type { KeyWrites } from '../../../../proto/runtime/slices/key-writes.ts';
 import type { PortTester } from '../../../../proto/schema/rpc/liveness.ts';
@@ -56,6 +56,7 @@ export interface MethodContext {
    * Returns the milliseconds since data last arrived from this node, or undefined if that time is not known.
    */
   contactAgoMs(node: string, nodeId: string): number | undefined;
+  load(): ServerLoad;
   bootstrapStatus(): BootstrapStatus;
   acceptIdentity(identity: ClusterIdentity): Promise<{ clusterId: string }>;
   /** Stops this server, which cannot join because the cluster has finalized the upgrade to `version`. */

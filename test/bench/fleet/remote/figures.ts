@@ -1,12 +1,16 @@
-/** The figures of a run, and the highest ratio to those of commit 0efe64a1 that each may have. */
+/** The figures of a run. */
 export const figureKinds = {
-  enrollMs: { text: 'CPU time for an enrollment', unit: 'ms', atMost: null },
-  joinMs: { text: 'CPU time for a first join', unit: 'ms', atMost: 0.5 },
-  idleMicros: { text: 'CPU time for each idle agent', unit: 'µs a second', atMost: 0.33 },
-  memoryKiB: { text: 'memory of the largest server for each host', unit: 'KiB', atMost: 0.7 },
-  burstMs: { text: 'CPU time for each of many changes at once', unit: 'ms', atMost: 0.4 },
-  steadyMs: { text: 'CPU time for each of 50 changes a second, beyond the idle time', unit: 'ms', atMost: 1 },
-  failoverS: { text: 'longest delay of an event when the leader is killed', unit: 's', atMost: 0.4 },
+  enrollMs: { text: 'CPU time for an enrollment', unit: 'ms' },
+  joinMs: { text: 'CPU time for a first join', unit: 'ms' },
+  idleMicros: { text: 'CPU time for each idle agent', unit: 'µs a second' },
+  memoryKiB: { text: 'memory of the largest server for each host', unit: 'KiB' },
+  burstMs: { text: 'CPU time for each of many changes at once', unit: 'ms' },
+  steadyMs: { text: 'CPU time for each of 50 changes a second, beyond the idle time', unit: 'ms' },
+  failoverS: { text: 'longest delay of an event when the leader is killed', unit: 's' },
+  burstS: { text: 'time until the subscriber has all failures of the burst', unit: 's' },
+  rollingS: { text: 'longest delay of an event in a rolling restart', unit: 's' },
+  rollingPromptS: { text: 'the same for the agents that have a process of their own', unit: 's' },
+  largestShare: { text: 'agents of the fullest server', unit: 'times its share' },
 } as const;
 
 export type Figures = { -readonly [Kind in keyof typeof figureKinds]?: number };
@@ -15,8 +19,8 @@ const rounded = (value: number) => Number(value.toPrecision(3));
 
 /** `others` are those of the checkout to compare with. */
 export function figureLine(kind: keyof Figures, value: number, others: Figures = {}): string {
-  const { text, unit, atMost } = figureKinds[kind];
+  const { text, unit } = figureKinds[kind];
   const [own, other] = [`${text}: ${rounded(value)} ${unit}`, others[kind]];
   if (other === undefined) return own;
-  return `${own}, against ${rounded(other)}: ratio ${(value / other).toFixed(2)} (at most ${atMost})`;
+  return `${own}, against ${rounded(other)}: ratio ${(value / other).toFixed(2)}`;
 }

@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
+import { serviceNotifications } from '../../../e2e/service-notifications.ts';
 import { mallocEnvOfService, nodeFlagsOf } from '../../service-flags.ts';
 import { cpuMs } from '../../support/figures.ts';
 import { endWithBenchmark } from '../../support/program.ts';
@@ -23,6 +24,8 @@ export class Host {
   readonly name: string;
   readonly address: string;
   readonly url: string;
+  /** Whether `systemctl start` would have returned. */
+  isReady = () => false;
   readonly #options: HostOptions;
   readonly #home: string;
   readonly #program: string;
@@ -75,8 +78,10 @@ export class Host {
       '--config',
       `${this.#home}/etc`,
     ];
+    const { env, isReady } = serviceNotifications(`${this.#home}/systemd`);
+    this.isReady = isReady;
     const child = spawn(process.execPath, args, {
-      env: { HOME: this.#home, ...mallocEnvOfService(checkout) },
+      env: { HOME: this.#home, ...env, ...mallocEnvOfService(checkout) },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     this.#child = child;

@@ -36,6 +36,7 @@ const failure = { shortMs: 1_000, lastingMs: 10_000, lastingEvery: 100 };
 /** How long after `remote.failed_after` a false failure is still awaited. */
 const verdictMarginMs = 15_000;
 const waitMsMax = 600_000;
+const balance = { sampleMs: 15_000, shareMax: 1.2, evenSamples: 3, waitMsMax: 300_000 };
 /**
  * A prime, so that its multiples visit all hosts in a mixed order. In the order of their numbers, all real
  * agents would have work at the same moment. 50 such processes leave the leader less than a tenth of a core
@@ -98,10 +99,10 @@ export class Phases {
    * failures.
    */
   async burst(): Promise<Figures> {
-    const failedMs = await this.#changeAll('critical');
-    const recoveredMs = await this.#changeAll('passing');
-    console.log(`  CPU time for each recovery: ${recoveredMs.toFixed(2)} ms`);
-    return { burstMs: failedMs };
+    const failed = await this.#changeAll('critical');
+    const recovered = await this.#changeAll('passing');
+    console.log(`  CPU time for each recovery: ${recovered.cpuMs.toFixed(2)} ms`);
+    return { burstMs: failed.cpuMs, burstS: failed.receivedS };
   }
 
   async steady(): Promise<Figures> {
@@ -122,37 +123,60 @@ export class Phases {
       await this.#replaceLeader(() => servers.stop(host, 'SIGKILL'));
       await Promise.all([this.#untilConnected(), pause(15_000)]);
     });
-    const longestMs = subscriber.delaysMs
-      .filter(
-        (_, at) => at >= first && Number(subscriber.changedNodes[at]!.slice('node-'.length)) < promptAgents,
-      )
-      .reduce((one, other) => Math.max(one, other));
+    const failoverS = this.#longestDelayS(first, promptAgents);
     servers.start(host);
     await servers.leader();
     await this.#untilInSync();
-    return { failoverS: longestMs / 1_000 };
+    return { failoverS };
   }
 
-  /**
-   * Restarts one server after another while checks change, as an upgrade does, but does not wait until the
-   * agents are back.
-   */
+  /** Restarts one server after another while checks change, and waits only as `systemctl restart` does. */
   async rolling(): Promise<Figures> {
-    const { servers } = this.#scene;
+    const { servers, subscriber, count } = this.#scene;
+    const first = subscriber.delaysMs.length;
     await this.#whileChanging(async () => {
       for (const host of servers.hosts) {
-        const stop = () => servers.stop(host, 'SIGTERM');
+        const stop = async () => {
+          const [connections, stopMs] = [await servers.connections(), performance.now()];
+          await servers.stop(host, 'SIGTERM');
+          console.log(
+            `  ${host.name} stopped in ${secondsSince(stopMs)}; agents before: ${connections.join('/')}`,
+          );
+        };
         await ((await servers.leader()).host === host ? this.#replaceLeader(stop) : stop());
         const startMs = performance.now();
         servers.start(host);
-        await servers.leader();
-        console.log(`  ${host.name} followed the leader after ${secondsSince(startMs)}`);
-        await pause(5_000);
+        await waitFor(`${host.name} is ready`, host.isReady);
+        console.log(
+          `  ${host.name} was ready after ${secondsSince(startMs)}; so far ${delaysText(subscriber.delaysMs.slice(first))}`,
+        );
       }
       await this.#untilConnected();
     });
     await this.#untilInSync();
-    return {};
+    return {
+      rollingS: this.#longestDelayS(first, count),
+      rollingPromptS: this.#longestDelayS(first, promptAgents),
+    };
+  }
+
+  /** Waits while checks change until the agents have been spread evenly for 30 s, but at most five minutes. */
+  async balance(): Promise<Figures> {
+    const { servers, count } = this.#scene;
+    const startMs = performance.now();
+    let largestShare = 0;
+    await this.#whileChanging(async () => {
+      for (let evenSamples = 0; ; await pause(balance.sampleMs)) {
+        const connections = await servers.connections();
+        largestShare = (Math.max(...connections) * connections.length) / count;
+        console.log(
+          `  after ${secondsSince(startMs)}: ${connections.join('/')} agents, ${largestShare.toFixed(2)} times the share`,
+        );
+        evenSamples = largestShare <= balance.shareMax ? evenSamples + 1 : 0;
+        if (evenSamples === balance.evenSamples || performance.now() - startMs >= balance.waitMsMax) return;
+      }
+    });
+    return { largestShare };
   }
 
   /** Kills all servers, starts them again, and waits until a host without a connection would have failed. */
@@ -171,6 +195,14 @@ export class Phases {
     return {};
   }
 
+  /** Of the changes from the number `first` on, on the first `hosts` hosts. */
+  #longestDelayS(first: number, hosts: number): number {
+    const { delaysMs, changedNodes } = this.#scene.subscriber;
+    return delaysMs
+      .filter((_, at) => at >= first && Number(changedNodes[at]!.slice('node-'.length)) < hosts)
+      .reduce((longestS, delayMs) => Math.max(longestS, delayMs / 1_000), 0);
+  }
+
   async #replaceLeader(stop: () => Promise<void>): Promise<void> {
     const { servers } = this.#scene;
     const { term } = await servers.leader();
@@ -180,8 +212,8 @@ export class Phases {
     console.log(`  a new leader after ${secondsSince(startMs)}`);
   }
 
-  /** Returns the servers' CPU time for each change, until the webhook was told. */
-  async #changeAll(status: CheckChange['status']): Promise<number> {
+  /** `cpuMs` is the servers' CPU time for each change, until the webhook was told. */
+  async #changeAll(status: CheckChange['status']): Promise<{ cpuMs: number; receivedS: number }> {
     const { servers, subscriber, webhook, count, burstSeconds } = this.#scene;
     const [beforeMs, startMs, first] = [servers.cpuMs(), performance.now(), subscriber.delaysMs.length];
     const notifications = webhook.accepted.size;
@@ -195,13 +227,14 @@ export class Phases {
     console.log(
       `  ${status} after ${secondsSince(startMs)}: ${delaysText(subscriber.delaysMs.slice(first))}`,
     );
+    const receivedS = (performance.now() - startMs) / 1_000;
     // Problems open 3 s after their failure.
     await pause(4_000);
     await waitFor('the webhook was told', () => webhook.accepted.size > notifications);
     for (let events = -1; events < subscriber.counts.events; await pause(1_000))
       events = subscriber.counts.events;
     console.log(`  ${webhook.accepted.size - notifications} notifications after ${secondsSince(startMs)}`);
-    return (servers.cpuMs() - beforeMs) / count;
+    return { cpuMs: (servers.cpuMs() - beforeMs) / count, receivedS };
   }
 
   /**

@@ -2,6 +2,7 @@
  * Three real servers, set up with `rollcall init` and `rollcall enroll`, so with TLS, ACLs and gossip among
  * them.
  */
+import { readFile } from 'node:fs/promises';
 import { rssMiB } from '../../support/figures.ts';
 import { until } from '../../support/program.ts';
 import { Host, type HostOptions } from './host.ts';
@@ -97,6 +98,15 @@ export class Servers {
   /** Of all three, since the start of the benchmark. */
   cpuMs(): number {
     return this.hosts.reduce((sum, host) => sum + host.cpuMs(), 0);
+  }
+
+  /** The established connections to the remote port of each server, as the kernel counts them. */
+  async connections(): Promise<number[]> {
+    const table = await readFile('/proc/net/tcp', 'utf8');
+    return this.hosts.map(({ address }) => {
+      const host = Buffer.from(address.split('.').map(Number)).reverse().toString('hex');
+      return table.match(new RegExp(`: ${host}:${(8_443).toString(16)} \\S+ 01 `, 'gi'))?.length ?? 0;
+    });
   }
 
   rssMiB(): number[] {

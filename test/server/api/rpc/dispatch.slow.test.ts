@@ -200,6 +200,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'server.health': [readers, {}],
   'cluster.directory': [agents, {}],
   'server.clock': [servers, {}],
+  'server.load': [servers, {}],
   'server.leave': [servers, { nodeId: 'x' }],
   'server.list': [readers, { stale: true }],
   'server.promote': [operators, { id: 'x', address: '' }],

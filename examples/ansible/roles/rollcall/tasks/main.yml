@@ -48,12 +48,12 @@
   # With --check, the package was not really installed, so there may be no service.
   when: not ansible_check_mode or rollcall_installed.stdout is match('installed ')
 
-# A server that was not changed does not wait for the others, so that the playbook can start several stopped servers. The last one waits in any case.
+# A restart returns when the server serves again, so only a new server has to wait here, for its vote. The last server checks the result.
 - name: Wait until the cluster is healthy with this server
   ansible.builtin.include_tasks: wait-for-servers.yml
   when:
     - not ansible_check_mode and rollcall_role == 'server'
-    - rollcall_needs_package or rollcall_enrolled.rc != 0 or inventory_hostname == ansible_play_hosts_all | last
+    - rollcall_enrolled.rc != 0 or inventory_hostname == ansible_play_hosts_all | last
 
 - name: Wait until this client agent has synced with a server
   ansible.builtin.command: rollcall info --format json

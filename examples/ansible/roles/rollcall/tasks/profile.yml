@@ -15,10 +15,6 @@
       ansible.builtin.systemd:
         name: rollcall
         state: restarted
-
-    - name: Wait until the cluster is healthy again
-      ansible.builtin.include_tasks: wait-for-servers.yml
-      when: rollcall_role == 'server'
   rescue:
     # The next run finds the settings unchanged, and restarts nothing.
     - name: Ask for the restart

@@ -33,6 +33,7 @@ test('invalid parameters of any method give an expected error', async () => {
     'autopilot.config',
     'leader.time',
     'server.clock',
+    'server.load',
     'cluster.directory',
     'server.list',
     'silence.list',

@@ -1,0 +1,66 @@
+/** Asks connected agents to move to another server. `drain.ts` and `rebalance.ts` decide when. */
+import { isExpected } from '../../../proto/errors.ts';
+import type { ServerId } from '../../../proto/raft/raft.ts';
+import type { Rpc, ServerLoad } from '../../../proto/rpc/rpc.ts';
+import type { Clock } from '../../../proto/runtime/host.ts';
+import type { Logger } from '../../../proto/runtime/logger.ts';
+import { onAbort } from '../../../proto/runtime/tasks/tasks.ts';
+import type { MovableAgent } from '../../host.ts';
+
+export interface MovePorts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** See `ServerTransport.movableAgents`. */
+  agents(): MovableAgent[];
+  ownLoad(): ServerLoad;
+  /** The other servers to which this server has a connection. */
+  connectedServers(): readonly ServerId[];
+  rpc(server: ServerId): Pick<Rpc, 'call'>;
+}
+
+const loadTimeoutMs = 1_000;
+
+/** Asks the connected servers for their load. It is null for a server that is slow or runs version 1.1. */
+export function otherLoads({ connectedServers, rpc }: MovePorts): Promise<Array<ServerLoad | null>> {
+  const ask = async (id: ServerId) => {
+    try {
+      return await rpc(id).call('server.load', {}, { timeoutMs: loadTimeoutMs });
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+      return null;
+    }
+  };
+  return Promise.all(connectedServers().map(ask));
+}
+
+/**
+ * Asks the agents in their order, and returns how many have moved. At most `atOnce` moves are in progress,
+ * so busy servers get their new connections more slowly. Each client agent is sent to the target that then
+ * has the fewest. Returns at once when `signal` aborts.
+ */
+export async function moveAgents(
+  agents: readonly MovableAgent[],
+  targets: readonly ServerLoad[],
+  atOnce: number,
+  signal: AbortSignal,
+): Promise<number> {
+  const counts = targets.map(({ name, clientAgents }) => ({ name, clientAgents }));
+  let next = 0;
+  let moved = 0;
+  const moveInTurn = async () => {
+    while (next < agents.length && !signal.aborted) {
+      const agent = agents[next++]!;
+      const [target] = agent.isRemote ? [] : counts.sort((a, b) => a.clientAgents - b.clientAgents);
+      if (target !== undefined) target.clientAgents += 1;
+      if (await agent.move(target?.name)) moved += 1;
+    }
+  };
+  let wake = () => {};
+  const aborted = new Promise<void>((resolve) => {
+    wake = resolve;
+  });
+  onAbort(signal, wake);
+  await Promise.race([aborted, Promise.all(Array.from({ length: atOnce }, moveInTurn))]);
+  signal.removeEventListener('abort', wake);
+  return moved;
+}
