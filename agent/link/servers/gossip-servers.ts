@@ -76,9 +76,9 @@ export class GossipServers implements ServerSource<ServerConnection> {
   }
 
   /** See `agent.move`. */
-  move(server: RpcPeer, to?: readonly string[]): void {
+  move(server: RpcPeer, to?: readonly string[]): Promise<void> {
     this.standby.closeTo(server.nodeId);
-    void this.link.move(server, to);
+    return this.link.move(server, to);
   }
 
   /** Call this when gossip reports a change of the members. */

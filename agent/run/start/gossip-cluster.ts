@@ -96,7 +96,7 @@ function connectToServers(
       calls: {
         ...calls,
         'agent.move': async ({ to }, peer) => {
-          servers.move(peer, to);
+          await servers.move(peer, to);
           return {};
         },
         'agent.ping': (params, peer) => {

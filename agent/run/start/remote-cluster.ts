@@ -64,7 +64,7 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
       calls: {
         ...calls,
         'agent.move': async (_, peer) => {
-          void link.move(peer);
+          await link.move(peer);
           return {};
         },
       },

@@ -65,8 +65,8 @@ export const agentRpc = {
   'agent.ping': call(z.object({ node })).returns<Nothing>(),
   /**
    * Advises an agent to replace its connection to the calling server with one to another server. The agent
-   * answers at once, and stays if it reaches no other server that has a leader. `to` has the names of the
-   * servers to try first; a remote agent cannot choose by name. Added in 1.2.
+   * stays if it reaches no other server that has a leader, and answers when it has moved or given up. `to`
+   * has the names of the servers to try first; a remote agent cannot choose by name. Added in 1.2.
    */
   'agent.move': call(z.object({ to: z.array(node).max(16).optional() })).returns<Nothing>(),
   /**

@@ -46,3 +46,26 @@ test.each([
     expect(exit.mock.calls.flat()).toEqual(exitCodes);
   },
 );
+
+test('during a long step of the stop, the second signal ends that step, and the third exits', async () => {
+  const signals = new Signals(silent);
+  const exit = vi.spyOn(process, 'exit').mockImplementation(() => undefined as never);
+  vi.spyOn(process, 'getActiveResourcesInfo').mockReturnValue([]);
+  vi.useFakeTimers();
+  onTestFinished(() => {
+    signals.close();
+    vi.useRealTimers();
+    vi.restoreAllMocks();
+  });
+  signals.listen();
+  signals.handle({ onStop() {}, onReload() {} });
+  const send = () => process.listeners('SIGTERM').at(-1)!('SIGTERM');
+  const interruption = new AbortController();
+  send();
+  await signals.interruptible(interruption, async () => {
+    send();
+    expect([interruption.signal.aborted, exit.mock.calls]).toEqual([true, []]);
+    send();
+    expect(exit.mock.calls).toEqual([[1]]);
+  });
+});

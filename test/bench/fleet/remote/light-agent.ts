@@ -94,7 +94,7 @@ export async function startLightAgent(
       calls: {
         'agent.ping': async () => ({}),
         'agent.move': async (_, peer) => {
-          void link.move(peer);
+          await link.move(peer);
           return {};
         },
         'agent.token': async () => ({ secret }),
