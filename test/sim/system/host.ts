@@ -84,6 +84,8 @@ export class SystemHost {
   #stopping = false;
   /** Whether `systemctl start` would have returned. */
   isReady = false;
+  /** A server that moves its agents away is stopping, but is not absent yet. */
+  #isDraining = false;
   /** `host.boots` at the last start of the agent. */
   #boots = 0;
   #apiEnd = new AbortController();
@@ -132,6 +134,7 @@ export class SystemHost {
     this.#boots = this.host.boots;
     this.#stopping = false;
     this.isReady = false;
+    this.#isDraining = false;
     this.isRestarting = false;
     this.#api = null;
     this.#agent = null;
@@ -146,20 +149,28 @@ export class SystemHost {
 
   /** SIGTERM: a server moves its agents away, and then the agent leaves and ends. */
   stop(): void {
-    const { host, clock } = this.#ports;
+    const { host } = this;
     const { starts } = host;
     this.#stopping = true;
+    this.#isDraining = this.isServer && this.#agent !== null;
+    if (!this.#isDraining) this.#leave();
+    else
+      void this.#agent!.drain(new AbortController().signal).then(() => {
+        if (host.up && host.starts === starts) this.#leave();
+      });
+  }
+
+  #leave(): void {
+    const { host, clock } = this.#ports;
+    const { starts } = host;
+    this.#isDraining = false;
     this.history.unsentRecords = this.api?.journalLength() ?? 0;
     this.history.left('stop', clock.nowMs());
     // If the agent fails while it leaves, `#runAgent` stops it too, which cancels the leave. `rollcall agent`
     // stops it only once.
-    const agent = this.#agent;
-    const drained = Promise.resolve(agent?.drain(new AbortController().signal));
-    const ended = drained
-      .then(() => agent?.stop())
-      .catch((error: unknown) => {
-        if (!isExpected(error, 'STOPPING')) throw error;
-      });
+    const ended = Promise.resolve(this.#agent?.stop()).catch((error: unknown) => {
+      if (!isExpected(error, 'STOPPING')) throw error;
+    });
     void ended.then(() => {
       if (host.up && host.starts === starts) host.kill();
     });
@@ -178,7 +189,7 @@ export class SystemHost {
     else this.host.crash('all');
     // A save flushes the file and its folder.
     const saveMs = 2 * this.host.disk.slowFlushMs;
-    if (!this.#stopping) this.history.left('kill', this.#ports.clock.nowMs(), saveMs);
+    if (!this.#stopping || this.#isDraining) this.history.left('kill', this.#ports.clock.nowMs(), saveMs);
   }
 
   /** Returns a copy of the disk, as a snapshot of the virtual machine makes it. */
