@@ -15,7 +15,7 @@ function setUp(alive: string[], savedServers: string[] = []) {
     clock,
     random: new SeededRandom('pool'),
     connect: (address) => servers.connect(address),
-    servers: () => gossip,
+    servers: () => [...gossip],
     savedServers: () => servers.known(...savedServers),
   });
   const setServers = (...names: string[]) => {
