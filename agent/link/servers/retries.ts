@@ -34,12 +34,12 @@ export function paramsAfter<M extends CallMethod>(
 }
 
 /**
- * Calls that can be large, and that the agent repeats until they succeed. A server answers every call, so on a
+ * Calls, often large ones, that the agent repeats until they succeed. A server answers every call, so on a
  * connection that works, a late answer means a slow link or a busy server. A repetition would make both worse.
  * So these calls wait until their connection ends, and their timeout only guards against a bug.
  */
 export const transfers: { readonly methods: readonly CallMethod[]; readonly timeoutMs: number } = {
-  methods: ['journal.deliver', 'journal.compare', 'fleet.work'],
+  methods: ['journal.deliver', 'journal.digest', 'journal.compare', 'fleet.work'],
   timeoutMs: 15 * 60_000,
 };
 
