@@ -156,7 +156,7 @@ export class SystemHost {
     if (!this.#isDraining) this.#leave();
     else
       void this.#agent!.drain(new AbortController().signal).then(() => {
-        if (host.up && host.starts === starts) this.#leave();
+        if (host.up && host.starts === starts && this.#isDraining) this.#leave();
       });
   }
 
@@ -244,7 +244,8 @@ export class SystemHost {
   /** The agent ends by itself. */
   #fail(): void {
     this.isRestarting = true;
-    if (!this.#stopping) this.history.left('error', this.#ports.clock.nowMs());
+    if (!this.#stopping || this.#isDraining) this.history.left('error', this.#ports.clock.nowMs());
+    this.#isDraining = false;
     this.#stopping = true;
   }
 
