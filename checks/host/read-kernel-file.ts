@@ -31,3 +31,22 @@ export async function readKernelFile(path: string, encoding: 'utf8' | 'latin1'):
     await close(fd);
   }
 }
+
+const firstBytes = Buffer.allocUnsafeSlow(512);
+
+/**
+ * Returns the number that `pattern` captures in the first 512 bytes of a file, or null after any error. It is
+ * synchronous, so use it only for files that never block.
+ */
+export function readKernelNumber(path: string, pattern: RegExp, radix = 10): number | null {
+  let fd: number | undefined;
+  try {
+    fd = fs.openSync(path, 'r');
+    const digits = pattern.exec(firstBytes.toString('latin1', 0, fs.readSync(fd, firstBytes)))?.[1];
+    return digits === undefined ? null : Number.parseInt(digits, radix);
+  } catch {
+    return null;
+  } finally {
+    if (fd !== undefined) fs.closeSync(fd);
+  }
+}

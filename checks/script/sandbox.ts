@@ -164,6 +164,7 @@ export class Sandbox {
 
   /** Kills the remaining orphans and cleans up. Call it after all runs have ended. */
   async stop(): Promise<void> {
+    await this.#options.spawner.stop?.();
     await this.#reaper.stop();
   }
 

@@ -38,7 +38,7 @@ export async function scriptAdvice(
   }
   const isNotRun = startError !== undefined || notRun.includes(exitCode!);
   if (!isNotRun && !(shells.test(name) && exitCode === shellError)) return '';
-  // Some programs are started by a shell (see `commandOf` in spawner.ts), which reports ENOENT as an exit
+  // Some programs are started by a shell (see `setupSteps` in spawner.ts), which reports ENOENT as an exit
   // code.
   const error = script === undefined && exitCode === notFound ? 'ENOENT' : startError;
   return adviceForFile(posix.resolve(cwd, script ?? argv[0]!), error, facts);

@@ -177,7 +177,7 @@ export interface SpawnRequest {
    * examined these paths. By default the spawner examines them.
    */
   readonly mayHang?: boolean;
-  /** Kills the program as soon as the output that is kept matches. Default: the program runs to its end. */
+  /** Kills a system tool as soon as the output that is kept matches. Default: the tool runs to its end. */
   readonly stopAtOutput?: RegExp;
   /** AbortSignal that stops the process, in the same way as a timeout does. */
   readonly signal?: LightAbortSignal;
@@ -186,6 +186,8 @@ export interface SpawnRequest {
 /** Runs a program in its own process group. The promise always resolves, whatever the program does. */
 export interface Spawner {
   run(request: SpawnRequest): Promise<SpawnResult>;
+  /** Ends the processes that the spawner keeps between runs. */
+  stop?(): Promise<void>;
 }
 
 /** Handle for one value that `PersistedValues` keeps on disk. */

@@ -53,9 +53,9 @@ const scansUntilFull = 10;
 /**
  * Repeatedly scans for processes that scripts have started. Such a process has an environment variable whose
  * name begins with `prefix`, or is in the agent's cgroup. A process can only inherit the variable when it
- * starts, so most scans skip processes that were already seen without it. Direct children of the agent
- * without the variable are ignored: they are the agent's own helpers, such as the configuration reader, or
- * scripts that end with their run.
+ * starts, so most scans skip processes that were already seen without it. Children and grandchildren of
+ * the agent without the variable are ignored: they are the agent's own helpers, such as a parent shell and its
+ * watchdog, or scripts that end with their run.
  */
 class ScriptProcessScan {
   readonly #proc: Proc;
@@ -85,10 +85,11 @@ class ScriptProcessScan {
         continue;
       }
       const facts = await readFacts(this.#proc, pid);
-      if (facts === null || (run === null && facts.parentPid === process.pid)) continue;
-      found.push({ ...facts, run });
+      if (facts !== null) found.push({ ...facts, run });
     }
-    return found;
+    const children = found.filter(({ parentPid }) => parentPid === process.pid);
+    const ownPids = new Set([process.pid, ...children.map(({ pid }) => pid)]);
+    return found.filter(({ run, parentPid }) => run !== null || !ownPids.has(parentPid));
   }
 
   /**

@@ -1,63 +1,116 @@
 /**
- * Runs a user's script as the child of a shell, because Node.js reports death by a real-time signal as exit
- * code 0. The script writes all its output to standard output, so that standard error belongs to the shell.
+ * The code for the shell that is the parent of a user's script. Scripts have such a parent because Node.js
+ * reports death by a real-time signal as exit code 0, and because a shell forks much faster than the agent.
+ *
+ * | descriptor of the shell | use |
+ * | --- | --- |
+ * | 0 | the code. In the shell's arguments, a check such as `pgrep -f worker` would find itself, and always pass |
+ * | 1 | all output of the script |
+ * | 2 | `startMark`, the shell's message if a signal killed the script, and then `endMark` |
+ * | 3 | the input of the script, if it has any |
  */
 import { constants } from 'node:os';
+import { posix } from 'node:path';
 import type { SpawnRequest, SpawnResult } from '../../../proto/runtime/host.ts';
-
-export type Command = Pick<SpawnRequest, 'argv' | 'env'>;
+import type { Exit } from './process-group.ts';
 
 const lastSignal = 64;
 const realTimeSignals = Array.from({ length: 31 }, (_, index) => lastSignal - index);
+const groupSignals = `HUP INT QUIT ABRT USR1 USR2 ALRM TERM ${realTimeSignals.join(' ')}`;
 
 /**
  * Lets a shell outlive the signals for its process group, which its child may handle. With `command`, the
  * shell continues on a system without real-time signals.
  */
-export const outliveSignals = `command trap : HUP INT QUIT ABRT USR1 USR2 ALRM TERM ${realTimeSignals.join(' ')} 2>/dev/null`;
+export const outliveSignals = `command trap : ${groupSignals} 2>/dev/null`;
 
-/** The shell begins its error messages with this name, which tells them apart from a script's output. */
-const shellName = 'rollcall-sh';
+/**
+ * The shell begins its error messages with this name, which tells them apart from a script's output. bash and
+ * BusyBox choose their behavior by the part after the slash.
+ */
+export const shellName = 'rollcall/sh';
 
-/** Whether a shell passes on all these variables. dash drops names such as `app.mode`. */
-export function shellKeeps(env: Readonly<Record<string, string>>): boolean {
-  return Object.keys(env).every((name) => /^[A-Za-z_]\w*$/.test(name));
+/** The marks begin with a null byte, because the message of bash quotes the script's arguments. */
+export const startMark = '\0started\n';
+export const endMark = /\0(\d+)\n/;
+
+/**
+ * The first code for each shell. It starts a watchdog process, which waits for a line on descriptor 2, a
+ * socket. If the socket closes instead, the agent has died, and the watchdog kills the script and the shell.
+ * The script may have a process group of its own, as under `timeout`.
+ */
+export const watchdogCode = `command trap '' ${groupSignals} 2>/dev/null
+{ read -r _ || {
+  read -r children </proc/$$/task/$$/children
+  for child in $children; do kill -9 "-$child"; done
+  kill -9 0
+}; } <&2 >/dev/null 2>&1 3<&- &
+${outliveSignals}
+`;
+
+/** Whether a shell passes on all arguments and variables. dash drops null bytes, and names such as `app.mode`. */
+export function shellKeeps({ argv, env, cwd = '' }: SpawnRequest): boolean {
+  const hasNullByte = [cwd, ...argv, ...Object.values(env)].some((text) => text.includes('\0'));
+  return !hasNullByte && Object.keys(env).every((name) => /^[A-Za-z_]\w*$/.test(name));
+}
+
+/** Code that runs `steps` and the script, for a shell that was started with the script's folder and variables. */
+export function ownShellCode(request: SpawnRequest, steps: readonly string[]): string {
+  return scriptCode('PWD' in request.env ? ':' : 'unset PWD', request, steps);
+}
+
+/** Like `ownShellCode`, for a shell that has no variables and runs many scripts. `$!` is its watchdog. */
+export function sharedShellCode(request: SpawnRequest, steps: readonly string[]): string {
+  const preparation = [
+    'kill -0 $!',
+    ...(request.mayHang ? [] : [changeFolder(request.cwd ?? '.')]),
+    'unset PWD OLDPWD',
+    ...Object.entries(request.env).map(([name, value]) => `export ${name}=${quote(value)}`),
+  ];
+  return scriptCode(preparation.join(' && '), request, steps);
+}
+
+/** Everything happens in a subshell, so that nothing remains for the next script. */
+function scriptCode(preparation: string, { argv, input }: SpawnRequest, steps: readonly string[]): string {
+  const commands = [
+    preparation,
+    "printf '\\0started\\n' >&2",
+    `exec 2>&1 ${input === undefined ? '</dev/null' : '<&3'} 3<&-`,
+    ...steps,
+    `exec ${argv.map(quote).join(' ')}`,
+  ];
+  return `(${commands.join(' && ')}); printf '\\0%d\\n' $? >&2\n`;
+}
+
+/** Returns a `cd` command. A relative path begins at the agent's working directory. */
+export function changeFolder(path: string): string {
+  return `cd -P ${quote(posix.isAbsolute(path) ? path : `${process.cwd()}/${path}`)}`;
+}
+
+function quote(word: string): string {
+  return `'${word.replaceAll("'", "'\\''")}'`;
 }
 
 /**
- * Returns a command that runs the shell code `start`, with `argv` as its arguments, in a child of the shell.
- * The shell first waits for a line on its standard error, which is a socket, so that the caller can set the
- * priority that the child inherits.
+ * Converts the status that the shell reports for a script. It is 137 both after `exit 137` and after SIGKILL,
+ * but only after a signal does the shell write a message, which `hasMessage` tells. bash writes none for a
+ * signal that it traps, so there the failure keeps its exit code.
  */
-export function scriptShell(start: string, { argv, env }: Command): Command {
-  const code = [
-    'read -r _ <&2',
-    `unset ROLLCALL_SH${'PWD' in env ? '' : ' PWD'}`,
-    `set -- ${argv.map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(' ')}`,
-    outliveSignals,
-    `(exec 2>&1; ${start})`,
-    'exit $?',
-  ].join('; ');
-  // The arguments must not be in the shell's command line. A check such as `pgrep -f worker` would find the
-  // shell, and always pass.
-  return { argv: ['/bin/sh', '-c', 'eval "$ROLLCALL_SH"', shellName], env: { ...env, ROLLCALL_SH: code } };
-}
-
-/**
- * Converts the result of the shell to that of its script. A shell exits with 137 both after `exit 137` and
- * after SIGKILL, but only after a signal does it write a message, which `hasMessage` tells. bash writes none
- * for a signal that it traps, so there the failure keeps its exit code.
- */
-export function resultOfScript(shell: SpawnResult, hasMessage: boolean): SpawnResult {
-  const startError = startErrorOf(shell);
-  if (startError !== undefined)
-    return { ...shell, exitCode: null, startError, output: new Uint8Array(), outputBytes: 0 };
-  const number = (shell.exitCode ?? 0) - 128;
-  if (number < 1 || number > lastSignal) return shell;
+export function exitOfScript(status: number, hasMessage: boolean): Exit {
+  const exit = { exitCode: status, signal: null };
+  const number = status - 128;
+  if (number < 1 || number > lastSignal) return exit;
   const signal = Object.entries(constants.signals).find(([, each]) => each === number)?.[0];
   // Shells write no message for these two signals.
   const isKilled = hasMessage || signal === 'SIGINT' || signal === 'SIGPIPE';
-  return isKilled ? { ...shell, exitCode: null, signal: signal ?? `signal ${number}` } : shell;
+  return isKilled ? { exitCode: null, signal: signal ?? `signal ${number}` } : exit;
+}
+
+/** Replaces the shell's message that it could not start the script with the error that Node.js would report. */
+export function withStartError(result: SpawnResult): SpawnResult {
+  const startError = startErrorOf(result);
+  if (startError === undefined) return result;
+  return { ...result, exitCode: null, startError, output: new Uint8Array(), outputBytes: 0 };
 }
 
 /** Names the two usual reasons why a script did not start. For others, the shell's message remains. */

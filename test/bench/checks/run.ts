@@ -3,8 +3,8 @@
  * Node.js program, all at the same time and with the same service. Each agent has its own servers, which are
  * not counted. The outputs differ in every run.
  *
- * CPU time is printed without and with the scripts, in the same way for all. Memory is the mean VmRSS of the
- * agent.
+ * CPU time is printed for the agent alone, and with all its descendants: scripts and helper processes. Memory
+ * is the agent's mean VmRSS, and the median of the private memory of the agent and all its descendants.
  *
  * HTTPS runs with `OPENSSL_CONF=/dev/null` unless that variable is set, because Node.js may follow a
  * configuration of the system that prefers a slow curve, and Go does not. The group of the key exchange is
@@ -33,9 +33,10 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { Cluster, put } from '../consul/cluster.ts';
 import { nodeFlagsOfService } from '../service-flags.ts';
-import { childrenCpuMs, cpuMs, machineLine, rssMiB } from '../support/figures.ts';
+import { childrenCpuMs, cpuMs, machineLine, median, privateMiB, rssMiB } from '../support/figures.ts';
 import { Program, temporaryFolder } from '../support/program.ts';
 import { startGroupRecorder } from './key-exchange.ts';
+import { sumOverTree } from './process-tree.ts';
 import { startService, tlsFile } from './service.ts';
 
 const { values } = parseArgs({
@@ -133,19 +134,26 @@ const sum = (numbers: readonly number[]) => numbers.reduce((total, number) => to
 async function measure(pid: number, product: number) {
   const counters = () => ({
     ownMs: cpuMs(pid),
-    scriptsMs: childrenCpuMs(pid),
+    allMs: sumOverTree(pid, (each) => cpuMs(each) + childrenCpuMs(each)),
     requests: service.requestsOf(product),
   });
   const before = counters();
   const memory: number[] = [];
-  while (memory.length < seconds) memory.push(rssMiB(await pause(1_000, pid)));
+  const privateMemory: number[] = [];
+  while (memory.length < seconds) {
+    await pause(1_000);
+    memory.push(rssMiB(pid));
+    privateMemory.push(sumOverTree(pid, privateMiB));
+  }
   const after = counters();
   const ownMs = after.ownMs - before.ownMs;
   return {
     'requests a second': (after.requests - before.requests) / seconds,
     'CPU, % of a core': ownMs / seconds / 10,
-    'CPU with the scripts, % of a core': (ownMs + after.scriptsMs - before.scriptsMs) / seconds / 10,
+    'CPU with the scripts and helpers, % of a core': (after.allMs - before.allMs) / seconds / 10,
     'memory, MiB': sum(memory) / seconds,
+    // The median leaves out the moments after a fork, in which the agent's memory is counted twice.
+    'private memory of all processes, MiB': median(privateMemory),
   };
 }
 

@@ -1,0 +1,158 @@
+import { spawn } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { expect, onTestFinished, test } from 'vitest';
+import { ShellPool } from '../../../../checks/host/process/shell-pool.ts';
+import { hostSpawner } from '../../../../checks/host/process/spawner.ts';
+import { textOf } from '../../../../checks/output-buffer.ts';
+import type { SpawnRequest } from '../../../../proto/runtime/host.ts';
+import { VirtualClock } from '../../../sim/machine/clock.ts';
+import {
+  inOwnSession,
+  noGroup,
+  pidsWith,
+  realSandbox,
+  signal,
+  sleepDuration,
+  until,
+} from '../../real-host.ts';
+
+const defaults = {
+  env: { PATH: '/usr/bin:/bin' },
+  timeoutMs: 60_000,
+  killAfterMs: 100,
+  outputBytesMax: 4_096,
+};
+const exists = (pid: number) => existsSync(`/proc/${pid}`);
+const childOf = (pid: number) =>
+  Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1'), 10);
+
+function sharedShells() {
+  const clock = new VirtualClock();
+  const spawner = hostSpawner(new ShellPool({ runsMin: 0, clock }));
+  onTestFinished(() => spawner.stop());
+  const sh = async (code: string, more: Partial<SpawnRequest> = {}) => {
+    const result = await spawner.run({ ...defaults, argv: ['/bin/sh', '-c', code], ...more });
+    return { ...result, text: textOf(result.output) };
+  };
+  /** Runs a script until its shell is kept. A new orphan of any other program on this host prevents that. */
+  const idleShell = async (more: Partial<SpawnRequest> = {}) => {
+    for (let run = 0; run < 100; run++) {
+      const pid = Number((await sh('echo $PPID', more)).text);
+      if (exists(pid)) return pid;
+    }
+    throw new Error('no shell was kept');
+  };
+  return { clock, spawner, sh, idleShell };
+}
+
+test('one script a second is not frequent, and two are', () => {
+  const clock = new VirtualClock();
+  const pool = new ShellPool({ clock });
+  const runEvery = (intervalMs: number) =>
+    Array.from({ length: 30 }, () => {
+      clock.runFor(intervalMs);
+      return pool.countRun();
+    });
+  expect(runEvery(1_000)).not.toContain(true);
+  expect(runEvery(500).at(-1)).toBe(true);
+  expect(runEvery(1_000).at(-1)).toBe(false);
+});
+
+test('the next script gets the same shell, but not the variables, folder or limits', async () => {
+  const { sh, idleShell } = sharedShells();
+  const probe = 'env; pwd; ulimit -n; grep SigIgn /proc/self/status; ls /proc/self/fd';
+  const fresh = await hostSpawner().run({ ...defaults, argv: ['/bin/sh', '-c', probe] });
+  const limits = { memoryBytes: null, openFiles: 32, fileBytes: null, cpuSeconds: null };
+  const pid = await idleShell({ env: { SECRET: "it's\n$(exit)" }, cwd: '/usr', limits });
+  expect((await sh(`echo $PPID; ${probe}`)).text).toBe(`${pid}\n${textOf(fresh.output)}`);
+});
+
+test('an unused shell and its watchdog end after 10 s', async () => {
+  const { clock, idleShell } = sharedShells();
+  const pid = await idleShell();
+  const watchdog = childOf(pid);
+  clock.runFor(10_000);
+  await until(() => !exists(pid) && !exists(watchdog));
+});
+
+test('the search for orphans spares an idle shell, and the stop of the agent ends it', async () => {
+  const { spawner, idleShell } = sharedShells();
+  const pid = await idleShell();
+  const members = new Set([pid, childOf(pid)]);
+  const { sandbox, unmarked } = realSandbox({ spawner, group: { ...noGroup, members: async () => members } });
+  await sandbox.killOrphans();
+  expect(unmarked).toEqual([]);
+  await sandbox.stop();
+  expect([...members].filter(exists)).toEqual([]);
+});
+
+test.each(['SIGKILL', 'SIGSTOP'])(
+  'after %s for an idle shell, the next script has its own result',
+  async (name) => {
+    const { sh, idleShell } = sharedShells();
+    const pid = await idleShell();
+    process.kill(pid, name);
+    expect(await sh('echo once; exit 1')).toMatchObject({ exitCode: 1, timedOut: false, text: 'once\n' });
+    await until(() => !exists(pid));
+  },
+);
+
+// Node.js reports the signal 32, which no shell can handle, as exit code 0.
+test.each([9, 32])('if signal %d kills the shell, its script fails and ends', async (number) => {
+  const sleep = sleepDuration();
+  const result = await sharedShells().sh(`kill -${number} $PPID; sleep ${sleep}`, { timeoutMs: 2_000 });
+  expect(result.exitCode).toBeNull();
+  await until(() => pidsWith(sleep).length === 0);
+});
+
+test('a script times out although its shell hangs', async () => {
+  const sleep = sleepDuration();
+  const result = await sharedShells().sh(`kill -STOP $PPID; sleep ${sleep}`, { timeoutMs: 200 });
+  expect(result).toMatchObject({ exitCode: null, timedOut: true });
+  await until(() => pidsWith(sleep).length === 0);
+});
+
+test('a script cannot report its own end', async () => {
+  const code = "for fd in 0 1 2 3; do (printf '\\0%d\\n' 0 >&$fd); done; exit 2";
+  expect(await sharedShells().sh(code)).toMatchObject({ exitCode: 2 });
+});
+
+test('a background process without output is killed when its script ends', async () => {
+  const { wait } = signal();
+  const code = `{ ${wait}; } >/dev/null 2>&1 &`;
+  expect(await sharedShells().sh(code)).toMatchObject({ exitCode: 0, leftProcesses: true });
+  await until(() => pidsWith(code).length === 0);
+});
+
+test('a shell is not used again if a daemon has its output open', async () => {
+  const { text } = await sharedShells().sh(`${inOwnSession(`sleep ${sleepDuration()}`)}; echo $PPID $!`);
+  const [shell, daemon] = text.split(' ').map(Number);
+  process.kill(daemon!, 'SIGKILL');
+  expect(exists(shell!)).toBe(false);
+});
+
+test('a shell is not used again if a script has made its output non-blocking', async () => {
+  const { text } = await sharedShells().sh('echo $PPID | dd oflag=nonblock status=none');
+  expect(text).toMatch(/^\d+\n$/);
+  expect(exists(Number(text))).toBe(false);
+});
+
+test('SIGKILL for the agent ends its scripts, also under `timeout`', async () => {
+  const sleep = sleepDuration();
+  const folder = new URL('../../../../checks/host/process/', import.meta.url);
+  const code = `
+    import { ShellPool } from '${folder}shell-pool.ts';
+    import { hostSpawner } from '${folder}spawner.ts';
+    const script = ['sh', '-c', 'trap "" TERM HUP; sleep ${sleep} & wait'];
+    for (const runsMin of [0, Infinity])
+      for (const argv of [script, ['timeout', '100', ...script]])
+        hostSpawner(new ShellPool({ runsMin })).run({ ...${JSON.stringify(defaults)}, argv });`;
+  const loader = new URL('../../../strip-types.js', import.meta.url).href;
+  const agent = spawn(process.execPath, ['--import', loader, '--input-type=module', '-e', code], {
+    stdio: 'inherit',
+  });
+  onTestFinished(() => void agent.kill('SIGKILL'));
+  await until(() => pidsWith(sleep).length === 4);
+  agent.kill('SIGKILL');
+  await until(() => pidsWith(sleep).length === 0);
+});
