@@ -14,6 +14,7 @@ import { hostDialer } from '../../checks/host/network/dialer.ts';
 import { hostHttp } from '../../checks/host/network/http.ts';
 import { hostHttp2 } from '../../checks/host/network/http2.ts';
 import { hostProcesses } from '../../checks/host/process/processes.ts';
+import { hostSpawner } from '../../checks/host/process/spawner.ts';
 import type { RunReport } from '../../checks/reports.ts';
 import { CheckRunner } from '../../checks/runner.ts';
 import { checkTypes } from '../../checks/types/index.ts';
@@ -32,7 +33,8 @@ import { type BadScript, badScripts } from './bad-scripts.ts';
 
 const lookup = hostLookup();
 const clock = hostClock();
-const { sandbox } = realSandbox();
+const spawner = hostSpawner();
+const { sandbox } = realSandbox({ spawner });
 const reports: RunReport[] = [];
 const runner = new CheckRunner({
   node: 'torture',
@@ -94,6 +96,8 @@ async function nothingIsLeft(descriptors: number, sleep: string): Promise<void> 
       return pidsWith(sleep);
     }, pollOptions)
     .toEqual([]);
+  // Idle shells have open files.
+  await spawner.stop();
   await until(() => openFiles() <= descriptors);
 }
 
@@ -248,6 +252,7 @@ if (minutes > 0)
       const end = Date.now() + minutes * 60_000;
       const warmEnd = Date.now() + Math.min(60_000, minutes * 15_000);
       while (Date.now() < warmEnd) await round();
+      await spawner.stop();
       const before = { rss: process.memoryUsage.rss(), files: openFiles() };
       reports.length = 0;
       while (Date.now() < end) {
@@ -260,6 +265,7 @@ if (minutes > 0)
         expect(late.length).toBeLessThanOrEqual(reports.length / 10);
         reports.length = 0;
       }
+      await spawner.stop();
       await sandbox.killOrphans();
       console.log(
         `rss ${before.rss} → ${process.memoryUsage.rss()}, descriptors ${before.files} → ${openFiles()}`,
