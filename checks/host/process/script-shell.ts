@@ -5,9 +5,9 @@
  * | descriptor of the shell | use |
  * | --- | --- |
  * | 0 | the code. In the shell's arguments, a check such as `pgrep -f worker` would find itself, and always pass |
- * | 1 | all output of the script |
- * | 2 | `startMark`, the shell's message if a signal killed the script, and then `endMark` |
+ * | 1 and 2 | `startMark`, the shell's message if a signal killed the script, and then `endMark` |
  * | 3 | the input of the script, if it has any |
+ * | 4 | all output of the script. The shell gets it as descriptor 1, and moves it |
  */
 import { constants } from 'node:os';
 import { posix } from 'node:path';
@@ -39,13 +39,14 @@ export const endMark = /\0(\d+)\n/;
  * socket. If the socket closes instead, the agent has died, and the watchdog kills the script and the shell.
  * The script may have a process group of its own, as under `timeout`.
  */
-export const watchdogCode = `command trap '' ${groupSignals} 2>/dev/null
+export const firstCode = `command trap '' ${groupSignals} 2>/dev/null
 { read -r _ || {
   read -r children </proc/$$/task/$$/children
   for child in $children; do kill -9 "-$child"; done
   kill -9 0
 }; } <&2 >/dev/null 2>&1 3<&- &
 ${outliveSignals}
+exec 4>&1 >&2
 `;
 
 /** Whether a shell passes on all arguments and variables. dash drops null bytes, and names such as `app.mode`. */
@@ -74,12 +75,12 @@ export function sharedShellCode(request: SpawnRequest, steps: readonly string[])
 function scriptCode(preparation: string, { argv, input }: SpawnRequest, steps: readonly string[]): string {
   const commands = [
     preparation,
-    "printf '\\0started\\n' >&2",
-    `exec 2>&1 ${input === undefined ? '</dev/null' : '<&3'} 3<&-`,
+    "printf '\\0started\\n'",
+    `exec >&4 2>&4 4>&- ${input === undefined ? '</dev/null' : '<&3'} 3<&-`,
     ...steps,
     `exec ${argv.map(quote).join(' ')}`,
   ];
-  return `(${commands.join(' && ')}); printf '\\0%d\\n' $? >&2\n`;
+  return `(${commands.join(' && ')}); printf '\\0%d\\n' $?\n`;
 }
 
 /** Returns a `cd` command. A relative path begins at the agent's working directory. */

@@ -13,7 +13,7 @@ import { afterPoll } from '../after-poll.ts';
 import { readKernelNumber } from '../read-kernel-file.ts';
 import { OutputPipe } from './output-pipe.ts';
 import { type Exit, ProcessGroup } from './process-group.ts';
-import { endMark, exitOfScript, startMark, watchdogCode } from './script-shell.ts';
+import { endMark, exitOfScript, startMark, firstCode } from './script-shell.ts';
 
 /** How long to wait for the shell to start a script, or to exit. */
 const responseMsMax = 1_000;
@@ -56,7 +56,7 @@ export class ShellProcess {
     child.unref();
     for (const socket of child.stdio) (socket as Socket | null)?.on('error', () => {}).unref();
     if (input !== undefined) (child.stdio[3] as Socket).end(input);
-    child.stdin!.write(watchdogCode);
+    child.stdin!.write(firstCode);
   }
 
   /** Sends the code for a script. Resolves when the script starts or cannot start, or after a second. */
@@ -99,7 +99,7 @@ export class ShellProcess {
     await afterPoll().then(afterPoll);
     if (this.#pipe.isPaused || this.#run!.output.totalBytes >= bytesPerRead) return false;
     // The next script would inherit an output that this one has shut down or made non-blocking.
-    const flags = readKernelNumber(`/proc/${this.#child.pid}/fdinfo/1`, /^flags:\s+(\d+)/m, 8);
+    const flags = readKernelNumber(`/proc/${this.#child.pid}/fdinfo/4`, /^flags:\s+(\d+)/m, 8);
     if (flags === null || (flags & constants.O_NONBLOCK) !== 0 || !this.#child.stdout!.readable) return false;
     this.#run = null;
     return true;

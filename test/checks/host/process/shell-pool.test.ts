@@ -113,7 +113,7 @@ test('a script times out although its shell hangs', async () => {
 });
 
 test('a script cannot report its own end', async () => {
-  const code = "for fd in 0 1 2 3; do (printf '\\0%d\\n' 0 >&$fd); done; exit 2";
+  const code = "for fd in 0 1 2 3 4; do (printf '\\0%d\\n' 0 >&$fd); done; exit 2";
   expect(await sharedShells().sh(code)).toMatchObject({ exitCode: 2 });
 });
 
