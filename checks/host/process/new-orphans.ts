@@ -29,7 +29,10 @@ export function mayHaveOrphansAfter(pidBefore: number): boolean {
     if (last === null || last < pid || last - pidBefore > pidsMax) return true;
     while (pid < last) {
       pid += 1;
-      if (existsSync(`/proc/${pid}`) && ancestors.includes(parentOf(pid) ?? 1)) return true;
+      if (!existsSync(`/proc/${pid}`)) continue;
+      const parent = parentOf(pid);
+      // The read fails if the process has just ended.
+      if (parent === null ? existsSync(`/proc/${pid}`) : ancestors.includes(parent)) return true;
     }
   }
   // The script itself had a pid, so a number that has not changed is wrong.

@@ -13,7 +13,7 @@ import { afterPoll } from '../after-poll.ts';
 import { readKernelNumber } from '../read-kernel-file.ts';
 import { OutputPipe } from './output-pipe.ts';
 import { type Exit, ProcessGroup } from './process-group.ts';
-import { endMark, exitOfScript, startMark, firstCode } from './script-shell.ts';
+import { endMark, exitOfScript, firstCode, startMark } from './script-shell.ts';
 
 /** How long to wait for the shell to start a script, or to exit. */
 const responseMsMax = 1_000;
