@@ -56,8 +56,11 @@ export async function drain(ports: DrainPorts, cutShort: AbortSignal): Promise<v
     if (ports.leaderlessMs() > leaderlessMsMax || (await remainingServers(ports)).length === 0) end.abort();
   });
   const targets = loads.flatMap((load) => (load?.state === 'serving' ? [load] : []));
-  for (let pass = 0; pass < passesMax; pass++) {
-    if ((await moveAgents(movable(), targets, movesAtOnce, signal)) === 0) break;
+  await moveAgents(movable(), targets, movesAtOnce, signal);
+  // The rest may choose any server. The emptiest one has often just restarted, which gossip may not have told
+  // them yet.
+  for (let pass = 1; pass < passesMax; pass++) {
+    if ((await moveAgents(movable(), [], movesAtOnce, signal)) === 0) break;
   }
   timer.cancel();
   end.abort();

@@ -1,6 +1,11 @@
 /** Sessions and their locks while whole agents restart, stop and fail. */
 import { expect, test } from 'vitest';
+import { TableReader } from '../../../agent/link/reads/table-reader.ts';
+import { followEvents } from '../../../agent/link/servers/event-feed.ts';
+import { fullAccess } from '../../../proto/acl/access.ts';
+import { everyEvent } from '../../../proto/filter/event-filter.ts';
 import { operationOf, sessionOf } from '../../server/state/fsm/kv/fixtures.ts';
+import { SeededRandom } from '../machine/random.ts';
 import { WholeSystem } from './cluster.ts';
 
 /** Each session holds the key with its name. */
@@ -66,6 +71,52 @@ test('sessions outlive a graceful restart of their agent during which the leader
   await clock.settleFor(1_000);
   host.start();
   expect(await after(20)).toEqual({ held: all, ends: [] });
+});
+
+test('locks, writes, a blocking query and a subscriber go on while their agent moves between servers', async () => {
+  const { system, clock, host, after } = await start('moves');
+  const { rpc } = host.api!;
+  const { signal } = new AbortController();
+  const offsets: number[] = [];
+  void (async () => {
+    const request = { after: 0, logId: '', filter: everyEvent, cursor: 'pager' };
+    for await (const record of followEvents(rpc, request, { clock, signal }))
+      if ('Offset' in record) offsets.push(record.Offset);
+  })();
+  const writes: unknown[] = [];
+  const write = (key: string) => writes.push(rpc.call('kv.write', { operations: [operationOf('set', key)] }));
+  const runUntil = async (isDone: () => boolean) => {
+    for (let step = 0; !isDone(); step++) {
+      expect(step).toBeLessThan(200);
+      expect(host.api!.linkStatus()!.used).not.toBeNull();
+      write('other');
+      await clock.settleFor(25);
+    }
+  };
+  const reader = new TableReader('kv', { rpc, clock, random: new SeededRandom('reads') });
+  const client = { token: undefined, access: fullAccess, renewAccess: async () => {}, signal };
+  const query = { of: 'key', key: 'node', separator: '' } as const;
+  const options = { mode: 'default', maxStaleMs: null } as const;
+  const indexes: number[] = [];
+  void (async () => {
+    while (indexes.length < 2) {
+      const blocking = { index: BigInt(indexes[0] ?? 0), waitMs: 600_000, digestOf: undefined };
+      indexes.push((await reader.block(client, query, options, blocking)).index);
+    }
+  })();
+  await runUntil(() => indexes.length === 1);
+  for (const server of system.servers) {
+    server.stop();
+    await runUntil(() => !server.host.up);
+    server.start();
+    await runUntil(() => server.isReady);
+  }
+  expect(indexes).toHaveLength(1);
+  write('node');
+  await runUntil(() => indexes.length === 2);
+  expect(await after(10)).toEqual({ held: all, ends: [] });
+  await Promise.all(writes);
+  expect(offsets).toEqual(system.referenceLog.events.map(({ Offset }) => Offset));
 });
 
 test('sessions end when their agent is shut down for longer, one with only a TTL after that, and refer to its node.left', async () => {

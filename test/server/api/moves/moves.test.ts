@@ -53,6 +53,7 @@ function fleetOf(...counts: number[]) {
   const fleet = {
     clock,
     end,
+    portsOf,
     attempts: 0,
     longestWaitMs: 0,
     handshakeMs: 20,
@@ -87,6 +88,17 @@ test.each([
   [5_000, 120],
 ])('a server whose %i agents do not answer stops after %d s', async (count, seconds) => {
   expect(await Object.assign(fleetOf(count, 0, 0), { handshakeMs: 1e6 }).drain()).toBe(seconds);
+});
+
+test('a client agent that cannot move to the emptiest server may then choose any', async () => {
+  const { portsOf, end } = fleetOf(0, 0, 0);
+  const advice: Array<string | undefined> = [];
+  const move = async (to?: string) => {
+    advice.push(to);
+    return false;
+  };
+  await drain({ ...portsOf(0), agents: () => [{ isRemote: false, receivedMs: () => 0, move }] }, end.signal);
+  expect(advice).toEqual(['s1', undefined]);
 });
 
 test('a server asks no agent if there is nowhere to go', async () => {
