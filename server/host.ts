@@ -40,7 +40,7 @@ export interface MovableAgent {
   readonly isRemote: boolean;
   /** When data last arrived, on the monotonic clock. */
   receivedMs(): number;
-  /** Advises the agent to move, if possible to the server `to`. Resolves with whether it has left. */
+  /** Advises the agent to move, if possible to the name or URL `to`. Resolves with whether it has left. */
   move(to?: string): Promise<boolean>;
 }
 

@@ -404,7 +404,7 @@ export class Server {
     if (!this.#isOutdated) await this.#monitor?.alarm.beforeExit();
   }
 
-  /** Prepares for `stop` by moving the agents to other servers, which can take two minutes. */
+  /** Prepares for `stop` by moving the agents to other servers, which can take several minutes. */
   async drain(cutShort: AbortSignal): Promise<void> {
     this.#draining.abort();
     const consensus = this.#consensus;
@@ -469,6 +469,7 @@ export class Server {
       state: this.#draining.signal.aborted ? 'stopping' : this.isServing ? 'serving' : 'behind',
       clientAgents,
       remoteAgents: this.#transport.hasRemotePort ? agents.length - clientAgents : null,
+      remoteUrl: this.#ports.config.remoteUrl ?? null,
     };
   }
 

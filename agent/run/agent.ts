@@ -35,7 +35,7 @@ export interface Agent {
   ready(): Promise<void>;
   /**
    * Prepares for a planned `stop`: ends the checks, and on a server moves the connected agents to the other
-   * servers. Takes at most about two minutes, and ends early when `cutShort` aborts.
+   * servers. Takes at most about eight minutes, and ends early when `cutShort` aborts.
    */
   drain(cutShort: AbortSignal): Promise<void>;
   /**

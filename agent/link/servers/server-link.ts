@@ -242,7 +242,8 @@ export class ServerLink<Connection extends ServerConnection = ServerConnection> 
     const addresses = this.#inOrder(from);
     if (this.#source.hasSharedAddresses) {
       while (addresses.length < sharedAttempts) addresses.push(from);
-      return addresses;
+      const rank = (address: string) => Number(!to?.includes(address));
+      return addresses.sort((one, other) => rank(one) - rank(other));
     }
     const allowed = this.#source.known().filter(({ name }) => to?.includes(name) ?? true);
     return addresses.filter((address) => allowed.some((server) => server.address === address));

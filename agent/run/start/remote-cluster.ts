@@ -63,8 +63,8 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
     handlers: {
       calls: {
         ...calls,
-        'agent.move': async (_, peer) => {
-          await link.move(peer);
+        'agent.move': async ({ to }, peer) => {
+          await link.move(peer, to);
           return {};
         },
       },

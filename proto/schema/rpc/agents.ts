@@ -65,10 +65,10 @@ export const agentRpc = {
   'agent.ping': call(z.object({ node })).returns<Nothing>(),
   /**
    * Advises an agent to replace its connection to the calling server with one to another server. The agent
-   * stays if it reaches no other server that has a leader, and answers when it has moved or given up. `to` names
-   * the servers to try; a remote agent cannot choose by name. Added in 1.2.
+   * stays if it reaches no other server that has a leader, and answers when it has moved or given up. `to` has
+   * the names of the servers to try, or for a remote agent the URLs to try first if it knows them. Added in 1.2.
    */
-  'agent.move': call(z.object({ to: z.array(node).max(16).optional() })).returns<Nothing>(),
+  'agent.move': call(z.object({ to: z.array(z.string().max(2_048)).max(16).optional() })).returns<Nothing>(),
   /**
    * Returns the latest output of checks, which only their agent knows. The server that is connected to that
    * agent forwards the call. Unknown checks are omitted, and so is output beyond the size limit.

@@ -91,6 +91,8 @@ export interface ServerLoad {
   readonly clientAgents: number;
   /** Null if the server has no remote port. */
   readonly remoteAgents: number | null;
+  /** The server's `remote.advertise_url`, if it has one. */
+  readonly remoteUrl: string | null;
 }
 
 const clusterIdentity = z.object({

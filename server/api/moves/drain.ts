@@ -14,10 +14,10 @@ export interface DrainPorts extends MovePorts {
 }
 
 /**
- * The time for all moves, such as 7 s for 100 agents. It depends on their number, so that a dead connection
+ * The time for all moves, such as 12 s for 100 agents. It depends on their number, so that a dead connection
  * does not hold up a small cluster. `TimeoutStopSec` of the systemd unit must be longer than `maxMs`.
  */
-const timeLimit = { baseMs: 2_000, perAgentMs: 50, maxMs: 120_000 };
+const timeLimit = { baseMs: 2_000, perAgentMs: 100, maxMs: 480_000 };
 /** So many handshakes fit into the other servers' time budget for callers that have yet to authenticate. */
 const movesAtOnce = 64;
 /** Further passes are for agents that have connected meanwhile, or have tried during an election. */

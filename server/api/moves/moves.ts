@@ -35,8 +35,8 @@ export function otherLoads({ connectedServers, rpc }: MovePorts): Promise<Array<
 
 /**
  * Asks the agents in their order, and returns how many have moved. At most `atOnce` moves are in progress,
- * so busy servers get their new connections more slowly. Each client agent is sent to the target that then
- * has the fewest. Returns at once when `signal` aborts.
+ * so busy servers get their new connections more slowly. Each agent is sent to the target that then has
+ * the fewest of its kind. Returns at once when `signal` aborts.
  */
 export async function moveAgents(
   agents: readonly MovableAgent[],
@@ -44,15 +44,20 @@ export async function moveAgents(
   atOnce: number,
   signal: AbortSignal,
 ): Promise<number> {
-  const counts = targets.map(({ name, clientAgents }) => ({ name, clientAgents }));
+  const counts = {
+    client: targets.map(({ name, clientAgents }) => ({ to: name, count: clientAgents })),
+    remote: targets.flatMap(({ remoteUrl: to, remoteAgents: count }) =>
+      to === null || count === null ? [] : [{ to, count }],
+    ),
+  };
   let next = 0;
   let moved = 0;
   const moveInTurn = async () => {
     while (next < agents.length && !signal.aborted) {
       const agent = agents[next++]!;
-      const [target] = agent.isRemote ? [] : counts.sort((a, b) => a.clientAgents - b.clientAgents);
-      if (target !== undefined) target.clientAgents += 1;
-      if (await agent.move(target?.name)) moved += 1;
+      const [target] = counts[agent.isRemote ? 'remote' : 'client'].sort((a, b) => a.count - b.count);
+      if (target !== undefined) target.count += 1;
+      if (await agent.move(target?.to)) moved += 1;
     }
   };
   let wake = () => {};

@@ -1,6 +1,6 @@
 /**
  * Spreads the agents evenly over the servers, as after a restart. Each server that has more than its share
- * asks the surplus to move. A remote agent cannot choose its server, so that takes several rounds.
+ * asks the surplus to move. Behind a load balancer, agents cannot choose, so that takes more rounds.
  */
 import type { ServerLoad } from '../../../proto/rpc/rpc.ts';
 import { Backoff, every } from '../../../proto/runtime/tasks/tasks.ts';

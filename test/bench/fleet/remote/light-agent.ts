@@ -93,8 +93,8 @@ export async function startLightAgent(
     handlers: {
       calls: {
         'agent.ping': async () => ({}),
-        'agent.move': async (_, peer) => {
-          await link.move(peer);
+        'agent.move': async ({ to }, peer) => {
+          await link.move(peer, to);
           return {};
         },
         'agent.token': async () => ({ secret }),

@@ -19,12 +19,12 @@ function fleetOf(...counts: number[]) {
     const agent: MovableAgent = {
       isRemote: true,
       receivedMs: () => 0,
-      move: async () => {
+      move: async (to) => {
         fleet.attempts += 1;
         busyUntilMs = Math.max(busyUntilMs, clock.nowMs()) + fleet.handshakeMs;
         fleet.longestWaitMs = Math.max(fleet.longestWaitMs, busyUntilMs - clock.nowMs());
         await sleep(clock, busyUntilMs - clock.nowMs());
-        const next = fleet.route(server);
+        const next = to === undefined ? fleet.route(server) : Number(to);
         servers[server]!.delete(agent);
         connect(next);
         return next !== server;
@@ -37,6 +37,7 @@ function fleetOf(...counts: number[]) {
     state: 'serving',
     clientAgents: 0,
     remoteAgents: servers[server]!.size,
+    remoteUrl: fleet.hasUrls ? String(server) : null,
     ...(server > 0 && fleet.others),
   });
   const portsOf = (server: number): DrainPorts => ({
@@ -54,6 +55,7 @@ function fleetOf(...counts: number[]) {
     clock,
     end,
     portsOf,
+    hasUrls: false,
     attempts: 0,
     longestWaitMs: 0,
     handshakeMs: 20,
@@ -65,7 +67,7 @@ function fleetOf(...counts: number[]) {
     async drain() {
       const startMs = clock.nowMs();
       const ended = drain(portsOf(0), end.signal).then(() => clock.nowMs());
-      await clock.settleFor(200_000);
+      await clock.settleFor(500_000);
       return ((await ended) - startMs) / 1_000;
     },
     rebalance() {
@@ -84,10 +86,16 @@ test('a stopping server moves 5,000 agents as fast as the others accept them, wi
 });
 
 test.each([
-  [10, 2.5],
-  [5_000, 120],
+  [10, 3],
+  [5_000, 480],
 ])('a server whose %i agents do not answer stops after %d s', async (count, seconds) => {
   expect(await Object.assign(fleetOf(count, 0, 0), { handshakeMs: 1e6 }).drain()).toBe(seconds);
+});
+
+test('remote agents that can choose go to the server that has just restarted', async () => {
+  const fleet = Object.assign(fleetOf(500, 0, 500), { hasUrls: true });
+  await fleet.drain();
+  expect(fleet.counts()).toEqual([0, 500, 500]);
 });
 
 test('a client agent that cannot move to the emptiest server may then choose any', async () => {
