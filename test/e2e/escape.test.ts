@@ -2,6 +2,7 @@
  * A script whose child process has a new session, another parent and no environment is still killed, on hosts
  * with cgroups.
  */
+import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -38,6 +39,8 @@ test.runIf(real)('an agent kills processes that scripts left behind before its r
   const agent = await fleet.start('web', ['--config', await definition(sleep)]);
   await until('the process was started', () => pidsWith(sleep).length === 1);
   const [pid] = pidsWith(sleep);
+  // Until then, the process is in the script's group, and would end with the agent.
+  await until('it has its own session', () => readFileSync(`/proc/${pid}/comm`, 'latin1') === 'sleep\n');
   await agent.process.kill();
   expect(pidsWith(sleep)).toEqual([pid]);
   agent.restart();

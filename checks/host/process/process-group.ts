@@ -19,7 +19,7 @@ const killAfterAbortMsMax = 1_000;
 
 const clock = hostClock({ keepAlive: true });
 
-export type Exit = Pick<SpawnResult, 'exitCode' | 'signal'>;
+export type Exit = Pick<SpawnResult, 'exitCode' | 'signal' | 'startError'>;
 
 /**
  * A POSIX process group. Its id is the pid of its first process, and it exists as long as it has any member.

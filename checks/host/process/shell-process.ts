@@ -46,9 +46,11 @@ export class ShellProcess {
     this.#pipe = new OutputPipe(child.stdout!, { push: (chunk) => this.#run?.output.push(chunk) });
     child.stderr!.on('data', (chunk: Buffer) => this.#receive(chunk.toString('latin1')));
     this.#ended = new Promise((resolve) => {
-      child.once('exit', (_, signal) => {
-        // The shell's own exit code says nothing about the script, and must not let a check pass.
-        this.#run?.onExit({ exitCode: null, signal: signal ?? 'an unknown signal' });
+      child.once('exit', (exitCode, signal) => {
+        // The shell's own exit code must not decide a check. The shell fails only if it cannot fork, as at the
+        // limit of `TasksMax`, and Node.js reports a real-time signal as exit code 0.
+        const cause = exitCode ? { signal, startError: 'EAGAIN' } : { signal: signal ?? 'an unknown signal' };
+        this.#run?.onExit({ exitCode: null, ...cause });
         resolve(this.kill());
       });
     });

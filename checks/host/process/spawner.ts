@@ -115,9 +115,9 @@ async function waitForEnd(
   startedAtMs: number,
 ): Promise<End> {
   const limit = limitTime(request, group);
-  const { exitCode, signal } = await Promise.race([exited, limit.killFailed]);
+  const exit = await Promise.race([exited, limit.killFailed]);
   limit.stop();
-  return { exitCode, signal, timedOut: limit.timedOut(), durationMs: performance.now() - startedAtMs };
+  return { ...exit, timedOut: limit.timedOut(), durationMs: performance.now() - startedAtMs };
 }
 
 function resultOf(end: End, output: OutputBuffer, leftProcesses: boolean): SpawnResult {

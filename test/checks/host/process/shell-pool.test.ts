@@ -2,8 +2,9 @@ import { spawn } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { ShellPool } from '../../../../checks/host/process/shell-pool.ts';
+import { ShellProcess } from '../../../../checks/host/process/shell-process.ts';
 import { hostSpawner } from '../../../../checks/host/process/spawner.ts';
-import { textOf } from '../../../../checks/output-buffer.ts';
+import { OutputBuffer, textOf } from '../../../../checks/output-buffer.ts';
 import type { SpawnRequest } from '../../../../proto/runtime/host.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
 import {
@@ -65,6 +66,28 @@ test('the next script gets the same shell, but not the variables, folder or limi
   const limits = { memoryBytes: null, openFiles: 32, fileBytes: null, cpuSeconds: null };
   const pid = await idleShell({ env: { SECRET: "it's\n$(exit)" }, cwd: '/usr', limits });
   expect((await sh(`echo $PPID; ${probe}`)).text).toBe(`${pid}\n${textOf(fresh.output)}`);
+});
+
+test('a script that signals its group does not affect the signals of the next one', async () => {
+  const { sh } = sharedShells();
+  expect(await sh("trap '' TERM INT; kill 0; kill -INT 0; exit 1")).toMatchObject({ exitCode: 1 });
+  const argv = ['grep', 'SigIgn', '/proc/self/status'];
+  expect((await sh('', { argv })).text).toMatch(/0{7}\n$/);
+});
+
+test('a variable arrives as it is', async () => {
+  const value = `~/it's "$(exit)" \\ * ÁÂÃÄÈ€\u0001\u007f\n`;
+  const { text } = await sharedShells().sh('printf %s "$VALUE"', { env: { VALUE: value } });
+  expect(text).toBe(textOf(Buffer.from(value)));
+});
+
+test('a shell that cannot fork reports a start error, and not a signal', async () => {
+  // The limit does not apply to root.
+  const user = process.getuid?.() === 0 ? { uid: 65_534 } : {};
+  const child = spawn('prlimit', ['--nproc=0', '/bin/sh', '-s'], { ...user, detached: true });
+  const shell = new ShellProcess(child as typeof child & { pid: number }, undefined);
+  const { exited } = await shell.run('(true)\n', new OutputBuffer(100));
+  expect(await exited).toEqual({ exitCode: null, signal: null, startError: 'EAGAIN' });
 });
 
 test('an unused shell and its watchdog end after 10 s', async () => {
