@@ -1,6 +1,6 @@
 /**
  * The resources that ACL rules can grant access to. The names are those of Consul's rule language, except
- * `check`, `cron_job`, `cursor` and `oncall`, which rollcall adds.
+ * `check`, `cron_job`, `cursor`, `editor` and `oncall`, which rollcall adds.
  */
 
 export const resources = [
@@ -9,6 +9,7 @@ export const resources = [
   'check',
   'cron_job',
   'cursor',
+  'editor',
   'event',
   'key',
   'keyring',
@@ -23,7 +24,13 @@ export const resources = [
 export type Resource = (typeof resources)[number];
 
 /** Resources whose rules take no name, as in `operator = "read"`. */
-export const unnamedResources: ReadonlySet<Resource> = new Set(['acl', 'keyring', 'oncall', 'operator']);
+export const unnamedResources: ReadonlySet<Resource> = new Set([
+  'acl',
+  'editor',
+  'keyring',
+  'oncall',
+  'operator',
+]);
 
 /** A resource and an access level, written as in Consul's error messages: `service:write`. */
 export type Permission = `${Resource}:${'read' | 'write'}`;

@@ -105,5 +105,7 @@ function levelOf(key: string, value: SourceNode): PolicyRule['access'] {
       'Invalid oncall policy: it must be "write"; operator = "read" allows listing silences',
     );
   }
+  if (key === 'editor' && level === 'read')
+    throw wrong(value.at, 'Invalid editor policy: it must be "write" or "deny"');
   return level;
 }

@@ -1,7 +1,7 @@
 /**
- * The policies behind `--viewer`, `--subscriber` and `--allow` of `rollcall acl token`. They are ordinary
- * policies, which the command creates when a token first needs them, so that nobody has to write rules for
- * the common cases.
+ * The policies behind `--viewer`, `--editor`, `--subscriber` and `--allow` of `rollcall acl token`. They are
+ * ordinary policies, which the command creates when a token first needs them, so that nobody has to write
+ * rules for the common cases.
  */
 import { createHash } from 'node:crypto';
 import { type Resource, resources, unnamedResources } from '../../../proto/acl/permission.ts';
@@ -9,9 +9,11 @@ import { viewedResources } from '../../../proto/acl/refusal-advice.ts';
 import { isCursorName } from '../../../proto/schema/cursor-name.ts';
 import type { Api } from '../http-api.ts';
 import { Exit, exitFailed, exitUsage } from '../terminal.ts';
+import { editedResources } from '../../../proto/acl/editor.ts';
 
 export interface GeneratedPolicyOptions {
   readonly viewer?: boolean;
+  readonly editor?: boolean;
   /** The name of the subscriber's cursor. */
   readonly subscriber?: string;
   /** The names of the cron jobs whose runs the token may report. */
@@ -29,6 +31,7 @@ export interface GeneratedPolicy {
 /** Returns the policies that the options ask for. Throws `Exit` if an option is invalid. */
 export function generatePolicies({
   viewer,
+  editor,
   subscriber,
   cronJob = [],
   allow = [],
@@ -36,6 +39,10 @@ export function generatePolicies({
   const readAll = (resource: Resource) => rule(resource, 'read', '', true);
   const policies = allow.map((text) => policy(`allow ${text}`, [ruleOfAllow(text)]));
   if (viewer) policies.push(policy('viewer', viewedResources.map(readAll)));
+  if (editor) {
+    const writes = editedResources.map((resource) => rule(resource, 'write', '', true));
+    policies.push(policy('editor', [...viewedResources.map(readAll), ...writes]));
+  }
   if (subscriber !== undefined) {
     if (!isCursorName(subscriber))
       throw new Exit(exitUsage, '--subscriber: the name of a cursor has 1 to 128 characters');

@@ -39,6 +39,7 @@ export const rights = z.object({
     "The description of a personal token; '' for other tokens, and while there is no leader.",
   ),
   OnCallWrite: z.boolean().describe('Whether the token has `oncall:write`.'),
+  EditorWrite: z.boolean().describe('Whether the token may edit targets and cron jobs.'),
   OperatorWrite: z.boolean().describe('Whether the token has `operator:write`.'),
   NodeWrite: z.boolean().describe('Whether the token has `node:write` for any node.'),
 });

@@ -16,6 +16,7 @@ import type { ApiRequest } from '../request.ts';
 import { json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import type { ClusterStatus, Rights, ServerState } from './cluster-status-schemas.ts';
+import { mayEdit } from '../../../../proto/acl/editor.ts';
 
 /**
  * Timeout of the call to the servers. It is short so that the web page quickly learns when no server
@@ -48,6 +49,7 @@ async function rightsOf(request: ApiRequest, context: RouteContext): Promise<Rig
       throw error;
     }),
     OnCallWrite: access.allows('oncall:write'),
+    EditorWrite: mayEdit(access),
     OperatorWrite: access.allows('operator:write'),
     NodeWrite: access.allowsAny('node:write'),
   };

@@ -15,6 +15,8 @@ import { secretOn } from '../caller.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import type { MethodContext } from './context.ts';
 import { proposeUnlessRefused } from './propose-unless-refused.ts';
+import { editorLevel } from '../../../../proto/acl/editor.ts';
+import { notFinalizedText } from '../../../../proto/version.ts';
 
 /** Settings for a write that first reads the leader's state. */
 const leaderWrite = { ...leaderRead, idempotency: 'notIdempotent' } as const;
@@ -127,6 +129,9 @@ export const aclMethods = defineMethods(aclRpc, {
         await consensus.raftNode.readBarrier('default');
         checkBindingRule(consensus.fsm.state.acl, command.rule);
       }
+      const rules = command.kind === 'acl.policy.put' ? command.policy.parsedRules : [];
+      if (consensus.fsm.state.level < editorLevel && rules.some(({ resource }) => resource === 'editor'))
+        throw new ExpectedError('BAD_REQUEST', notFinalizedText('the right of an editor'));
       await consensus.raftNode.propose(command);
       return {};
     },

@@ -75,7 +75,8 @@ export const builtInPolicies: ReadonlyMap<string, AclPolicy> = new Map([
       name: 'global-management',
       description: 'Builtin Policy that grants unlimited access',
     },
-    { read: [], write: resources },
+    // `operator:write` includes editing, so this policy stays the same as on servers of release 1.1.
+    { read: [], write: resources.filter((resource) => resource !== 'editor') },
   ),
   builtInPolicy(
     {
