@@ -10,6 +10,7 @@ import type { NewestResult } from '../../proto/schema/rpc/agents.ts';
 import type { GossipMembership } from '../gossip/runtime/gossip-client.ts';
 import type { NodeIdCheck } from '../link/servers/node-id-check.ts';
 import type { RunHistory } from '../link/servers/run-history.ts';
+import type { FleetWork } from '../local/fleet/fleet-work.ts';
 import type { LocalServices } from '../local/local-services.ts';
 import { runCheck, setMaintenance } from '../local/operator-actions.ts';
 import { figuresOf } from '../local/result-figures.ts';
@@ -24,6 +25,7 @@ interface CallbackPorts {
   token(): string | undefined;
   /** Returns the state of a check that this agent runs for a target. */
   targetCheck(id: string): CheckView | undefined;
+  testChecks: FleetWork['test'];
   /** Null until gossip has started. */
   runHistory(): Pick<RunHistory, 'report'> | null;
   /** Returns the gossip membership, or null until gossip has started, and always on a remote agent. */
@@ -39,7 +41,7 @@ export function makeAgentRpcHandlers(
     'checks' | 'runner' | 'values' | 'runCheck' | 'setMaintenance' | 'services' | 'saved'
   >,
   nodeId: Pick<NodeIdCheck, 'answer'>,
-  { token, targetCheck, runHistory, gossip, notePauses }: CallbackPorts,
+  { token, targetCheck, testChecks, runHistory, gossip, notePauses }: CallbackPorts,
 ): Handlers {
   return {
     calls: {
@@ -69,6 +71,10 @@ export function makeAgentRpcHandlers(
       'agent.run': async (params, peer) => {
         checkRequest(node, params.node, peer);
         return runCheck(local, params.check);
+      },
+      'agent.test': async (params, peer) => {
+        checkRequest(node, params.node, peer);
+        return { results: await testChecks(JSON.parse(params.checks)) };
       },
       'agent.maintenance': async (params, peer) => {
         checkRequest(node, params.node, peer);

@@ -19,6 +19,7 @@ import { pingServiceAt } from './ping-service.ts';
 import { hostControlGroup } from './process/cgroup.ts';
 import { hostProcesses } from './process/processes.ts';
 import { hostSpawner } from './process/spawner.ts';
+import { type Deadline, withinDeadline } from './network/deadline.ts';
 
 const dockerSocket = '/var/run/docker.sock';
 
@@ -57,6 +58,7 @@ export function realCheckHost(
     ...networkClients(lookup, proxyFor),
     dockerSocket,
     pingService: pingServiceAt(),
+    hasProxyFor: (url) => proxyFor(new URL(url)) !== null,
     restrictedTo: (filter) => networkClients(filtered(lookup, filter), proxyFor),
   };
 }
@@ -71,6 +73,11 @@ function networkClients(lookup: Lookup, proxyFor: ProxyFor) {
     http2: hostHttp2(lookup),
     dialer: hostDialer(lookup),
     resolver: hostResolver(undefined, lookup),
+    addressesOf: async (host: string, limits: Deadline) => {
+      const timedOut = () => new NetworkError('ETIMEDOUT', `lookup ${host}: i/o timeout`);
+      const found = await withinDeadline(limits, timedOut, (signal) => lookup(host, signal, 0));
+      return found.map(({ address }) => address);
+    },
   };
 }
 

@@ -7,7 +7,7 @@ import type { CheckSpec, CheckTypeName, SpecOf } from '../../proto/schema/defini
 import type { RunClass } from '../concurrency-limiter.ts';
 import type { Sandbox } from '../script/sandbox.ts';
 import type { AliasSource } from './alias.ts';
-import type { CheckType, CheckTypes } from './check-type.ts';
+import type { CheckType, CheckTypes, RunContext } from './check-type.ts';
 import type { LeaderClock } from './clock.ts';
 import type { PingService } from './icmp.ts';
 import { refusedCheck } from './refused.ts';
@@ -26,6 +26,10 @@ export interface CheckHost {
   readonly dockerSocket: string;
   /** Default: none. */
   readonly pingService?: PingService;
+  /** Resolves a name as the network clients do. Rejects with a NetworkError. */
+  addressesOf?(host: string, limits: Pick<RunContext, 'timeoutMs' | 'signal'>): Promise<string[]>;
+  /** Whether the environment names a proxy for this URL. */
+  hasProxyFor?(url: string): boolean;
   /** Returns network clients that only connect to the addresses that `filter` allows. */
   restrictedTo(filter: AddressFilter): Partial<CheckHost>;
 }

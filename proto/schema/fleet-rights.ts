@@ -33,6 +33,10 @@ export interface FleetPolicy {
 /** Why a host refuses a check with a key that its version does not know, worded as the end of a sentence. */
 export const tooOldText = 'the version of rollcall on the host is too old for the check: upgrade it';
 
+/** Why a check of an editor may not connect to an address, worded as the end of a sentence. */
+export const editorAddressText =
+  'the checks of an editor may not connect to a loopback or link-local address, or to the API of the agent';
+
 export const defaultFleetPolicy: FleetPolicy = { enabled: true, allow: [] };
 
 /**

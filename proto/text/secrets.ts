@@ -21,6 +21,20 @@ const flag = /^(?:true|false|none)$/i;
  */
 const tokenCharsMin = 20;
 
+/** Whether the value of this request header is known not to be a secret. */
+export function isPublicHeader(name: string): boolean {
+  return publicHeader.test(name) && !secretName.test(name);
+}
+
+/**
+ * Returns what may be secret in the request of an applied check, although no name marks it as a secret. Values
+ * with fewer than 8 characters would occur by chance in a response.
+ */
+export function possibleSecretsIn(headers: ReadonlyArray<readonly [string, string]>, body: string): string[] {
+  const values = headers.flatMap(([name, value]) => (isPublicHeader(name) ? [] : [value]));
+  return [...[...values, body].filter(({ length }) => length >= 8), ...credentialsInBody(body)];
+}
+
 /**
  * Returns the secrets among headers, variables or settings: values whose name marks them as secret, and
  * credentials inside URLs.

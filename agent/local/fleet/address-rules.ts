@@ -2,7 +2,7 @@
  * Keeps checks that are distributed with `rollcall apply` away from addresses that would give their author
  * more than a check result: a cloud's metadata service, which hands out credentials, and this agent's API.
  * The rules are applied to every connection after the host name is resolved, so that neither a DNS record nor
- * a redirect can bypass them.
+ * a redirect can bypass them. The checks of editors are also kept away from loopback, whatever the host allows.
  */
 import { isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -10,7 +10,12 @@ import type { CheckType, CheckTypes } from '../../../checks/types/check-type.ts'
 import { type CheckHost, checkTypes } from '../../../checks/types/index.ts';
 import { refusal } from '../../../checks/types/refused.ts';
 import type { CheckSpec } from '../../../proto/schema/definitions.ts';
-import { type FleetPolicy, type FleetRight, refusalOf } from '../../../proto/schema/fleet-rights.ts';
+import {
+  editorAddressText,
+  type FleetPolicy,
+  type FleetRight,
+  refusalOf,
+} from '../../../proto/schema/fleet-rights.ts';
 import {
   type AddressList,
   isListed,
@@ -18,6 +23,7 @@ import {
   listOf,
   loopback,
 } from '../../../proto/text/address-lists.ts';
+import { runForEditor } from './editor-checks.ts';
 
 /**
  * Returns the permissions that this host's configuration must grant before a check distributed with
@@ -55,24 +61,32 @@ export function guardedCheckTypes(
    * Creates a separate instance of the check type for one check. The instance remembers why a connection was
    * denied during the current run. One variable is enough for that, because runs of one check never overlap.
    */
-  const guarded = (): CheckType<CheckSpec> => {
+  const guarded = (isRestricted: boolean): CheckType<CheckSpec> => {
     let reason: string | null = null;
     const clients = host.restrictedTo((addresses, port) => {
-      const reasons = addresses.map((address) => refusalOf(policy, rightsFor(address, port, apiPorts)));
+      const reasons = addresses.map((address) => {
+        const rights = rightsFor(address, port, apiPorts);
+        if (!isRestricted) return refusalOf(policy, rights);
+        return rights.length > 0 || isListed(address, loopback) ? editorAddressText : null;
+      });
       if (!reasons.includes(null)) reason = reasons[0] ?? null;
       return addresses.filter((_, at) => reasons[at] === null);
     });
-    const types = checkTypes({ ...host, ...clients });
+    const guardedHost = { ...host, ...clients };
+    const types = checkTypes(guardedHost);
     return {
       run: async (spec, context) => {
         reason = null;
-        const result = await (await types.load(spec.type)).run(spec, context);
+        const type = await types.load(spec.type);
+        const result = await (isRestricted
+          ? runForEditor(guardedHost, type, spec, context)
+          : type.run(spec, context));
         return reason === null ? result : refusal(reason);
       },
     };
   };
   const typeFor = (spec: CheckSpec) => {
-    if (!guardedTypes.has(spec)) guardedTypes.set(spec, guarded());
+    if (!guardedTypes.has(spec)) guardedTypes.set(spec, guarded(spec.applied?.isRestricted === true));
     return guardedTypes.get(spec)!;
   };
   return {

@@ -1,7 +1,7 @@
 /**
  * Decides whether this host runs a check that was distributed with `rollcall apply`. The decision rests only
  * on the check's definition and this host's own policy, not on anything that the servers claim about the
- * check.
+ * check. The servers can only restrict a check further.
  */
 import { isKnownType } from '../../../checks/types/index.ts';
 import { loadSafely } from '../../../proto/runtime/open-files.ts';
@@ -17,14 +17,19 @@ import { commandLevels } from '../../../proto/version.ts';
  * `refused` that gives the reason.
  */
 export async function admit(
-  { definition, source, level = 1 }: FleetCheckDefinition,
+  { definition, source, level = 1, isRestricted }: FleetCheckDefinition,
   policy: FleetPolicy,
 ): Promise<CheckDefinition> {
   // Running the check without the keys that this version does not know could report a failing service as
   // passing.
   if (level > commandLevels.supported) return refused(definition, tooOldText);
-  const reason = refusalOf(policy, rightsNeeded(definition.spec, source ?? '')) ?? whyUnable(definition);
+  const rights = rightsNeeded(definition.spec, source ?? '');
+  if (isRestricted && rights.length > 0)
+    return refused(definition, 'the checks of an editor may not use programs, files or variables');
+  const reason = refusalOf(policy, rights) ?? whyUnable(definition);
   if (reason !== null) return refused(definition, reason);
+  if (isRestricted)
+    return { ...definition, spec: { ...definition.spec, applied: { secrets: [], isRestricted } } };
   if (source === undefined) return marked(definition, definition.spec, []);
   // Imported lazily, because the module loads the schemas, which take 12 MiB. Only hosts that allow
   // `${env:…}` or `${file:…}` references in checks get here.

@@ -17,10 +17,13 @@ import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import type { FleetPolicy } from '../../../proto/schema/fleet-rights.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
+import type { FleetCheckDefinition } from '../../../proto/schema/definitions/fleet.ts';
+import type { TestResult } from '../../../proto/schema/rpc/agents.ts';
 import type { AgentWork } from '../../../proto/schema/rpc/fleet.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
 import { admit } from './admit.ts';
 import { type SlowLink, type TargetCheck, TargetChecks } from './target-checks.ts';
+import { testCheck } from './test-runs.ts';
 
 /**
  * How often the agent fetches its checks from the leader even if its server has announced no change, because
@@ -110,6 +113,11 @@ export class FleetWork {
   /** Returns the state of a check that this agent runs for a target. `id` comes from `targetCheckId`. */
   targetCheck(id: string): CheckView | undefined {
     return this.#targets.runner.view(id);
+  }
+
+  /** Runs the checks of a target that is not saved yet. */
+  test(checks: readonly FleetCheckDefinition[]): Promise<TestResult[]> {
+    return Promise.all(checks.map((check) => testCheck(this.#ports, check)));
   }
 
   start(slowLink?: SlowLink): void {

@@ -106,6 +106,7 @@ export async function startGossipParts(
   let runHistory: RunHistory | null = null;
   const handlers = makeAgentRpcHandlers(nodeName, local.services, nodeId.check, {
     token,
+    testChecks: (checks) => fleet.test(checks),
     targetCheck: (id) => fleet.targetCheck(id),
     runHistory: () => runHistory,
     gossip: () => runningGossip,

@@ -48,6 +48,7 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
     { answer: (claim, isVerified) => idCheck.answer(claim, isVerified) },
     {
       token,
+      testChecks: (checks) => parts.fleet.test(checks),
       targetCheck: (id) => parts.fleet.targetCheck(id),
       runHistory: () => runHistory,
       gossip: () => null,

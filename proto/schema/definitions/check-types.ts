@@ -48,9 +48,9 @@ interface RefusedSpec {
 export type CheckSpec = (ReturnType<(typeof checkTypeSchemas)[number]['spec']> | RefusedSpec) & {
   /**
    * Set by the agent if the check comes from `rollcall apply`. `secrets` holds the values of the files and
-   * variables that the definition refers to.
+   * variables that the definition refers to. `isRestricted` is as in `FleetCheckDefinition`.
    */
-  readonly applied?: { readonly secrets: readonly string[] };
+  readonly applied?: { readonly secrets: readonly string[]; readonly isRestricted?: true };
 };
 export type CheckTypeName = CheckSpec['type'];
 export type SpecOf<Name extends CheckTypeName> = Extract<CheckSpec, { type: Name }>;

@@ -126,6 +126,8 @@ export interface FleetCheckDefinition {
   readonly rights: readonly FleetRight[];
   /** The command level that an agent must support to run the check. Missing if it is 1. */
   readonly level?: number;
+  /** Set if an editor has written the check. It then gets none of the host's rights, and no loopback address. */
+  readonly isRestricted?: true;
   /**
    * The JSON text of the check, present only if the check refers to files or variables. The agent resolves
    * those references and builds the `spec` from the result.

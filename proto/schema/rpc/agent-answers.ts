@@ -8,7 +8,7 @@ import type { RpcCalls, ValueSeries } from '../../rpc/rpc.ts';
 import { boundedCheckId, boundedName, shortenedTo, unixMs } from '../bounded.ts';
 import { nameLengthMax, unixMsMax, valueSeriesMax } from '../limits.ts';
 import { checkStatus } from '../status.ts';
-import { outputChecksMax } from './agents.ts';
+import { outputChecksMax, testedChecksMax } from './agents.ts';
 import { keyringAnswer } from './keyring.ts';
 import { runReport } from './liveness.ts';
 
@@ -66,6 +66,12 @@ const run = z.object({
   output: z.string(),
   durationMs: z.number().nonnegative(),
 });
+const tested = z.object({
+  check: boundedCheckId,
+  status: z.enum(['passing', 'warning', 'critical', 'refused']),
+  output: z.string(),
+  durationMs: z.int().nonnegative(),
+});
 const holder = z.object({ node: boundedName, address: boundedName });
 
 export const agentAnswers: {
@@ -79,6 +85,7 @@ export const agentAnswers: {
   'agent.results': { schema: z.object({ results: listOf(result, outputChecksMax) }), bytesMax: 2 * mib },
   'agent.run': { schema: run, bytesMax: 4 * mib },
   'agent.runHistory': { schema: runReport, bytesMax: 16 * kib },
+  'agent.test': { schema: z.object({ results: listOf(tested, testedChecksMax) }), bytesMax: mib },
   'agent.token': { schema: z.object({ secret: z.string().max(1_024) }), bytesMax: 4 * kib },
   'agent.values': { schema: z.object({ values: listOf(valueSeries, valueSeriesMax) }), bytesMax: 2 * mib },
   'node.claim': { schema: z.object({ holder: holder.nullable() }), bytesMax: 4 * kib },

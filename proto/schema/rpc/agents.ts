@@ -43,6 +43,17 @@ export interface NewestResult {
   readonly usedPercent: number | null;
 }
 
+/** The result of one run of a check that is not saved. `refused`: the agent may not or cannot run it. */
+export interface TestResult {
+  readonly check: string;
+  readonly status: 'passing' | 'warning' | 'critical' | 'refused';
+  readonly output: string;
+  readonly durationMs: number;
+}
+
+/** Maximum number of checks in one test of a target. */
+export const testedChecksMax = 10;
+
 /** Maximum number of checks in one call of `agent.output` or `agent.results`. */
 export const outputChecksMax = 10_000;
 
@@ -104,6 +115,11 @@ export const agentRpc = {
     output: string;
     durationMs: number;
   }>(),
+  /**
+   * Runs checks once without storing them. `checks` is the JSON of a list of `FleetCheckDefinition`. Only for
+   * servers; otherwise as `agent.output`. Added in 1.2.
+   */
+  'agent.test': call(z.object({ node, checks: z.string() })).returns<{ results: readonly TestResult[] }>(),
   /**
    * Turns maintenance mode on or off for a node or one of its services. The call is forwarded to the node's
    * agent, like `agent.output`.

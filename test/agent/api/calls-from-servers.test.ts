@@ -13,6 +13,7 @@ function ask(checks: Array<Partial<LocalCheck>>, ids: string[], node = 'web-1', 
   const callbacks = makeAgentRpcHandlers('web-1', local, neverAsked, {
     gossip: () => null,
     token: () => undefined,
+    testChecks: async () => [],
     targetCheck: () => undefined,
     runHistory: () => null,
   });

@@ -38,6 +38,26 @@ export function parseDefinitions(body: unknown): ApiDefinitions {
   throw new ExpectedError('BAD_REQUEST', `Invalid ${path.join('.') || 'body'}: ${message}`);
 }
 
+export const testedTarget = z.record(z.string(), z.unknown()).describe('One entry of `targets`.');
+
+export const targetTest = z.object({
+  Errors: z
+    .array(z.object({ Path: z.array(z.union([text, count])), Message: text }))
+    .describe('The mistakes in the target. If there are any, nothing was run.'),
+  Node: text.describe('The agent that ran the checks.'),
+  Checks: z.array(
+    z.object({
+      CheckID: text,
+      Status: z
+        .enum(['passing', 'warning', 'critical', 'refused'])
+        .describe('`refused` if the agent may not or cannot run the check.'),
+      Output: text,
+      DurationMs: count,
+    }),
+  ),
+});
+export type ApiTargetTest = JsonOf<typeof targetTest>;
+
 const hostList = z.object({ Count: count, Names: z.array(text).describe('The first 20.') });
 
 const change = z.object({

@@ -23,6 +23,7 @@ type AgentMethod =
   | 'agent.values'
   | 'agent.runHistory'
   | 'agent.run'
+  | 'agent.test'
   | 'agent.maintenance'
   | 'agent.keyring';
 type AgentParams<M extends AgentMethod> = RpcCalls[M]['params'] & AgentName;
@@ -98,6 +99,12 @@ export const agentMethods = defineMethods(agentRpc, {
     runsOn: 'any',
     idempotency: 'notIdempotent',
     handle: (params, request) => passOn('agent.run', params, request),
+  },
+  'agent.test': {
+    access: 'servers',
+    runsOn: 'any',
+    idempotency: 'notIdempotent',
+    handle: (params, request) => passOn('agent.test', params, request),
   },
   'agent.maintenance': {
     access: ({ node }, { caller }) => requireRemoteMaintenance(caller.access(), node),
@@ -197,7 +204,7 @@ async function callAgent<M extends AgentMethod>(
 }
 
 function isWork(method: AgentMethod): boolean {
-  return method === 'agent.run' || method === 'agent.maintenance';
+  return method === 'agent.run' || method === 'agent.test' || method === 'agent.maintenance';
 }
 
 /**
