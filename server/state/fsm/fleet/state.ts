@@ -36,6 +36,12 @@ export const fleetRow = fleetSource.extend({
   revision: count,
   select: fleetSelector.exactOptional(),
   detection: detectionTimes.exactOptional(),
+  /** Set if the definition belongs to the web page. Otherwise it belongs to a file. */
+  isFromPage: z.literal(true).exactOptional(),
+  /** Set if its last author had only the right of an editor. */
+  isRestricted: z.literal(true).exactOptional(),
+  /** Missing if the definition was stored below command level 3. */
+  changed: z.object({ by: z.string(), atWallMs: z.number() }).exactOptional(),
 });
 export type FleetRow = Readonly<z.infer<typeof fleetRow>>;
 
@@ -75,6 +81,7 @@ export const cronRun = z.object({
    * `operator:write`.
    */
   secret: z.string(),
+  /** When the job was defined, or was resumed after a pause. */
   createdWallMs: z.number(),
   /**
    * When the schedule or the grace time of the job was last changed. Runs that the new schedule has before
@@ -111,6 +118,8 @@ export const cronRun = z.object({
   catchingUpWallMs: z.number().nullable(),
   /** The remote host through which the newest report came. Omitted if it came another way. */
   remoteHost: z.string().optional(),
+  /** Set while no run is expected. The job is then also in maintenance mode. */
+  isPaused: z.literal(true).exactOptional(),
 });
 export type CronRun = Readonly<z.infer<typeof cronRun>>;
 

@@ -1,0 +1,41 @@
+/** Schemas of the routes with which the web page reads and changes one target or cron job. */
+import { z } from 'zod';
+import { count, text } from './fields.ts';
+import type { JsonOf } from './operation.ts';
+
+export const editableKind = z.enum(['targets', 'cron_jobs']);
+export type EditableKind = z.infer<typeof editableKind>;
+
+const entry = z
+  .record(z.string(), z.unknown())
+  .describe('As an entry of a file for `rollcall apply`. `(hidden)` stands for a stored secret.');
+
+export const definitionInput = z.strictObject({ Kind: editableKind, Definition: entry });
+
+export const definitionSummary = z.object({
+  Kind: editableKind,
+  Name: text,
+  Owner: z.enum(['file', 'page']).describe('Only `rollcall apply` changes the definitions of a file.'),
+  Revision: count.describe('The value for `cas`.'),
+  Paused: z.boolean().describe('Whether it is in maintenance mode without a time limit.'),
+  Restricted: z.boolean().describe('Whether its last author had only the right of an editor.'),
+  ChangedBy: text.describe("Its last author, or ''."),
+  ChangedAt: text.describe("When it was last changed, or ''."),
+});
+export type ApiDefinitionSummary = JsonOf<typeof definitionSummary>;
+
+export const definition = definitionSummary.extend({
+  Definition: entry,
+  YAML: text.describe('A file for `rollcall apply` with this definition.'),
+  PingPath: text.describe("The secret path to which a cron job reports, or '' if the token may not see it."),
+  Crontab: text.describe("A line for a crontab that reports to that path, or ''."),
+});
+export type ApiDefinition = JsonOf<typeof definition>;
+
+export const savedDefinition = definition.extend({ Warnings: z.array(text) });
+export type ApiSavedDefinition = JsonOf<typeof savedDefinition>;
+
+/** The body of status 400 for an invalid definition. An empty `Path` stands for the whole definition. */
+export interface ApiFieldErrors {
+  readonly Errors: ReadonlyArray<{ readonly Path: ReadonlyArray<string | number>; readonly Message: string }>;
+}
