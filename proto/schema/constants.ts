@@ -140,6 +140,8 @@ export const fleetKinds = ['fleet_checks', 'targets', 'cron_jobs'] as const;
 export const appliedKinds = [...fleetKinds, 'receivers', 'notify', 'status_page'] as const;
 /** The command level from which `rollcall apply` takes `status_page`. */
 export const appliedPageLevel = 3;
+/** The command level from which a definition has an author, and can belong to the web page. */
+export const editingLevel = 3;
 /** The words for one definition of each kind in a sentence. */
 export const fleetKindNames = {
   fleet_checks: 'fleet check',

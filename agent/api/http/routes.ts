@@ -26,6 +26,7 @@ import { eventRoutes } from './events/event-routes.ts';
 import { historyRoutes } from './events/history.ts';
 import { localEventRoutes } from './events/local-events.ts';
 import { reportRoutes } from './events/report.ts';
+import { definitionRoutes } from './fleet/definitions.ts';
 import { applyRoutes } from './fleet/apply.ts';
 import { cronJobRoutes } from './fleet/cron-jobs.ts';
 import { serverRoutes } from './forward.ts';
@@ -84,6 +85,7 @@ export const allRoutes = {
   ...coordinateRoutes,
   ...applyRoutes,
   ...sampleRoutes,
+  ...definitionRoutes,
   ...cronJobRoutes,
 } satisfies Record<string, DescribedRoute>;
 

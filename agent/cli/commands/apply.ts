@@ -28,7 +28,7 @@ export function command(io: Io): Command {
   return withAgent(new Command())
     .argument('<path...>', 'files, or directories of .yaml, .yml and .json files')
     .option('--dry-run', 'only show the differences and the hosts that they affect')
-    .option('--prune', 'remove all stored definitions that these files do not have')
+    .option('--prune', 'remove what these files do not have, unless the web page added it')
     .option('--by <name>', 'the author, for the event (default: your user name)')
     .action(async (paths: string[], options: Options) => {
       const { definitions, problems, locate } = await readFleetFiles(paths, {
@@ -74,7 +74,7 @@ function linesOf(change: Change): string[] {
   const title = `${signs[Action]} ${fleetKindNames[Kind]} ${Name}${Hosts === null ? '' : `, ${affectedText(Action, Hosts)}`}`;
   if (Action !== 'change') return [title];
   return [
-    title,
+    change.FromPage ? `${title}: the file takes it over from the web page` : title,
     ...differences(
       Before,
       After,

@@ -38,7 +38,7 @@ async function list(options: SharedOptions & { site?: string }, io: Io): Promise
   if (jobs.length === 0) return io.print('There are no cron jobs. Define them with `rollcall apply`.\n');
   const rows = jobs.map((job) => [
     job.Name,
-    job.Status,
+    job.Paused ? 'paused' : job.Status,
     job.Schedule,
     timeText(job.LastRun, io),
     timeText(job.LateAfter, io),

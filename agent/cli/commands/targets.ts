@@ -33,14 +33,14 @@ async function list(options: SharedOptions & { site?: string }, io: Io): Promise
     return io.print(
       'There are no websites or devices. Define them under `targets` in a file for `rollcall apply`.\n',
     );
-  const rows = targets.flatMap(({ Name, Checks }) =>
+  const rows = targets.flatMap(({ Name, Paused, Checks }) =>
     Checks.map(({ CheckID, Status, Agents }) => {
       // List the agents that disagree with the majority first, because the column may be cut off.
       const differing = Agents.filter((agent) => agent.Status !== Status).map(
         (agent) => `${agent.Node} (${agent.Status})`,
       );
       const agreeing = Agents.filter((agent) => agent.Status === Status).map(({ Node }) => Node);
-      return [Name, CheckID, Status, [...differing, ...agreeing].join(', ') || '(none)'];
+      return [Name, CheckID, Paused ? `paused (${Status})` : Status, [...differing, ...agreeing].join(', ') || '(none)'];
     }),
   );
   await printTable(io, ['Website or device', 'Check', 'Status', 'Agents'], rows);

@@ -6,6 +6,7 @@ import { type JsonOf, textParameter } from './operation.ts';
 export const job = z.object({
   Name: text,
   Status: text,
+  Paused: z.boolean().optional().describe('Set while no run is expected.'),
   Output: text,
   LastRun: text.describe("When a run last reported its end, or ''."),
   LateAfter: text.describe('The job is critical without a success until then.'),
@@ -39,6 +40,7 @@ const agent = z.object({
 
 export const target = z.object({
   Name: text,
+  Paused: z.boolean().optional().describe('Set during maintenance mode without a time limit.'),
   Withheld: text
     .optional()
     .describe('Says which remote hosts are left out because of a secret. Not in the list of all targets.'),

@@ -96,6 +96,8 @@ export interface FleetChange {
    */
   readonly before: string | null;
   readonly after: string | null;
+  /** Set if the definition belonged to the web page before the change. */
+  readonly wasFromPage?: boolean;
   /**
    * The hosts that run a fleet check before or after the change, and those of them that run it only
    * afterwards (`gaining`) or only before (`losing`). Null for other kinds of definitions.

@@ -113,10 +113,11 @@ export function cronJobStatus(state: Readonly<State>, stored: CronRun): ApiCronJ
   const { name } = stored;
   const { status, output } = state.catalog.check(name, cronCheckId)!;
   const job = parsedOrNull('cron_jobs', state.fleet.cron_jobs.get(name)!);
-  const run = byBothClocks(stored, job);
+  const run = stored.isPaused ? { ...stored, expectedWallMs: null } : byBothClocks(stored, job);
   return {
     Name: name,
     Status: status,
+    ...(run.isPaused && { Paused: true }),
     Output: output,
     LastRun: isoTime(run.lastEnd?.atWallMs ?? null),
     LateAfter: isoTime(deadlineOf(state, run)),
@@ -258,7 +259,7 @@ function* deadlines(
     (started.some(({ isLate }) => !isLate) ||
       (expectedWallMs! <= nowWallMs && state.catalog.check(name, cronCheckId)?.status !== 'critical'));
   const candidates = [...state.cronRuns.values()]
-    .filter((run) => run.expectedWallMs === null || mayBeLate(run))
+    .filter((run) => !run.isPaused && (run.expectedWallMs === null || mayBeLate(run)))
     .map((run) => [run, state.fleet.cron_jobs.get(run.name)!] as const);
   const jobs: CronDeadline[] = [];
   for (const [stored, row] of candidates) {

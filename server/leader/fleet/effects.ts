@@ -56,7 +56,7 @@ export function* effectsOf(
   const changes: FleetChange[] = [];
   for (const { kind, source, definition, before } of plan.changed) {
     const hosts = kind === 'fleet_checks' ? affected(before, definition) : null;
-    changes.push({ kind, name: definition.name, before: before?.source ?? null, after: source, hosts });
+    changes.push({ kind, name: definition.name, before: before?.source ?? null, after: source, hosts, ...(before?.isFromPage && { wasFromPage: true }) });
     yield;
   }
   for (const row of plan.removed) {
@@ -67,6 +67,7 @@ export function* effectsOf(
       before: source,
       after: null,
       hosts: kind === 'fleet_checks' ? affected(row, null) : null,
+      ...(row.isFromPage && { wasFromPage: true }),
     });
     yield;
   }

@@ -52,7 +52,7 @@ export interface Plan {
    */
   readonly after: number;
   readonly given: readonly Given[];
-  /** The definitions in `given` that are new or differ from the stored ones. */
+  /** The definitions in `given` that are new, differ from the stored ones, or replace those of the web page. */
   readonly changed: readonly Given[];
   readonly removed: readonly FleetRow[];
 }
@@ -86,10 +86,12 @@ export function* planApply(
     .flatMap((kind) => [...state.fleet[kind].values()])
     .filter((row) => !replaced.has(row));
   const changed = all.filter(
-    ({ before, source }) => before === undefined || !isSameJson(before.source, source),
+    ({ before, source }) => before === undefined || before.isFromPage || !isSameJson(before.source, source),
   );
-  const removed = prune ? others : [];
-  yield* refuseTooMany(all, prune ? [] : others);
+  const isPruned = (row: FleetRow) => prune && !row.isFromPage;
+  const removed = others.filter(isPruned);
+  const kept = others.filter((row) => !isPruned(row));
+  yield* refuseTooMany(all, kept);
   const put = changed.map(({ kind, source, definition }) => ({ kind, source, name: definition.name }));
   const taken = takenName(state, { put, remove: removed });
   if (taken !== null) throw invalid(taken);
@@ -167,12 +169,14 @@ function invalid(message: string): ExpectedError {
 }
 
 /**
- * Who ran the `apply`. `by` is the unverified name that the API client sent. `token` is the accessor id that
- * the server has verified, or ''.
+ * Who changes the definitions. `by` may be an unverified name that the API client sent. `token` is the
+ * accessor id that the server has verified, or ''.
  */
 export interface Author {
   readonly by: string;
   readonly token: string;
+  /** Whether the token has only the right of an editor. */
+  readonly isRestricted: boolean;
 }
 
 export function commandOf(

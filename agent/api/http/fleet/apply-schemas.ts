@@ -46,6 +46,7 @@ const change = z.object({
   Name: text,
   Before: z.unknown().describe('The stored definition, or null.'),
   After: z.unknown(),
+  FromPage: z.boolean().optional().describe('Set if the definition belonged to the web page until now.'),
   Hosts: hostList
     .extend({
       Gaining: hostList.describe('The hosts that get the check.'),

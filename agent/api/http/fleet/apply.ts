@@ -40,7 +40,7 @@ export const applyRoutes = defineRoutes(schemas, {
     query: {
       'dry-run': 'Only report what would change.',
       prune:
-        'Remove the stored definitions that the body does not have. A body without `notify` keeps the applied `notify`.',
+        'Remove the stored definitions that the body does not have, except those of the web page. A body without `notify` keeps the applied `notify`.',
       by: 'Name of the author, which is recorded in the event `definitions.applied`.',
     },
     body: 'definitions',
@@ -50,7 +50,7 @@ export const applyRoutes = defineRoutes(schemas, {
   },
   'GET /v1/apply': {
     summary:
-      'Returns all definitions that `rollcall apply` has stored. The secrets in `notify` are hidden. Checks may contain passwords, so reading them requires a write permission.',
+      'Returns all definitions that `rollcall apply` or the web page has stored. The secrets in `notify` are hidden. Checks may contain passwords, so reading them requires a write permission.',
     access: 'operator:write',
     answer: 'definitions',
     handler: list,
@@ -140,13 +140,14 @@ async function remove(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRe
 
 const hostsJson = ({ count, names }: HostList) => ({ Count: count, Names: names });
 
-function changeJson({ kind, name, before, after, hosts }: FleetChange): ApiApplyResult['Changes'][number] {
+function changeJson({ kind, name, before, after, hosts, wasFromPage }: FleetChange): ApiApplyResult['Changes'][number] {
   return {
     Action: before === null ? 'add' : after === null ? 'remove' : 'change',
     Kind: kind,
     Name: name,
     Before: JSON.parse(before ?? 'null'),
     After: JSON.parse(after ?? 'null'),
+    ...(wasFromPage && { FromPage: true }),
     Hosts: hosts && {
       ...hostsJson(hosts),
       Gaining: hostsJson(hosts.gaining),

@@ -7,7 +7,7 @@ import { ExpectedError } from '../../../../proto/errors.ts';
 import { mapSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import { isRemoteHost } from '../../../../proto/schema/catalog.ts';
-import { fleetKinds } from '../../../../proto/schema/constants.ts';
+import { editingLevel, fleetKinds } from '../../../../proto/schema/constants.ts';
 import { fleetRpc } from '../../../../proto/schema/rpc/fleet.ts';
 import { announceDelayMs, workIndex, workOf } from '../../../leader/fleet/agent-work.ts';
 import { cronJobStatus, pingCommand } from '../../../leader/fleet/cron-jobs.ts';
@@ -16,9 +16,11 @@ import { findUnknownNames } from '../../../leader/fleet/notify-effects.ts';
 import { exportedNotify } from '../../../leader/fleet/notify-secrets.ts';
 import { commandOf, planApply, planRemoval } from '../../../leader/fleet/plan.ts';
 import { planStatusPage } from '../../../leader/fleet/status-page-plan.ts';
+import { takeoverWarnings } from '../../../leader/fleet/takeover.ts';
 import { costOf } from '../../../leader/rate-limits.ts';
 import { metaOf } from '../../../state/fsm/catalog/host-fields.ts';
 import { agentNodes, parsedOrNull } from '../../../state/fsm/fleet/definitions.ts';
+import { isPaused } from '../../../state/fsm/fleet/edit-commands.ts';
 import { cronCheckId, workTopics } from '../../../state/fsm/fleet/state.ts';
 import { withheldText } from '../../../state/fsm/fleet/withheld.ts';
 import { sortedEntries } from '../../../state/fsm/table.ts';
@@ -26,6 +28,7 @@ import { requireOwnNode } from '../caller.ts';
 import { defineMethods, idempotentWrite, leaderRead, localRead, type MethodRequest } from '../method.ts';
 import { prepareNotify } from './apply-notify.ts';
 import { leaderTasksOf, untilStopped } from './context.ts';
+import { authorOf } from './definitions.ts';
 import { proposeUnlessRefused } from './propose-unless-refused.ts';
 
 function ofOwnNode(agent: { node: string; nodeId: string }, { context, caller }: MethodRequest): void {
@@ -54,19 +57,19 @@ export const fleetMethods = defineMethods(fleetRpc, {
         findUnknownNames(fsm.state, plan, 'status_page.groups', page.names),
       );
       const notify = await prepareNotify(params, plan, request);
+      const author = authorOf(request, by);
       const answer = {
         changes: [...changes, ...notify.changes, ...page.changes],
-        warnings: [...warnings, ...notify.warnings, ...unknownOnPage],
+        warnings: [...takeoverWarnings(fsm.state, plan, author), ...warnings, ...notify.warnings, ...unknownOnPage],
         unchanged: plan.given.length - plan.changed.length + notify.unchanged + page.unchanged,
         rerouted: notify.rerouted,
       };
       if (dryRun || answer.changes.length === 0) return { ...answer, offset: 0 };
-      const author = { by, token: caller.access().accessorId };
       const command = commandOf(plan, author, context.datacenter, notify, page.changes);
       const { event } = await raftNode.propose(
-        page.changes.length === 0
+        fsm.state.level < editingLevel
           ? { kind: 'fleet.put', v: 1, ...command }
-          : { kind: 'fleet.putWithPage', v: 1, ...command, statusPage: page.source },
+          : { kind: 'fleet.apply', v: 1, ...command, author: { by: author.by, isRestricted: author.isRestricted }, ...(page.changes.length > 0 && { statusPage: page.source }) },
       );
       return { ...answer, offset: event };
     },
@@ -95,11 +98,13 @@ export const fleetMethods = defineMethods(fleetRpc, {
     access: 'operator:write',
     ...idempotentWrite,
     readBarrier: 'default',
-    handle: async ({ kind, names, dryRun, by }, { context, consensus: { fsm, raftNode }, caller }) => {
+    handle: async ({ kind, names, dryRun, by }, request) => {
+      const { context, consensus } = request;
+      const { fsm, raftNode } = consensus;
       const { plan, warnings } = await runSliced(context.clock, planRemoval(fsm.state, kind, names));
       const { changes } = await runSliced(context.clock, effectsOf(fsm.state, plan));
       if (dryRun || changes.length === 0) return { changes, warnings, offset: 0 };
-      const command = commandOf(plan, { by, token: caller.access().accessorId }, context.datacenter);
+      const command = commandOf(plan, authorOf(request, by), context.datacenter);
       const { event } = await raftNode.propose({ kind: 'fleet.put', v: 1, ...command });
       return { changes, warnings, offset: event };
     },
@@ -263,10 +268,11 @@ function withheldOf(name: string, { consensus, caller }: MethodRequest): { Withh
 
 /** Returns the status of those of the named targets that exist and that the token may read. */
 function readTargets(names: readonly string[], request: MethodRequest) {
-  const { targets } = request.consensus.fsm.state.fleet;
+  const { state } = request.consensus.fsm;
+  const { targets } = state.fleet;
   const access = request.caller.access();
   const rows = names.flatMap((name) => (access.allows('node:read', name) && targets.get(name)) || []);
   const monitor = monitorOf(request);
-  const statuses = mapSliced(rows, (row) => monitor.statusOf(row));
+  const statuses = mapSliced(rows, (row) => ({ ...monitor.statusOf(row), ...(isPaused(state, row.name) && { Paused: true }) }));
   return runSliced(request.context.clock, statuses, 'reads');
 }

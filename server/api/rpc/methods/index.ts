@@ -11,6 +11,7 @@ import { clusterMethods } from './cluster.ts';
 import { cursorMethods } from './cursors.ts';
 import { enrollmentMethods } from './enrollment.ts';
 import { eventMethods } from './events.ts';
+import { definitionMethods } from './definitions.ts';
 import { fleetMethods } from './fleet.ts';
 import { journalMethods } from './journal.ts';
 import { keyringMethods } from './keyring.ts';
@@ -33,6 +34,7 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...acknowledgementMethods,
   ...aclMethods,
   ...agentMethods,
+  ...definitionMethods,
   ...fleetMethods,
   ...availabilityMethods,
   ...catalogMethods,

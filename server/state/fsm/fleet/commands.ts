@@ -29,9 +29,10 @@ import { fleetCheckOf, isRemovedFleetCheck } from '../fleet-selection.ts';
 import { type ApplyResult, reject } from '../outcome.ts';
 import { siteOf, wholeSiteLevel } from '../site-members.ts';
 import { commandList, count, eventEvidence } from '../table.ts';
-import { newCronRun, rescheduled } from './cron-commands.ts';
+import { newCronRun, rescheduled, resumed } from './cron-commands.ts';
 import {
   detectionTimes,
+  type FleetRow,
   type FleetState,
   fleetSelector,
   setAgents,
@@ -82,10 +83,24 @@ export const definitionsBody = z.object({
 });
 export type Definitions = z.infer<typeof definitionsBody>;
 
-export const definitionsWithPageBody = definitionsBody.extend({
-  /** The new value of `appliedStatusPage`. */
-  statusPage: z.string().max(appliedPageLengthMax),
+export const storedAuthor = z.object({ by: z.string().max(256), isRestricted: z.boolean() });
+
+export const filesBody = definitionsBody.extend({
+  author: storedAuthor,
+  /** The new value of `appliedStatusPage`, if it changes. */
+  statusPage: z.string().max(appliedPageLengthMax).exactOptional(),
 });
+
+type Origin = Pick<FleetRow, 'isFromPage' | 'isRestricted' | 'changed'>;
+
+export function authorFields({ by, isRestricted }: z.infer<typeof storedAuthor>, atWallMs: number): Origin {
+  return { ...(isRestricted && { isRestricted }), changed: { by, atWallMs } };
+}
+
+const changedMeanwhile = reject(
+  'INDEX_CHANGED',
+  'somebody else changed the definitions at the same time, so this command changed nothing: run it again',
+);
 
 const byOperator: EventMeta = { Cause: 'operator' };
 
@@ -97,12 +112,16 @@ export function applyDefinitions(
   change: Change<FleetState & EnrollmentState>,
   body: Definitions,
 ): ApplyResult<{ event: number }> {
+  return change.state.fleetRevision === body.after ? storeDefinitions(change, body, {}) : changedMeanwhile;
+}
+
+/** Stores and removes definitions. The caller has verified that they are the ones that the leader has seen. */
+export function storeDefinitions(
+  change: Change<FleetState & EnrollmentState>,
+  body: Omit<Definitions, 'after'>,
+  origin: Origin,
+): ApplyResult<{ event: number }> {
   const { state, catalog, index, wallMs } = change;
-  if (state.fleetRevision !== body.after) {
-    const text =
-      'another apply changed the definitions at the same time, so this one changed nothing: run it again';
-    return reject('INDEX_CHANGED', text);
-  }
   const taken = takenName(state, body);
   if (taken !== null) return reject('BAD_REQUEST', taken);
   const event = change.emit({ Kind: 'definitions.applied', Cause: 'operator', ...body.event });
@@ -124,6 +143,7 @@ export function applyDefinitions(
       revision: index,
       ...(select && { select }),
       ...(detection && { detection }),
+      ...origin,
     });
     putNode(change, definition, body.datacenter);
     if (schedule === undefined) continue;
@@ -137,13 +157,15 @@ export function applyDefinitions(
   return { event };
 }
 
-/** Like `applyDefinitions`, for a `rollcall apply` that also changes the status page. */
-export function applyDefinitionsWithPage(
+/** Like `applyDefinitions`, but also stores the author and the status page. */
+export function applyFiles(
   change: Change<FleetState & EnrollmentState>,
-  body: z.infer<typeof definitionsWithPageBody>,
+  body: z.infer<typeof filesBody>,
 ): ApplyResult<{ event: number }> {
-  const result = applyDefinitions(change, body);
-  if ('event' in result) change.state.appliedStatusPage = body.statusPage;
+  const { state, wallMs } = change;
+  if (state.fleetRevision !== body.after) return changedMeanwhile;
+  const result = storeDefinitions(change, body, authorFields(body.author, wallMs));
+  if ('event' in result) state.appliedStatusPage = body.statusPage ?? state.appliedStatusPage;
   return result;
 }
 
@@ -166,7 +188,7 @@ export function dropRemovedFleetChecks(change: FleetChange): void {
  * already used by another node. Returns null if all names are free.
  */
 export function takenName(
-  { catalog, enrolledNodes }: Readonly<CoreState & EnrollmentState>,
+  { catalog, enrolledNodes, fleet }: Readonly<CoreState & FleetState & EnrollmentState>,
   { put, remove }: Pick<Definitions, 'put' | 'remove'>,
 ): string | null {
   const freed = new Set(remove.flatMap(({ kind, name }) => (kind === 'fleet_checks' ? [] : [name])));
@@ -183,7 +205,9 @@ export function takenName(
       return `${kind}: the name "${name}" is taken by an enrolled host, ${host}: choose another name`;
     if (row === undefined || freed.has(row.name) || (row.name === name && row.appliedAs === kind)) continue;
     const owner = row.appliedAs === undefined ? 'a node' : `one of the ${row.appliedAs}`;
-    return `${kind}: the name "${name}" is taken by ${owner}, ${row.name}: choose another name`;
+    const isFromPage = (fleet.targets.get(row.name) ?? fleet.cron_jobs.get(row.name))?.isFromPage;
+    const where = isFromPage ? ' of the web page' : '';
+    return `${kind}: the name "${name}" is taken by ${owner}${where}, ${row.name}: choose another name`;
   }
   return null;
 }
@@ -311,6 +335,10 @@ export function applyMaintenance(
   else if (change.catalog.check(node, row.id)) setTimeLimit(change, node, row.id, { id: 0, durationMs: 0 });
   if (enable) putCheck(change, checkInput(change, node, row), byOperator, 'newest');
   else removeCheck(change, node, row.id, byOperator);
+  // A job must not stay paused after the maintenance that shows the pause.
+  const run = change.state.cronRuns.get(node);
+  if (run?.isPaused && (!enable || durationMs !== undefined))
+    setCronRun(change.state, node, resumed(run, change.wallMs));
   return {};
 }
 

@@ -62,6 +62,11 @@ export function rescheduled(run: CronRun, wallMs: number): CronRun {
   );
 }
 
+/** Returns the state of a job whose pause ends at `wallMs`. No run from before that time is expected. */
+export function resumed({ isPaused: _, ...run }: CronRun, wallMs: number): CronRun {
+  return rescheduled({ ...run, createdWallMs: wallMs, expectedWallMs: null, started: [] }, wallMs);
+}
+
 function withClockShift({ clockShiftMs: _, ...run }: CronRun, clockShiftMs: number): CronRun {
   return clockShiftMs === 0 ? run : { ...run, clockShiftMs };
 }
@@ -352,7 +357,7 @@ export function applyCronDeadlines(
   for (const job of jobs) {
     const { name } = job;
     const run = state.cronRuns.get(name);
-    if (run === undefined || versionOf(run) !== job.seen) continue;
+    if (run === undefined || run.isPaused || versionOf(run) !== job.seen) continue;
     hasChanged = true;
     if ('expectedWallMs' in job) {
       setCronRun(state, name, { ...run, expectedWallMs: job.expectedWallMs });

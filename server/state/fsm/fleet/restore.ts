@@ -5,7 +5,7 @@
  */
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
 import { isRemoteHost } from '../../../../proto/schema/catalog.ts';
-import { fleetKinds } from '../../../../proto/schema/constants.ts';
+import { fleetKinds, nodeMaintenance } from '../../../../proto/schema/constants.ts';
 import type { Change } from '../change.ts';
 import type { CoreState } from '../core-state.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
@@ -64,10 +64,11 @@ export function restoreFleet(
   for (const { name, source } of state.fleet.cron_jobs.values()) {
     // Treat a cron job that exists only in the snapshot as newly created. The snapshot lacks the runs since
     // it was taken, so with its saved deadline the job would be late at once.
-    const { secret, lastEnd, past, remoteHost } = saved.cronRuns.get(name)!;
+    const { secret, lastEnd, past, remoteHost, isPaused } = saved.cronRuns.get(name)!;
     // `past` says whether a critical job is only late, which a failed site explains.
     const kept = keepsSites && { past, ...(remoteHost !== undefined && { remoteHost }) };
-    const run = runsBefore.get(name) ?? { ...newCronRun(name, secret, wallMs), lastEnd, ...kept };
+    const pause = isPaused && catalog.check(name, nodeMaintenance) !== undefined && { isPaused };
+    const run = runsBefore.get(name) ?? { ...newCronRun(name, secret, wallMs), lastEnd, ...kept, ...pause };
     setCronRun(state, name, jobsBefore.get(name)?.source === source ? run : rescheduled(run, wallMs));
   }
 }

@@ -3,7 +3,7 @@
  */
 
 import { z } from 'zod';
-import { appliedPageLevel, fleetKinds } from '../../../../proto/schema/constants.ts';
+import { editingLevel, fleetKinds } from '../../../../proto/schema/constants.ts';
 import { findAppliedError } from '../../../../proto/schema/notify/applied.ts';
 import { appliedPageSchema } from '../../../../proto/schema/status-page-settings.ts';
 import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
@@ -12,13 +12,13 @@ import type { EnrollmentState } from '../enrollment/state.ts';
 import { count, defineTable } from '../table.ts';
 import {
   applyDefinitions,
-  applyDefinitionsWithPage,
+  applyFiles,
   applyMaintenance,
   applySiteClosed,
   applyTargetAgents,
   applyTargetStatuses,
   definitionsBody,
-  definitionsWithPageBody,
+  filesBody,
   maintenanceBody,
   siteClosedBody,
   targetAgentsBody,
@@ -35,6 +35,7 @@ import {
   cronRemotePingBody,
   cronRemotePingRefusal,
 } from './cron-commands.ts';
+import { applyEdit, applyPause, editBody, pauseBody } from './edit-commands.ts';
 import { restoreFleet } from './restore.ts';
 import { cronRun, type FleetState, fleetRow, setAgents, setCronRun, workTopics } from './state.ts';
 
@@ -101,12 +102,9 @@ export const fleetTable = defineTable({
   },
   commands: {
     'fleet.put': { level: 1, version: 1, schema: definitionsBody, apply: applyDefinitions },
-    'fleet.putWithPage': {
-      level: appliedPageLevel,
-      version: 1,
-      schema: definitionsWithPageBody,
-      apply: applyDefinitionsWithPage,
-    },
+    'fleet.apply': { level: editingLevel, version: 1, schema: filesBody, apply: applyFiles },
+    'fleet.edit': { level: editingLevel, version: 1, schema: editBody, apply: applyEdit },
+    'fleet.pause': { level: editingLevel, version: 1, schema: pauseBody, apply: applyPause },
     'fleet.maintenance': { level: 1, version: 1, schema: maintenanceBody, apply: applyMaintenance },
     'site.closed': { level: 3, version: 1, schema: siteClosedBody, apply: applySiteClosed },
     'targets.assign': { level: 1, version: 1, schema: targetAgentsBody, apply: applyTargetAgents },

@@ -143,8 +143,9 @@ function filled(): FsmHarness {
   harness.define({ targets: [{ name: 'blog', checks: [{ id: 'port', tcp: 'blog:80', interval: '5s' }] }] });
   harness.define({ cron_jobs: [{ name: 'backup', every: '24h' }] });
   harness.commit({
-    kind: 'fleet.putWithPage',
+    kind: 'fleet.apply',
     v: 1,
+    author: { by: 'ann', isRestricted: false },
     after: harness.fsm.state.fleetRevision,
     datacenter: 'dc1',
     put: [],

@@ -1,0 +1,75 @@
+/** The commands with which the web page changes one target or cron job. */
+
+import { z } from 'zod';
+import { boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
+import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
+import { type MaintenanceLimitsState, maintenanceEndWallMs } from '../catalog/maintenance-limits.ts';
+import type { Change } from '../change.ts';
+import type { CoreState } from '../core-state.ts';
+import type { EnrollmentState } from '../enrollment/state.ts';
+import { type ApplyResult, reject, unchanged } from '../outcome.ts';
+import { count } from '../table.ts';
+import { applyMaintenance, authorFields, definitionsBody, storeDefinitions, storedAuthor } from './commands.ts';
+import { type FleetRow, type FleetState, setCronRun } from './state.ts';
+
+/** Returns the target or cron job with this name. No name is used by both kinds. */
+export function editableRow({ fleet }: FleetState, name: string): FleetRow | undefined {
+  return fleet.targets.get(name) ?? fleet.cron_jobs.get(name);
+}
+
+/**
+ * Returns why the page may not change the definition that it has read at `revision`, or null if it may. The
+ * revision 0 stands for a new definition, and null for any revision.
+ */
+export function editConflict(state: FleetState, name: string, revision: number | null): string | null {
+  const row = editableRow(state, name);
+  if (row === undefined) return revision === 0 ? null : `"${name}" was removed in the meantime`;
+  if (revision === 0) return `the name "${name}" is taken: choose another name`;
+  if (!row.isFromPage) return `"${name}" belongs to a file: change that file, and run \`rollcall apply\``;
+  if (revision === null || revision === row.revision) return null;
+  return `"${name}" was changed by ${row.changed?.by || 'somebody else'} in the meantime: load it again, and repeat your change`;
+}
+
+/**
+ * `put` or `remove` has the definition `name`. Only its own `revision` is compared, so that people can edit
+ * different definitions at the same time.
+ */
+export const editBody = definitionsBody
+  .omit({ after: true, notify: true })
+  .extend({ name: boundedName, revision: count, author: storedAuthor });
+export type Edit = z.infer<typeof editBody>;
+
+export function applyEdit(
+  change: Change<FleetState & EnrollmentState>,
+  body: Edit,
+): ApplyResult<{ event: number }> {
+  const conflict = editConflict(change.state, body.name, body.revision);
+  if (conflict !== null) return reject('INDEX_CHANGED', conflict);
+  return storeDefinitions(change, body, { ...authorFields(body.author, change.wallMs), isFromPage: true });
+}
+
+/** A pause is maintenance mode without a time limit. In addition, no run of a paused cron job is expected. */
+export function isPaused(state: CoreState & FleetState & MaintenanceLimitsState, name: string): boolean {
+  const run = state.cronRuns.get(name);
+  if (run !== undefined) return run.isPaused === true;
+  return (
+    state.catalog.check(name, nodeMaintenance) !== undefined &&
+    maintenanceEndWallMs(state.maintenanceLimits.get(name), nodeMaintenance) === null
+  );
+}
+
+export const pauseBody = z.object({ node: boundedName, enable: z.boolean(), reason: shortenedText });
+
+export function applyPause(
+  change: Change<FleetState & MaintenanceLimitsState>,
+  body: z.infer<typeof pauseBody>,
+): ApplyResult {
+  const { state } = change;
+  const { node, enable } = body;
+  const conflict = editConflict(state, node, null);
+  if (conflict !== null) return reject('INDEX_CHANGED', conflict);
+  if (isPaused(state, node) === enable) return unchanged;
+  const run = state.cronRuns.get(node);
+  if (run !== undefined && enable) setCronRun(state, node, { ...run, isPaused: true });
+  return applyMaintenance(change, body);
+}
