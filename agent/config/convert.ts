@@ -3,7 +3,6 @@
  * the monitoring tool Gatus become rollcall targets, that is, nodes without an agent that other agents check.
  */
 import { basename, extname } from 'node:path';
-import { Document } from 'yaml';
 import { isDuration, nameOf, unwrap } from '../../proto/schema/definitions/decode.ts';
 import { checkInput, serviceInput } from '../../proto/schema/definitions.ts';
 import { durationFromNanoseconds, formatDuration } from '../../proto/text/duration.ts';
@@ -13,7 +12,7 @@ import { readTree } from './load.ts';
 import { type Problem, Problems } from './problems.ts';
 import { type ConfigFile, readConfigFiles } from './sources/files.ts';
 import { placeOfSource, toPlain } from './sources/source-tree.ts';
-import { yamlText } from './yaml-text.ts';
+import { toYaml } from './yaml-text.ts';
 
 export interface ConvertedFile {
   /** Name of the input with the extension `.yaml`. */
@@ -77,11 +76,6 @@ function convert(file: ConfigFile, problems: Problems): string | undefined {
   if ('checks' in plain) plain.checks = inYamlForm(checkInput.array(), plain.checks);
   if ('services' in plain) plain.services = inYamlForm(serviceInput.array(), plain.services);
   return Object.keys(plain).length === 0 ? '' : toYaml(plain);
-}
-
-/** Formats a value as YAML, without wrapping long values. */
-export function toYaml(value: unknown): string {
-  return yamlText(new Document(value));
 }
 
 /**

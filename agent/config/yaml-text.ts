@@ -1,5 +1,10 @@
-import { type Document, Scalar, type ToStringOptions, visit } from 'yaml';
+import { Document, Scalar, type ToStringOptions, visit } from 'yaml';
 import { escapeControlChars } from '../../proto/text/control-chars.ts';
+
+/** Formats a value as YAML, without wrapping long values. */
+export function toYaml(value: unknown): string {
+  return yamlText(new Document(value));
+}
 
 /**
  * Formats a YAML document without folding long lines. Strings with control characters are double-quoted,

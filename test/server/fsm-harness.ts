@@ -86,7 +86,11 @@ export class FsmHarness {
   /** As `rollcall apply`. Throws what the leader would refuse before it proposes. */
   define(definitions: Definitions, prune = false): CommandResultOf<'fleet.put'> {
     const plan = runAtOnce(planApply(this.fsm.state, sourcesOf(definitions), prune));
-    return this.commit({ kind: 'fleet.put', v: 1, ...commandOf(plan, { by: 'ann', token: '', isRestricted: false }, 'dc1') });
+    return this.commit({
+      kind: 'fleet.put',
+      v: 1,
+      ...commandOf(plan, { by: 'ann', token: '', isRestricted: false }, 'dc1'),
+    });
   }
 
   #append(kind: 'command' | 'membership' | 'noop', data: Uint8Array): CommandResult | null {

@@ -40,7 +40,12 @@ async function list(options: SharedOptions & { site?: string }, io: Io): Promise
         (agent) => `${agent.Node} (${agent.Status})`,
       );
       const agreeing = Agents.filter((agent) => agent.Status === Status).map(({ Node }) => Node);
-      return [Name, CheckID, Paused ? `paused (${Status})` : Status, [...differing, ...agreeing].join(', ') || '(none)'];
+      return [
+        Name,
+        CheckID,
+        Paused ? `paused (${Status})` : Status,
+        [...differing, ...agreeing].join(', ') || '(none)',
+      ];
     }),
   );
   await printTable(io, ['Website or device', 'Check', 'Status', 'Agents'], rows);

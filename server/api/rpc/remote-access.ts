@@ -75,6 +75,7 @@ const methodsByRule: Readonly<Record<RemoteRule, readonly RpcMethod[]>> = {
     'GET /v1/targets',
     'GET /v1/targets/{target}',
     'GET /v1/cron-jobs',
+    'definition.list',
     'GET /v1/enrollment/revoked-members',
   ],
   apiClient: [

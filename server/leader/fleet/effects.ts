@@ -56,7 +56,14 @@ export function* effectsOf(
   const changes: FleetChange[] = [];
   for (const { kind, source, definition, before } of plan.changed) {
     const hosts = kind === 'fleet_checks' ? affected(before, definition) : null;
-    changes.push({ kind, name: definition.name, before: before?.source ?? null, after: source, hosts, ...(before?.isFromPage && { wasFromPage: true }) });
+    changes.push({
+      kind,
+      name: definition.name,
+      before: before?.source ?? null,
+      after: source,
+      hosts,
+      ...(before?.isFromPage && { wasFromPage: true }),
+    });
     yield;
   }
   for (const row of plan.removed) {

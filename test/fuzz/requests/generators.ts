@@ -513,8 +513,36 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
     },
     (w) => request('PUT /v1/txn', [{ KV: { Verb: 'set', Key: checkId(w), Value: 'YQ==', Flags: 1 } }]),
   ],
-  'fleet.put': [apply, apply],
-  'fleet.putWithPage': [
+  'fleet.put': [
+    (w) =>
+      request('fleet.remove', {
+        kind: 'cron_jobs',
+        names: [keyOf(w, w.state.cronRuns)],
+        dryRun: false,
+        by: 'ada',
+      }),
+  ],
+  'fleet.edit': [
+    (w) => {
+      const name = w.random.pick(['backup', 'report']);
+      const row = w.state.fleet.cron_jobs.get(name);
+      const seen = row === undefined ? null : { name, revision: row.revision };
+      if (seen !== null && w.random.chance(0.3)) return request('definition.remove', { seen, by: 'ada' });
+      const source = JSON.stringify({ name, every: w.random.pick(['1m', '1h']) });
+      return request('definition.put', { kind: 'cron_jobs', source, seen, dryRun: false, by: 'ada' });
+    },
+  ],
+  'fleet.pause': [
+    (w) =>
+      request('definition.pause', {
+        name: keyOf(w, w.state.cronRuns),
+        enable: w.random.chance(0.6),
+        by: 'ada',
+      }),
+  ],
+  'fleet.apply': [
+    apply,
+    apply,
     (w) =>
       request('fleet.put', {
         definitions: [],

@@ -140,7 +140,14 @@ async function remove(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRe
 
 const hostsJson = ({ count, names }: HostList) => ({ Count: count, Names: names });
 
-function changeJson({ kind, name, before, after, hosts, wasFromPage }: FleetChange): ApiApplyResult['Changes'][number] {
+function changeJson({
+  kind,
+  name,
+  before,
+  after,
+  hosts,
+  wasFromPage,
+}: FleetChange): ApiApplyResult['Changes'][number] {
   return {
     Action: before === null ? 'add' : after === null ? 'remove' : 'change',
     Kind: kind,

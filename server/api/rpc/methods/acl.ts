@@ -188,7 +188,7 @@ function withoutParsed({ parsedRules: _, ...policy }: AclPolicy): Omit<AclPolicy
  * Returns the name of the person who uses a token, which is the token's description. Returns '' for the
  * tokens that rollcall has described itself, such as the operator token of a server.
  */
-function userNameOf({ tokens, bootstrapIndex }: AclState, accessorId: string): string {
+export function userNameOf({ tokens, bootstrapIndex }: AclState, accessorId: string): string {
   const { description, enrolled, login, secretHash, createIndex } = tokens.get(accessorId)!;
   const isGenerated = enrolled || login || secretHash === '' || createIndex === bootstrapIndex;
   return isGenerated ? '' : description.trim().slice(0, 100);

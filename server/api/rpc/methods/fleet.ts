@@ -44,7 +44,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
     readBarrier: 'default',
     handle: async (params, request) => {
       const { definitions, prune, dryRun, by } = params;
-      const { context, consensus, caller } = request;
+      const { context, consensus } = request;
       const { fsm, raftNode } = consensus;
       const plan = await runSliced(
         context.clock,
@@ -60,7 +60,12 @@ export const fleetMethods = defineMethods(fleetRpc, {
       const author = authorOf(request, by);
       const answer = {
         changes: [...changes, ...notify.changes, ...page.changes],
-        warnings: [...takeoverWarnings(fsm.state, plan, author), ...warnings, ...notify.warnings, ...unknownOnPage],
+        warnings: [
+          ...takeoverWarnings(fsm.state, plan, author),
+          ...warnings,
+          ...notify.warnings,
+          ...unknownOnPage,
+        ],
         unchanged: plan.given.length - plan.changed.length + notify.unchanged + page.unchanged,
         rerouted: notify.rerouted,
       };
@@ -69,7 +74,13 @@ export const fleetMethods = defineMethods(fleetRpc, {
       const { event } = await raftNode.propose(
         fsm.state.level < editingLevel
           ? { kind: 'fleet.put', v: 1, ...command }
-          : { kind: 'fleet.apply', v: 1, ...command, author: { by: author.by, isRestricted: author.isRestricted }, ...(page.changes.length > 0 && { statusPage: page.source }) },
+          : {
+              kind: 'fleet.apply',
+              v: 1,
+              ...command,
+              author: { by: author.by, isRestricted: author.isRestricted },
+              ...(page.changes.length > 0 && { statusPage: page.source }),
+            },
       );
       return { ...answer, offset: event };
     },
@@ -273,6 +284,9 @@ function readTargets(names: readonly string[], request: MethodRequest) {
   const access = request.caller.access();
   const rows = names.flatMap((name) => (access.allows('node:read', name) && targets.get(name)) || []);
   const monitor = monitorOf(request);
-  const statuses = mapSliced(rows, (row) => ({ ...monitor.statusOf(row), ...(isPaused(state, row.name) && { Paused: true }) }));
+  const statuses = mapSliced(rows, (row) => ({
+    ...monitor.statusOf(row),
+    ...(isPaused(state, row.name) && { Paused: true }),
+  }));
   return runSliced(request.context.clock, statuses, 'reads');
 }

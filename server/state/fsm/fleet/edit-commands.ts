@@ -9,7 +9,13 @@ import type { CoreState } from '../core-state.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { count } from '../table.ts';
-import { applyMaintenance, authorFields, definitionsBody, storeDefinitions, storedAuthor } from './commands.ts';
+import {
+  applyMaintenance,
+  authorFields,
+  definitionsBody,
+  storeDefinitions,
+  storedAuthor,
+} from './commands.ts';
 import { type FleetRow, type FleetState, setCronRun } from './state.ts';
 
 /** Returns the target or cron job with this name. No name is used by both kinds. */

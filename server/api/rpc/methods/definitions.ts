@@ -1,0 +1,139 @@
+/** RPC methods with which the web page reads and changes one target or cron job. */
+
+import { isOnlyEditor, mayEdit, requireEditing } from '../../../../proto/acl/editor.ts';
+import { ExpectedError } from '../../../../proto/errors.ts';
+import { mapSliced } from '../../../../proto/runtime/slices/lists.ts';
+import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
+import type { ApiDefinitionSummary, EditableKind } from '../../../../proto/schema/api/definitions.ts';
+import { editingLevel } from '../../../../proto/schema/constants.ts';
+import { definitionsRpc, type ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
+import { isoTime } from '../../../../proto/text/iso-time.ts';
+import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
+import { notFinalizedText } from '../../../../proto/version.ts';
+import { editCommand, planEdit, requireUnchanged } from '../../../leader/fleet/edit-plan.ts';
+import { effectsOf } from '../../../leader/fleet/effects.ts';
+import type { Author } from '../../../leader/fleet/plan.ts';
+import { parsed } from '../../../state/fsm/fleet/definitions.ts';
+import { editableRow, isPaused } from '../../../state/fsm/fleet/edit-commands.ts';
+import type { FleetRow } from '../../../state/fsm/fleet/state.ts';
+import type { State } from '../../../state/fsm/state.ts';
+import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
+import { userNameOf } from './acl.ts';
+
+function editors(_: unknown, { caller }: MethodRequest): void {
+  requireEditing(caller.access());
+}
+
+// A second attempt would report a conflict with the first one.
+const write = { access: editors, ...leaderRead, idempotency: 'notIdempotent' } as const;
+
+export const definitionMethods = defineMethods(definitionsRpc, {
+  'definition.list': {
+    access: 'filtered',
+    ...leaderRead,
+    handle: ({ name }, { context, consensus, caller }) => {
+      const { state } = consensus.fsm;
+      const access = caller.access();
+      const names = name ? [name] : [...state.fleet.targets.keys(), ...state.fleet.cron_jobs.keys()].sort();
+      const readable = mayEdit(access) ? names : names.filter((each) => access.allows('node:read', each));
+      const rows = readable.flatMap((each) => editableRow(state, each) ?? []);
+      const summaries = mapSliced(rows, (row) => summaryOf(state, row));
+      return runSliced(context.clock, summaries, 'reads');
+    },
+  },
+  'definition.read': {
+    access: editors,
+    ...leaderRead,
+    handle: ({ name }, request) => shown(storedRow(name, request), request),
+  },
+  'definition.put': {
+    ...write,
+    handle: async ({ kind, source, seen, dryRun, by }, request) => {
+      const { context, consensus } = request;
+      const { state } = consensus.fsm;
+      if (state.level < editingLevel)
+        throw new ExpectedError('BAD_REQUEST', notFinalizedText('editing on the web page'));
+      if (seen !== null) requireUnchanged(state, seen);
+      const author = authorOf(request, by);
+      const edit = await runSliced(context.clock, planEdit(state, kind, tryParseJson(source) ?? null, seen));
+      const { plan, name } = edit;
+      const effects = await runSliced(context.clock, effectsOf(state, plan));
+      const warnings = [...edit.warnings, ...effects.warnings];
+      const revision = seen?.revision ?? 0;
+      if (dryRun)
+        return {
+          summary: summaryOf(state, { kind, name, source, revision, isFromPage: true }),
+          source,
+          warnings,
+        };
+      request.authorize();
+      await consensus.raftNode.propose(editCommand(plan, { name, revision }, author, context.datacenter));
+      return { ...shown(storedRow(name, request), request), warnings };
+    },
+  },
+  'definition.remove': {
+    ...write,
+    handle: async ({ seen, by }, request) => {
+      const { fsm, raftNode } = request.consensus;
+      const row = storedRow(seen.name, request);
+      requireUnchanged(fsm.state, seen);
+      const plan = { after: fsm.state.fleetRevision, given: [], changed: [], removed: [row] };
+      await raftNode.propose(editCommand(plan, seen, authorOf(request, by), request.context.datacenter));
+      return {};
+    },
+  },
+  'definition.pause': {
+    ...write,
+    idempotency: 'idempotent',
+    handle: async ({ name, enable, by }, request) => {
+      const { fsm, raftNode } = request.consensus;
+      requireUnchanged(fsm.state, storedRow(name, request));
+      const author = authorOf(request, by).by;
+      const reason = author === '' ? 'Paused on the web page' : `Paused by ${author}`;
+      await raftNode.propose({ kind: 'fleet.pause', v: 1, node: name, enable, reason });
+      return {};
+    },
+  },
+});
+
+/**
+ * Returns who makes a change. `by` is the name that the client has sent. Only an operator can put that name
+ * in place of the one that belongs to the token.
+ */
+export function authorOf({ caller, consensus }: MethodRequest, by: string): Author {
+  const access = caller.access();
+  const { acl } = consensus.fsm.state;
+  const token = access.accessorId;
+  const own = acl.tokens.has(token) ? userNameOf(acl, token) : '';
+  const isRestricted = isOnlyEditor(access);
+  return { by: isRestricted ? own || by : by || own, token, isRestricted };
+}
+
+function storedRow(name: string, { consensus }: MethodRequest): FleetRow {
+  const row = editableRow(consensus.fsm.state, name);
+  if (row !== undefined) return row;
+  throw new ExpectedError('NOT_FOUND', `there is no website, device or cron job ${JSON.stringify(name)}`);
+}
+
+function summaryOf(state: Readonly<State>, row: FleetRow): ApiDefinitionSummary {
+  return {
+    Kind: row.kind as EditableKind,
+    Name: row.name,
+    Owner: row.isFromPage ? 'page' : 'file',
+    Revision: row.revision,
+    Paused: isPaused(state, row.name),
+    Restricted: row.isRestricted === true,
+    ChangedBy: row.changed?.by ?? '',
+    ChangedAt: isoTime(row.changed?.atWallMs ?? null),
+  };
+}
+
+function shown(row: FleetRow, { consensus, caller }: MethodRequest): ShownDefinition {
+  const { state } = consensus.fsm;
+  const run = row.isFromPage || !isOnlyEditor(caller.access()) ? state.cronRuns.get(row.name) : undefined;
+  return {
+    summary: summaryOf(state, row),
+    source: row.source,
+    ...(run && { job: { secret: run.secret, schedule: parsed('cron_jobs', row).schedule } }),
+  };
+}
