@@ -22,7 +22,7 @@ const forEditors = {
   access: { inHandler: editPermissions },
   rights: 'the token needs `editor:write` or `operator:write`.',
 } as const;
-const by = 'Name of the author, if the token has none.';
+const by = 'Name of the author. For an editor, the name of the token takes precedence.';
 const cas = 'Required: the `Revision` that you have read.';
 const base = 'The beginning of the URL in `Crontab`; default: `http://127.0.0.1:8500`.';
 const saveQuery = { 'dry-run': 'Only validate the definition.', base, by };

@@ -5,6 +5,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import type { ApiDefinition } from '../../../../proto/schema/api/definitions.ts';
 import { AgentHarness } from '../../agent-harness.ts';
 import { rollcall } from '../harness.ts';
 
@@ -199,4 +200,53 @@ test('doctor and notify status report a failed heartbeat until one succeeds', as
 
 test('a silence without a pattern is answered with the options', async () => {
   expect((await run('silence', 'add', '--for', '1h', '--reason', 'x')).error).toContain('--node, --service');
+});
+
+const ask = (method: 'GET' | 'PUT' | 'POST' | 'DELETE', path: string, body?: object) =>
+  harness.request(method, `/v1/definitions${path}`, body, { 'X-Consul-Token': secret });
+
+test('the page adds, changes and pauses a website, and its YAML takes the website over', async () => {
+  const shop = (interval: unknown) => ({
+    Kind: 'targets',
+    Definition: {
+      name: 'shop',
+      checks: [{ id: 'home', http: siteUrl, interval, header: { 'X-Token': ['SEKRET3'] } }],
+    },
+  });
+  expect((await ask('POST', '', shop(30))).json()).toMatchObject({
+    Errors: [{ Path: ['checks', 0, 'interval'] }],
+  });
+  const added = (await ask('POST', '?by=eve', shop('1m'))).json<ApiDefinition>();
+  expect(added).toMatchObject({ Owner: 'page', ChangedBy: 'eve', Paused: false });
+  expect((await ask('POST', '', shop('1m'))).json()).toMatchObject({ Errors: [{ Path: ['name'] }] });
+  const { YAML } = (await ask('PUT', `/shop?cas=${added.Revision}`, shop('2m'))).json<ApiDefinition>();
+  expect((await ask('PUT', `/shop?cas=${added.Revision}`, shop('3m'))).status).toBe(409);
+  await ask('PUT', '/pause/shop?enable=true');
+  await apply('targets: []', '--prune');
+  expect((await run('targets')).out).toMatch(/^shop +home +paused/m);
+  expect(await run('export')).toMatchObject({
+    out: expect.stringContaining('# Added on the web page.\n  - name: shop'),
+    error: expect.stringContaining('takes over shop'),
+  });
+  expect((await run('export', '--only-files')).out).toContain('targets: []');
+  for (const flags of [['--dry-run'], []]) {
+    expect(await apply(YAML, ...flags)).toMatchObject({
+      out: expect.stringMatching(/^~ target shop: the file takes it over from the web page\n\S/),
+      error: expect.stringContaining('the pause continues'),
+    });
+  }
+  expect((await run('export')).out).toContain('SEKRET3');
+  const taken = (await ask('GET', '/shop')).json<ApiDefinition>();
+  expect(taken).toMatchObject({ Owner: 'file', ChangedBy: 'ann' });
+  expect((await ask('DELETE', `/shop?cas=${taken.Revision}`)).status).toBe(409);
+  expect((await harness.request('GET', '/v1/definitions')).json()).toEqual([]);
+});
+
+test('the URL in the crontab line of a new job works until the page removes the job', async () => {
+  const body = { Kind: 'cron_jobs', Definition: { name: 'report', every: '1h' } };
+  const { Crontab, Revision } = (await ask('POST', `?base=${harness.url}`, body)).json<ApiDefinition>();
+  const url = /--url (\S+)/.exec(Crontab)![1]!;
+  expect((await fetch(url)).status).toBe(200);
+  await ask('DELETE', `/report?cas=${Revision}`);
+  expect((await fetch(url)).status).toBe(404);
 });

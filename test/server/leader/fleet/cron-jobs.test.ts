@@ -49,7 +49,7 @@ async function started(job: object = {}) {
   const pause = (ms: number) => {
     pausedMs += ms;
   };
-  return { at, define, secret, changes, pause, virtual, harness };
+  return { at, commit, define, secret, changes, pause, virtual, harness };
 }
 
 test('a job that has never run is critical when its first grace time ends, in its time zone', async () => {
@@ -237,3 +237,22 @@ test('apply warns about an expression that cron reads in another way', () => {
     expect.stringMatching(/^cron_jobs monthly: .* every Monday/),
   ]);
 });
+
+test.each([
+  [{}, 'fleet.pause', '27 03:59:59', '27 04:00:00'],
+  [{ every: '2h' }, 'fleet.maintenance', '26 14:59:59', '26 15:00:00'],
+] as const)(
+  'the paused job %j is not late, and its schedule starts anew after %s',
+  async (job, kind, before, late) => {
+    const { at, commit, harness } = await started(job);
+    const jobs = harness.fsm.state.fleet.cron_jobs;
+    jobs.set('backup', { ...jobs.get('backup')!, isFromPage: true });
+    await at('22 12:30:00', 'success');
+    await at('22 12:40:00', 'start');
+    commit({ kind: 'fleet.pause', v: 1, node: 'backup', enable: true, reason: '' });
+    expect(await at('26 12:00:00')).toMatch(/^passing/);
+    commit({ kind, v: 1, node: 'backup', enable: false, reason: '' });
+    expect(await at(before)).toMatch(/^passing/);
+    expect(await at(late)).toMatch(/^critical The job was due/);
+  },
+);

@@ -73,6 +73,7 @@ test('the JSON of every GET route of a running agent has the documented form, wi
     Config: { JWTValidationPubKeys: [signerOf().pem] },
   });
   const generatedIds: Record<string, string> = {
+    '/v1/definitions/{name}': 'backup',
     '/v1/session/info/{id}': session,
     '/v1/acl/role/{id}': await putAcl('role', { Name, Policies: [{ Name }] }),
     '/v1/acl/binding-rule/{id}': await putAcl('binding-rule', {
