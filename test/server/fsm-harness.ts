@@ -89,7 +89,7 @@ export class FsmHarness {
     return this.commit({
       kind: 'fleet.put',
       v: 1,
-      ...commandOf(plan, { by: 'ann', token: '', isRestricted: false }, 'dc1'),
+      ...commandOf(plan, { by: 'ann', token: '' }, 'dc1'),
     });
   }
 

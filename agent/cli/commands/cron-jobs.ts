@@ -5,7 +5,7 @@ import { type Api, HttpError } from '../http-api.ts';
 import { notOfKind, onlyOfSite } from '../listed-nodes.ts';
 import { relativeTime } from '../output/age.ts';
 import { printTable } from '../output/table.ts';
-import { type Io, isTerminal } from '../terminal.ts';
+import { Exit, exitFailed, type Io, isTerminal } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
 import { runCommand } from './cron-jobs-run.ts';
 
@@ -16,7 +16,7 @@ export function command(io: Io): Command {
     .addCommand(runCommand(io))
     .addHelpText(
       'after',
-      '\nThe path of a URL works at every agent. Only a token with operator:write sees it.',
+      '\nThe path of a URL works at every agent. Only a token with operator:write, or the one that created the job, sees it.',
     )
     .action((name: string | undefined, options: SharedOptions & WatchOptions) =>
       watch(options, io, (screen) =>
@@ -56,6 +56,11 @@ async function list(options: SharedOptions & { site?: string }, io: Io): Promise
 async function printUrl(name: string, options: SharedOptions, io: Io): Promise<void> {
   const api = apiOf(options, io);
   const url = (await readUrls(api)).get(name);
+  if (url === undefined && (await api.json('/v1/cron-jobs')).some(({ Name }) => Name === name))
+    throw new Exit(
+      exitFailed,
+      'the URL needs a token with operator:write, or the token that created the job',
+    );
   if (url === undefined) throw await notOfKind(api, 'job', name);
   await (options.format === 'json' ? printJson(io, { Name: name, URL: url }) : io.print(`${url}\n`));
 }

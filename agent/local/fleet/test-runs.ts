@@ -17,7 +17,7 @@ interface Ports {
   outputLimits(): OutputLimits;
 }
 
-/** The leader limits the number of checks and their timeouts. */
+/** The server limits the number of checks and their timeouts. */
 export async function testCheck(ports: Ports, check: FleetCheckDefinition): Promise<TestResult> {
   const definition = await admit(check, ports.policy);
   const { bytesMax, discard } = ports.outputLimits();

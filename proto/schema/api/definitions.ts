@@ -18,7 +18,7 @@ export const definitionSummary = z.object({
   Owner: z.enum(['file', 'page']).describe('Only `rollcall apply` changes the definitions of a file.'),
   Revision: count.describe('The value for `cas`.'),
   Paused: z.boolean().describe('Whether it is in maintenance mode without a time limit.'),
-  Restricted: z.boolean().describe('Whether its last author had only the right of an editor.'),
+  Restricted: z.boolean().describe('Whether its checks run with the limits of an editor.'),
   ChangedBy: text.describe("Its last author, or ''."),
   ChangedAt: text.describe("When it was last changed, or ''."),
 });

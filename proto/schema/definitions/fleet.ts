@@ -35,7 +35,7 @@ export function uniqueName(kind: FleetKind, name: string): string {
 const sourceLengthMax = 64 * 1024;
 const agentsDefault = 3;
 const agentsMax = 9;
-const checksOfTargetMax = 100;
+export const checksOfTargetMax = 100;
 const patternsMax = 64;
 /** Default time by which a cron job may be late. It is one hour, as in Healthchecks.io. */
 const graceMsDefault = 3_600_000;

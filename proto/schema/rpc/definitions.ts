@@ -13,7 +13,7 @@ const seen = z.object({ name, revision: z.number().int().positive() });
 
 export interface ShownDefinition {
   readonly summary: ApiDefinitionSummary;
-  /** The JSON of the definition, with its secrets hidden. */
+  /** The JSON of the definition, whose secrets are hidden from an editor. */
   readonly source: string;
   /** Set for a cron job whose secret the caller may see. */
   readonly job?: {

@@ -7,6 +7,8 @@ import { z } from 'zod';
 import { fleetRoutes } from '../../rpc/forwarded-routes.ts';
 import { type appliedKinds, checkStatuses, fleetKinds, reportedLengthMax } from '../constants.ts';
 import type { FleetCheckDefinition, FleetKind } from '../definitions/fleet.ts';
+import type { DefinitionProblem } from '../definitions/problem.ts';
+import type { TestResult } from './agents.ts';
 import { rpcOfRoutes } from './forwarded.ts';
 import { call, type Nothing, noParams, stream } from './wire.ts';
 
@@ -205,6 +207,12 @@ export const fleetRpc = {
       results: z.array(targetResult).max(fleetDefinitionsMax.targets),
     }),
   ).returns<{ wantsAll: boolean; index: number }>(),
+  /** Runs the checks of a target once on the agent `node`, unless it has `errors`. Stores nothing. Added in 1.2. */
+  'targets.test': call(z.object({ source: z.string().max(1024 * 1024) })).returns<{
+    errors: readonly DefinitionProblem[];
+    node: string;
+    results: readonly TestResult[];
+  }>(),
   /** Returns pairs of each cron job's name and the secret in its report URL. */
   'cron.secrets': call(noParams).returns<{ secrets: ReadonlyArray<readonly [string, string]> }>(),
   /**

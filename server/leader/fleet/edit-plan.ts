@@ -3,12 +3,13 @@
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { ApiFieldErrors, EditableKind } from '../../../proto/schema/api/definitions.ts';
-import { parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
 import type { DefinitionProblem } from '../../../proto/schema/definitions/problem.ts';
 import { takenName } from '../../state/fsm/fleet/commands.ts';
 import { editConflict } from '../../state/fsm/fleet/edit-commands.ts';
 import type { State } from '../../state/fsm/state.ts';
-import { type Author, commandOf, type Plan, planApply } from './plan.ts';
+import { type Author, commandOf, type Plan, planApply, storedAuthorOf } from './plan.ts';
+import { type Editor, parseSubmitted } from './editor-rules.ts';
+import { unrestrictedWarnings } from './takeover.ts';
 
 type FieldProblem = Omit<DefinitionProblem, 'consul'>;
 
@@ -47,10 +48,11 @@ export function* planEdit(
   kind: EditableKind,
   value: unknown,
   seen: Seen | null,
+  editor: Editor = null,
 ): Work<{ plan: Plan; name: string; warnings: string[] }> {
-  const parsed = parseFleetDefinition(kind, value);
+  const parsed = parseSubmitted(state, kind, value, editor);
   if (!parsed.ok) throw invalidFields(parsed.errors);
-  const { name } = parsed.definition;
+  const { name } = parsed.definition.definition;
   const source = JSON.stringify(value);
   const refuseName = (message: string) => invalidFields([{ path: ['name'], message }]);
   if (seen !== null && name !== seen.name)
@@ -58,8 +60,8 @@ export function* planEdit(
   const isTaken = takenName(state, { put: [{ kind, name, source }], remove: [] }) !== null;
   if (isTaken || (seen === null && state.fleet[kind].has(name)))
     throw refuseName('is already in use: choose another name');
-  const plan = yield* planApply(state, [{ kind, source }], false);
-  return { plan, name, warnings: parsed.warnings.map(textOf) };
+  const plan = yield* planApply(state, [{ kind, source }], false, editor);
+  return { plan, name, warnings: [...parsed.warnings.map(textOf), ...unrestrictedWarnings(plan)] };
 }
 
 /** Returns the Raft command for a plan that stores or removes one definition. A new one has the revision 0. */
@@ -74,6 +76,6 @@ export function editCommand(plan: Plan, { name, revision }: Seen, author: Author
     put,
     remove,
     event: { ...event, Output: `${event.Output} on the web page` },
-    author: { by: author.by, isRestricted: author.isRestricted },
+    author: storedAuthorOf(plan, author),
   } as const;
 }

@@ -11,10 +11,8 @@ import { withLabels } from '../../../proto/schema/check-labels.ts';
 import { fleetKindNames, fleetKinds } from '../../../proto/schema/constants.ts';
 import {
   type CronJob,
-  type FleetDefinitions,
   type FleetKind,
   levelOfDefinition,
-  parseFleetDefinition,
   uniqueName,
 } from '../../../proto/schema/definitions/fleet.ts';
 import { type FleetSource, fleetDefinitionsMax } from '../../../proto/schema/rpc/fleet.ts';
@@ -30,6 +28,7 @@ import { sharedLimits } from '../../state/fsm/shared-limits.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { detectionTimeOf } from '../targets/detection-time.ts';
 import type { NotifyPlan } from './notify-plan.ts';
+import { type Editor, parseSubmitted, type Submitted } from './editor-rules.ts';
 
 /** Maximum number of names that the event lists for each action (added, changed, removed). */
 const namesMax = 100;
@@ -37,12 +36,7 @@ export const cronCheckName = 'Cron job';
 
 /** A definition from the request, together with the stored row that it replaces. */
 export type Given = {
-  [Kind in FleetKind]: {
-    readonly kind: Kind;
-    readonly source: string;
-    readonly definition: FleetDefinitions[Kind];
-    readonly before: FleetRow | undefined;
-  };
+  [Kind in FleetKind]: Submitted<Kind> & { readonly kind: Kind };
 }[FleetKind];
 
 export interface Plan {
@@ -65,19 +59,25 @@ export function* planApply(
   state: Readonly<State>,
   sources: readonly FleetSource[],
   prune: boolean,
+  editor: Editor = null,
 ): Work<Plan> {
   const after = state.fleetRevision;
   const given = new Map<string, Given>();
   const counts = { fleet_checks: 0, targets: 0, cron_jobs: 0 };
   for (const { kind, source } of sources) {
     const at = `${kind}[${counts[kind]++}]`;
-    const definition = parseGiven(kind, source, at);
+    const result = parseSubmitted(state, kind, tryParseJson(source) ?? null, editor);
+    if (!result.ok) {
+      const { path, message } = result.errors[0]!;
+      throw invalid(`${[at, ...path].join('.')}: ${message}`);
+    }
+    const { definition } = result.definition;
     // A server that goes back to the previous version must be able to read all stored definitions.
     if (state.level < commandLevels.supported && levelOfDefinition(kind, JSON.parse(source)) > state.level)
       throw invalid(notFinalizedText(`${at}: a key of "${definition.name}"`));
     const key = uniqueName(kind, definition.name);
     if (given.has(key)) throw invalid(`${at}: the name "${definition.name}" is used twice`);
-    given.set(key, { kind, source, definition, before: state.fleet[kind].get(definition.name) } as Given);
+    given.set(key, { kind, ...result.definition } as Given);
     yield;
   }
   const all = [...given.values()];
@@ -85,10 +85,9 @@ export function* planApply(
   const others = fleetKinds
     .flatMap((kind) => [...state.fleet[kind].values()])
     .filter((row) => !replaced.has(row));
-  const changed = all.filter(
-    ({ before, source }) => before === undefined || before.isFromPage || !isSameJson(before.source, source),
-  );
-  const isPruned = (row: FleetRow) => prune && !row.isFromPage;
+  const changed = all.filter(({ isUnchanged }) => !isUnchanged);
+  const isPruned = (row: FleetRow) =>
+    prune && !row.isFromPage && (editor === null || row.creator !== undefined);
   const removed = others.filter(isPruned);
   const kept = others.filter((row) => !isPruned(row));
   yield* refuseTooMany(all, kept);
@@ -129,17 +128,6 @@ function removalAdvice({ fleet }: Readonly<State>, kind: FleetKind, name: string
   return `\`rollcall export\` shows what was applied${local}`;
 }
 
-function parseGiven(kind: FleetKind, source: string, at: string): FleetDefinitions[FleetKind] {
-  const result = parseFleetDefinition(kind, tryParseJson(source) ?? null);
-  if (result.ok) return result.definition;
-  const { path, message } = result.errors[0]!;
-  throw invalid(`${[at, ...path].join('.')}: ${message}`);
-}
-
-function isSameJson(one: string, other: string): boolean {
-  return one === other || isDeepStrictEqual(JSON.parse(one), JSON.parse(other));
-}
-
 function* refuseTooMany(given: readonly Given[], kept: readonly FleetRow[]): Work<void> {
   const counts = { fleet_checks: 0, targets: 0, cron_jobs: 0 };
   let length = 0;
@@ -175,8 +163,12 @@ function invalid(message: string): ExpectedError {
 export interface Author {
   readonly by: string;
   readonly token: string;
-  /** Whether the token has only the right of an editor. */
-  readonly isRestricted: boolean;
+}
+
+/** Returns the `author` of the Raft commands `fleet.apply` and `fleet.edit`. */
+export function storedAuthorOf({ changed }: Plan, { by }: Author) {
+  const marked = changed.filter(({ marks }) => Object.keys(marks).length > 0);
+  return { by, marks: marked.map(({ definition, marks }) => [definition.name, marks] as const) };
 }
 
 export function commandOf(

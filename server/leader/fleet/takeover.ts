@@ -1,23 +1,40 @@
-/** Tells the person who runs `rollcall apply` which definitions of the web page the files take over. */
+/** Tells the author how a change affects the definitions that others have stored. */
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { isPaused } from '../../state/fsm/fleet/edit-commands.ts';
 import type { FleetRow } from '../../state/fsm/fleet/state.ts';
 import type { State } from '../../state/fsm/state.ts';
-import type { Author, Plan } from './plan.ts';
+import type { Plan } from './plan.ts';
 
-export function takeoverWarnings(state: Readonly<State>, { changed }: Plan, author: Author): string[] {
+export function takeoverWarnings(state: Readonly<State>, { changed }: Plan): string[] {
   const taken = changed.flatMap(({ before }) => (before?.isFromPage ? [before] : []));
   const warn = (rows: readonly FleetRow[], text: string) =>
     rows.length === 0 ? [] : [`${joinNames(rows.map(({ name }) => name))}: ${text}`];
   return [
     ...warn(taken, 'the web page can no longer change a definition that a file takes over'),
     ...warn(
-      taken.filter(({ kind, isRestricted }) => kind === 'targets' && isRestricted && !author.isRestricted),
-      'an editor wrote the checks, and in your file they run without the restrictions for editors',
-    ),
-    ...warn(
       taken.filter(({ name }) => isPaused(state, name)),
       'the pause continues until you run `rollcall maint --disable --node NAME`',
     ),
   ];
+}
+
+export function unrestrictedWarnings({ changed }: Plan): string[] {
+  const names = changed
+    .filter(({ kind, before, marks }) => kind === 'targets' && before?.isRestricted && !marks.isRestricted)
+    .map(({ definition }) => definition.name);
+  if (names.length === 0) return [];
+  return [
+    `${joinNames(names)}: an editor wrote the checks, and with your change they run without the restrictions for editors`,
+  ];
+}
+
+/** Names the targets and cron jobs of files that the `--prune` of an editor leaves alone. */
+export function unprunedWarnings({ fleet }: Readonly<State>, { given, removed }: Plan): string[] {
+  const handled = new Set([...given.map(({ before }) => before), ...removed]);
+  const names = [...fleet.targets.values(), ...fleet.cron_jobs.values()]
+    .filter((row) => !row.isFromPage && !handled.has(row))
+    .map(({ name }) => name);
+  return names.length === 0
+    ? []
+    : [`${joinNames(names)}: an editor's --prune keeps what an operator has stored`];
 }

@@ -9,6 +9,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type DefinitionProblem, problem } from '../../../proto/schema/definitions/problem.ts';
 import { credentialsIn, isPublicHeader } from '../../../proto/text/secrets.ts';
 import { checksOf, classOf, entriesOf, entryOf, folded } from './editor-keys.ts';
+import { checksOfTargetMax } from '../../../proto/schema/definitions/fleet.ts';
 
 const hidden = '(hidden)';
 /** The other assertions could search a response that repeats the secret. */
@@ -76,7 +77,9 @@ export function keepSecrets(
 ): { value: unknown; errors: DefinitionProblem[] } {
   const [checksKey, checks] = checksOf(given);
   const errors: DefinitionProblem[] = [];
-  if (!checks.some((check) => hiddenKeysOf(check).length > 0)) return { value: given, errors };
+  // The parser refuses a target with too many checks.
+  if (checks.length > checksOfTargetMax || !checks.some((check) => hiddenKeysOf(check).length > 0))
+    return { value: given, errors };
   const hasSameHosts = isDeepStrictEqual(entryOf(given, 'from')[1], entryOf(stored, 'from')[1]);
   const known = checksOf(stored)[1].map((check) => ({ check, request: requestOf(hideInCheck(check)) }));
   const filled = checks.map((check, at) => {

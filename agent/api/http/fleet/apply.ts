@@ -12,7 +12,8 @@ import { decodeJsonBody, readBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import type { ApiApplyResult, ApiDefinitions } from './apply-schemas.ts';
+import type { ApiApplyResult, ApiDefinitions, ApiTargetTest } from './apply-schemas.ts';
+import { editPermissions, requireEditing } from '../../../../proto/acl/editor.ts';
 
 const schemas = lazyImport(() => import('./apply-schemas.ts'));
 
@@ -31,12 +32,19 @@ const bodyValuesMax = bodyBytesMax / 4;
  * time slices.
  */
 const timeoutMs = 25_000;
+/** Longer than a server waits for the agent that runs a test. */
+const testTimeoutMs = 70_000;
+
+const forEditors = {
+  access: { inHandler: editPermissions },
+  rights: 'the token needs `operator:write`, or `editor:write` for targets and cron jobs.',
+} as const;
 
 export const applyRoutes = defineRoutes(schemas, {
   'PUT /v1/apply': {
     summary:
       'Stores definitions on the servers, as `rollcall apply` does. A definition describes a fleet check (a check that many hosts run), a target (a website or device without an agent), a cron job, a receiver of notifications, another key of `notify`, or a key of `status_page`. Either all definitions of the request are stored, or none.',
-    access: 'operator:write',
+    ...forEditors,
     query: {
       'dry-run': 'Only report what would change.',
       prune:
@@ -51,14 +59,14 @@ export const applyRoutes = defineRoutes(schemas, {
   'GET /v1/apply': {
     summary:
       'Returns all definitions that `rollcall apply` or the web page has stored. The secrets in `notify` are hidden. Checks may contain passwords, so reading them requires a write permission.',
-    access: 'operator:write',
+    ...forEditors,
     answer: 'definitions',
     handler: list,
   },
   'DELETE /v1/apply': {
     summary:
       'Removes single definitions, as `rollcall remove` does. A name that is not stored is skipped, and is reported in `Warnings`.',
-    access: 'operator:write',
+    ...forEditors,
     query: {
       kind: '`fleet_checks`, `targets` or `cron_jobs`.',
       name: 'Name of a target or cron job, or id of a fleet check. It can be given up to 100 times.',
@@ -68,9 +76,34 @@ export const applyRoutes = defineRoutes(schemas, {
     answer: 'applied',
     handler: remove,
   },
+  'PUT /v1/apply/test': {
+    summary:
+      'Runs the checks of a target once on one agent, and stores nothing. The limits are 10 checks and a timeout of 30 seconds.',
+    ...forEditors,
+    body: 'testedTarget',
+    answer: 'targetTest',
+    handler: test,
+  },
 });
 
+async function test(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiTargetTest>> {
+  requireEditing(request.access);
+  const source = JSON.stringify(decodeJsonBody(request.body));
+  const { errors, node, results } = await rpc.call('targets.test', { source }, { timeoutMs: testTimeoutMs });
+  return json({
+    Errors: errors.map(({ path, message }) => ({ Path: path, Message: message })),
+    Node: node,
+    Checks: results.map(({ check, status, output, durationMs }) => ({
+      CheckID: check,
+      Status: status,
+      Output: output,
+      DurationMs: durationMs,
+    })),
+  });
+}
+
 async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiApplyResult>> {
+  requireEditing(request.access);
   const bytes = await readBody(request.stream as IncomingMessage, bodyBytesMax);
   const body = (await schemas()).parseDefinitions(decodeJsonBody(bytes, bodyValuesMax));
   const definitions = fleetKinds.flatMap((kind) =>
@@ -122,6 +155,7 @@ async function requirePageLevel(rpc: RouteContext['rpc']): Promise<void> {
 }
 
 async function remove(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiApplyResult>> {
+  requireEditing(request.access);
   const kind = fleetKinds.find((each) => each === request.get('kind'));
   if (kind === undefined)
     throw new ExpectedError('BAD_REQUEST', `Invalid kind: it must be one of ${fleetKinds.join(', ')}`);
@@ -163,7 +197,8 @@ function changeJson({
   };
 }
 
-async function list(_request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiDefinitions>> {
+async function list(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiDefinitions>> {
+  requireEditing(request.access);
   const { definitions, notify, statusPage } = await rpc.call('fleet.list', {});
   const ofKind = (wanted: string) =>
     definitions.filter(({ kind }) => kind === wanted).map(({ source }) => JSON.parse(source));

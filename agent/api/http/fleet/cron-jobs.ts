@@ -17,6 +17,7 @@ import { paced } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
 import { defineRoutes, noSchemas, type Route, type RouteContext } from '../route.ts';
+import { editPermissions, requireEditing } from '../../../../proto/acl/editor.ts';
 
 /**
  * Number of bytes that are kept from the end of the body that a cron job sends. Only the last
@@ -85,9 +86,11 @@ export const cronJobRoutes = defineRoutes(noSchemas, {
   'GET /v1/cron-jobs/paths': {
     summary:
       'Returns a map from the name of each cron job to the secret path at which the job reports its runs. Every agent accepts reports at these paths.',
-    access: 'operator:write',
+    access: { inHandler: editPermissions },
+    rights: 'the token needs `operator:write`, or `editor:write` for the jobs that it has created.',
     answer: 'texts',
-    handler: async (_request, { rpc }): Promise<ApiResponse<Record<string, string>>> => {
+    handler: async (request, { rpc }): Promise<ApiResponse<Record<string, string>>> => {
+      requireEditing(request.access);
       const { secrets } = await rpc.call('cron.secrets', {});
       return json(Object.fromEntries(secrets.map(([name, secret]) => [name, `/v1/ping/${secret}`])));
     },

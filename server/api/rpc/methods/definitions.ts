@@ -1,6 +1,6 @@
 /** RPC methods with which the web page reads and changes one target or cron job. */
 
-import { isOnlyEditor, mayEdit, requireEditing } from '../../../../proto/acl/editor.ts';
+import { isOnlyEditor, mayEdit } from '../../../../proto/acl/editor.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { mapSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
@@ -19,10 +19,7 @@ import type { FleetRow } from '../../../state/fsm/fleet/state.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { userNameOf } from './acl.ts';
-
-function editors(_: unknown, { caller }: MethodRequest): void {
-  requireEditing(caller.access());
-}
+import { editorOf, editors, maySeeJobSecret, requireRemovable, sourceFor } from './editor-access.ts';
 
 // A second attempt would report a conflict with the first one.
 const write = { access: editors, ...leaderRead, idempotency: 'notIdempotent' } as const;
@@ -55,7 +52,10 @@ export const definitionMethods = defineMethods(definitionsRpc, {
         throw new ExpectedError('BAD_REQUEST', notFinalizedText('editing on the web page'));
       if (seen !== null) requireUnchanged(state, seen);
       const author = authorOf(request, by);
-      const edit = await runSliced(context.clock, planEdit(state, kind, tryParseJson(source) ?? null, seen));
+      const edit = await runSliced(
+        context.clock,
+        planEdit(state, kind, tryParseJson(source) ?? null, seen, editorOf(request)),
+      );
       const { plan, name } = edit;
       const effects = await runSliced(context.clock, effectsOf(state, plan));
       const warnings = [...edit.warnings, ...effects.warnings];
@@ -77,6 +77,7 @@ export const definitionMethods = defineMethods(definitionsRpc, {
       const { fsm, raftNode } = request.consensus;
       const row = storedRow(seen.name, request);
       requireUnchanged(fsm.state, seen);
+      requireRemovable([row], editorOf(request));
       const plan = { after: fsm.state.fleetRevision, given: [], changed: [], removed: [row] };
       await raftNode.propose(editCommand(plan, seen, authorOf(request, by), request.context.datacenter));
       return {};
@@ -105,8 +106,7 @@ export function authorOf({ caller, consensus }: MethodRequest, by: string): Auth
   const { acl } = consensus.fsm.state;
   const token = access.accessorId;
   const own = acl.tokens.has(token) ? userNameOf(acl, token) : '';
-  const isRestricted = isOnlyEditor(access);
-  return { by: isRestricted ? own || by : by || own, token, isRestricted };
+  return { by: isOnlyEditor(access) ? own || by : by || own, token };
 }
 
 function storedRow(name: string, { consensus }: MethodRequest): FleetRow {
@@ -128,12 +128,13 @@ function summaryOf(state: Readonly<State>, row: FleetRow): ApiDefinitionSummary 
   };
 }
 
-function shown(row: FleetRow, { consensus, caller }: MethodRequest): ShownDefinition {
-  const { state } = consensus.fsm;
-  const run = row.isFromPage || !isOnlyEditor(caller.access()) ? state.cronRuns.get(row.name) : undefined;
+function shown(row: FleetRow, request: MethodRequest): ShownDefinition {
+  const { state } = request.consensus.fsm;
+  const editor = editorOf(request);
+  const run = maySeeJobSecret(row, editor) ? state.cronRuns.get(row.name) : undefined;
   return {
     summary: summaryOf(state, row),
-    source: row.source,
+    source: sourceFor(editor, row.source),
     ...(run && { job: { secret: run.secret, schedule: parsed('cron_jobs', row).schedule } }),
   };
 }

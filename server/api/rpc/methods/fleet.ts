@@ -14,9 +14,9 @@ import { cronJobStatus, pingCommand } from '../../../leader/fleet/cron-jobs.ts';
 import { effectsOf } from '../../../leader/fleet/effects.ts';
 import { findUnknownNames } from '../../../leader/fleet/notify-effects.ts';
 import { exportedNotify } from '../../../leader/fleet/notify-secrets.ts';
-import { commandOf, planApply, planRemoval } from '../../../leader/fleet/plan.ts';
+import { commandOf, planApply, planRemoval, storedAuthorOf } from '../../../leader/fleet/plan.ts';
 import { planStatusPage } from '../../../leader/fleet/status-page-plan.ts';
-import { takeoverWarnings } from '../../../leader/fleet/takeover.ts';
+import { takeoverWarnings, unprunedWarnings, unrestrictedWarnings } from '../../../leader/fleet/takeover.ts';
 import { costOf } from '../../../leader/rate-limits.ts';
 import { metaOf } from '../../../state/fsm/catalog/host-fields.ts';
 import { agentNodes, parsedOrNull } from '../../../state/fsm/fleet/definitions.ts';
@@ -30,6 +30,16 @@ import { prepareNotify } from './apply-notify.ts';
 import { leaderTasksOf, untilStopped } from './context.ts';
 import { authorOf } from './definitions.ts';
 import { proposeUnlessRefused } from './propose-unless-refused.ts';
+import {
+  changesFor,
+  editorOf,
+  editors,
+  maySeeJobSecret,
+  requireApplying,
+  requireRemovable,
+  sourceFor,
+} from './editor-access.ts';
+import { testTarget } from './test-target.ts';
 
 function ofOwnNode(agent: { node: string; nodeId: string }, { context, caller }: MethodRequest): void {
   requireOwnNode(context, caller, agent);
@@ -37,7 +47,7 @@ function ofOwnNode(agent: { node: string; nodeId: string }, { context, caller }:
 
 export const fleetMethods = defineMethods(fleetRpc, {
   'fleet.put': {
-    access: 'operator:write',
+    access: requireApplying,
     runsOn: 'leader',
     // Repeating the call is harmless, because the second attempt finds no differences.
     idempotency: 'idempotent',
@@ -46,22 +56,25 @@ export const fleetMethods = defineMethods(fleetRpc, {
       const { definitions, prune, dryRun, by } = params;
       const { context, consensus } = request;
       const { fsm, raftNode } = consensus;
+      const editor = editorOf(request);
       const plan = await runSliced(
         context.clock,
-        planApply(fsm.state, definitions, prune && !params.isOnlyNotify),
+        planApply(fsm.state, definitions, prune && !params.isOnlyNotify, editor),
       );
       const { changes, warnings } = await runSliced(context.clock, effectsOf(fsm.state, plan));
-      const page = planStatusPage(fsm.state, params.statusPage, prune);
+      const page = planStatusPage(fsm.state, editor === null ? params.statusPage : undefined, prune);
       const unknownOnPage = await runSliced(
         context.clock,
         findUnknownNames(fsm.state, plan, 'status_page.groups', page.names),
       );
-      const notify = await prepareNotify(params, plan, request);
+      const notify = await prepareNotify({ ...params, prune: prune && editor === null }, plan, request);
       const author = authorOf(request, by);
       const answer = {
-        changes: [...changes, ...notify.changes, ...page.changes],
+        changes: [...(await changesFor(editor, changes, request)), ...notify.changes, ...page.changes],
         warnings: [
-          ...takeoverWarnings(fsm.state, plan, author),
+          ...takeoverWarnings(fsm.state, plan),
+          ...unrestrictedWarnings(plan),
+          ...(prune && editor !== null ? unprunedWarnings(fsm.state, plan) : []),
           ...warnings,
           ...notify.warnings,
           ...unknownOnPage,
@@ -70,6 +83,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
         rerouted: notify.rerouted,
       };
       if (dryRun || answer.changes.length === 0) return { ...answer, offset: 0 };
+      request.authorize();
       const command = commandOf(plan, author, context.datacenter, notify, page.changes);
       const { event } = await raftNode.propose(
         fsm.state.level < editingLevel
@@ -78,7 +92,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
               kind: 'fleet.apply',
               v: 1,
               ...command,
-              author: { by: author.by, isRestricted: author.isRestricted },
+              author: storedAuthorOf(plan, author),
               ...(page.changes.length > 0 && { statusPage: page.source }),
             },
       );
@@ -87,10 +101,20 @@ export const fleetMethods = defineMethods(fleetRpc, {
   },
   // Listing needs write permission, because the definitions may contain passwords.
   'fleet.list': {
-    access: 'operator:write',
+    access: editors,
     ...leaderRead,
-    handle: (_, { consensus }) => {
+    handle: async (_, request) => {
+      const { context, consensus } = request;
+      const editor = editorOf(request);
       const rows = fleetKinds.flatMap((kind) => sortedEntries(consensus.fsm.state.fleet[kind]));
+      if (editor !== null) {
+        const editable = rows.filter(([, { kind }]) => kind !== 'fleet_checks');
+        const hidden = mapSliced(editable, ([, { kind, source }]) => ({
+          kind,
+          source: sourceFor(editor, source),
+        }));
+        return { definitions: await runSliced(context.clock, hidden), notify: '' };
+      }
       const { appliedNotify, appliedStatusPage } = consensus.fsm.state;
       return {
         definitions: rows.map(([, { kind, source }]) => ({ kind, source })),
@@ -106,14 +130,20 @@ export const fleetMethods = defineMethods(fleetRpc, {
     handle: (_, { consensus }) => ({ source: consensus.fsm.state.appliedStatusPage }),
   },
   'fleet.remove': {
-    access: 'operator:write',
+    access: (params, request) =>
+      params.kind === 'fleet_checks'
+        ? request.caller.access().require('operator:write')
+        : editors(params, request),
     ...idempotentWrite,
     readBarrier: 'default',
     handle: async ({ kind, names, dryRun, by }, request) => {
       const { context, consensus } = request;
       const { fsm, raftNode } = consensus;
       const { plan, warnings } = await runSliced(context.clock, planRemoval(fsm.state, kind, names));
-      const { changes } = await runSliced(context.clock, effectsOf(fsm.state, plan));
+      const editor = editorOf(request);
+      requireRemovable(plan.removed, editor);
+      const effects = await runSliced(context.clock, effectsOf(fsm.state, plan));
+      const changes = await changesFor(editor, effects.changes, request);
       if (dryRun || changes.length === 0) return { changes, warnings, offset: 0 };
       const command = commandOf(plan, authorOf(request, by), context.datacenter);
       const { event } = await raftNode.propose({ kind: 'fleet.put', v: 1, ...command });
@@ -148,6 +178,8 @@ export const fleetMethods = defineMethods(fleetRpc, {
       return runSliced(context.clock, workOf(consensus.fsm.state, { name: node, meta }, digest), 'sync');
     },
   },
+  // Any server runs a test, because it can take longer than a request may wait for the leader.
+  'targets.test': { access: editors, runsOn: 'any', idempotency: 'notIdempotent', handle: testTarget },
   'targets.report': {
     access: ofOwnNode,
     ...idempotentWrite,
@@ -214,13 +246,16 @@ export const fleetMethods = defineMethods(fleetRpc, {
     },
   },
   'cron.secrets': {
-    access: 'operator:write',
+    access: editors,
     ...leaderRead,
-    handle: (_, { consensus }) => ({
-      secrets: sortedEntries(consensus.fsm.state.cronRuns).map(
-        ([name, { secret }]) => [name, secret] as const,
-      ),
-    }),
+    handle: (_, request) => {
+      const { cronRuns, fleet } = request.consensus.fsm.state;
+      const editor = editorOf(request);
+      const runs = sortedEntries(cronRuns).filter(([name]) =>
+        maySeeJobSecret(fleet.cron_jobs.get(name), editor),
+      );
+      return { secrets: runs.map(([name, { secret }]) => [name, secret] as const) };
+    },
   },
   // A cron job needs no token if its ping has the job's secret, which is a credential.
   'cron.ping': {

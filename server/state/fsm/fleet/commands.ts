@@ -32,6 +32,7 @@ import { commandList, count, eventEvidence } from '../table.ts';
 import { newCronRun, rescheduled, resumed } from './cron-commands.ts';
 import {
   detectionTimes,
+  editorMarks,
   type FleetRow,
   type FleetState,
   fleetSelector,
@@ -83,7 +84,11 @@ export const definitionsBody = z.object({
 });
 export type Definitions = z.infer<typeof definitionsBody>;
 
-export const storedAuthor = z.object({ by: z.string().max(256), isRestricted: z.boolean() });
+export const storedAuthor = z.object({
+  by: z.string().max(256),
+  /** For the targets and cron jobs that have any, by name. */
+  marks: commandList(z.tuple([boundedName, editorMarks]).readonly()),
+});
 
 export const filesBody = definitionsBody.extend({
   author: storedAuthor,
@@ -91,10 +96,14 @@ export const filesBody = definitionsBody.extend({
   statusPage: z.string().max(appliedPageLengthMax).exactOptional(),
 });
 
-type Origin = Pick<FleetRow, 'isFromPage' | 'isRestricted' | 'changed'>;
+type Origin = (definition: Named) => Pick<FleetRow, 'isFromPage' | 'isRestricted' | 'creator' | 'changed'>;
 
-export function authorFields({ by, isRestricted }: z.infer<typeof storedAuthor>, atWallMs: number): Origin {
-  return { ...(isRestricted && { isRestricted }), changed: { by, atWallMs } };
+export function authorFields({ by, marks }: z.infer<typeof storedAuthor>, atWallMs: number): Origin {
+  const byName = new Map(marks);
+  return ({ kind, name }) => ({
+    ...(kind !== 'fleet_checks' && byName.get(name)),
+    changed: { by, atWallMs },
+  });
 }
 
 const changedMeanwhile = reject(
@@ -112,7 +121,9 @@ export function applyDefinitions(
   change: Change<FleetState & EnrollmentState>,
   body: Definitions,
 ): ApplyResult<{ event: number }> {
-  return change.state.fleetRevision === body.after ? storeDefinitions(change, body, {}) : changedMeanwhile;
+  return change.state.fleetRevision === body.after
+    ? storeDefinitions(change, body, () => ({}))
+    : changedMeanwhile;
 }
 
 /** Stores and removes definitions. The caller has verified that they are the ones that the leader has seen. */
@@ -143,7 +154,7 @@ export function storeDefinitions(
       revision: index,
       ...(select && { select }),
       ...(detection && { detection }),
-      ...origin,
+      ...origin(definition),
     });
     putNode(change, definition, body.datacenter);
     if (schedule === undefined) continue;

@@ -6,10 +6,12 @@ import {
   type FleetDefinitions,
   type FleetKind,
   parseFleetDefinition,
+  type Target,
 } from '../../../../proto/schema/definitions/fleet.ts';
 import { defaultFleetPolicy, refusalOf, tooOldText } from '../../../../proto/schema/fleet-rights.ts';
 import type { State } from '../state.ts';
 import type { FleetRow } from './state.ts';
+import { editorLevel } from '../../../../proto/acl/editor.ts';
 
 const parsedRows = new WeakMap<FleetRow, unknown>();
 
@@ -23,9 +25,23 @@ export function parsedOrNull<Kind extends FleetKind>(
 ): FleetDefinitions[Kind] | null {
   if (!parsedRows.has(row)) {
     const parsed = parseFleetDefinition(kind, JSON.parse(row.source));
-    parsedRows.set(row, parsed.ok ? parsed.definition : null);
+    const isRestricted = kind === 'targets' && row.isRestricted;
+    if (!parsed.ok) parsedRows.set(row, null);
+    else parsedRows.set(row, isRestricted ? restricted(parsed.definition as Target) : parsed.definition);
   }
   return parsedRows.get(row) as FleetDefinitions[Kind] | null;
+}
+
+/** Marks the checks of an editor. An agent that would ignore the mark refuses them because of their level. */
+export function restricted(target: Target): Target {
+  const checks = target.checks.map(
+    (check): FleetCheckDefinition => ({
+      ...check,
+      isRestricted: true,
+      level: Math.max(editorLevel, check.level ?? 1),
+    }),
+  );
+  return { ...target, checks };
 }
 
 /** Returns the parsed definition. Throws PROTOCOL if this server cannot parse it. */

@@ -51,7 +51,8 @@ export function applyEdit(
 ): ApplyResult<{ event: number }> {
   const conflict = editConflict(change.state, body.name, body.revision);
   if (conflict !== null) return reject('INDEX_CHANGED', conflict);
-  return storeDefinitions(change, body, { ...authorFields(body.author, change.wallMs), isFromPage: true });
+  const fieldsOf = authorFields(body.author, change.wallMs);
+  return storeDefinitions(change, body, (definition) => ({ ...fieldsOf(definition), isFromPage: true }));
 }
 
 /** A pause is maintenance mode without a time limit. In addition, no run of a paused cron job is expected. */

@@ -27,6 +27,14 @@ export const detectionTimes = commandList(
   z.object({ check: boundedCheckId, failureMs: count, recoveryMs: count }),
 );
 
+export const editorMarks = z.object({
+  /** Set if an editor has chosen what the checks request. Agents then run them with an editor's limits. */
+  isRestricted: z.literal(true).exactOptional(),
+  /** The accessor id of the editor's token that created the definition, until an operator changes it. */
+  creator: z.string().max(64).exactOptional(),
+});
+export type EditorMarks = z.infer<typeof editorMarks>;
+
 /**
  * A stored definition. `revision` is the Raft index of the command that wrote it. Only fleet checks have
  * `select`, and only targets `detection`.
@@ -38,8 +46,7 @@ export const fleetRow = fleetSource.extend({
   detection: detectionTimes.exactOptional(),
   /** Set if the definition belongs to the web page. Otherwise it belongs to a file. */
   isFromPage: z.literal(true).exactOptional(),
-  /** Set if its last author had only the right of an editor. */
-  isRestricted: z.literal(true).exactOptional(),
+  ...editorMarks.shape,
   /** Missing if the definition was stored below command level 3. */
   changed: z.object({ by: z.string(), atWallMs: z.number() }).exactOptional(),
 });
@@ -78,7 +85,7 @@ export const cronRun = z.object({
   name: z.string(),
   /**
    * The secret part of the URL to which the job reports. It must be shown only to tokens with
-   * `operator:write`.
+   * `operator:write`, and to the `creator` of the job.
    */
   secret: z.string(),
   /** When the job was defined, or was resumed after a pause. */

@@ -145,7 +145,7 @@ function filled(): FsmHarness {
   harness.commit({
     kind: 'fleet.apply',
     v: 1,
-    author: { by: 'ann', isRestricted: false },
+    author: { by: 'ann', marks: [] },
     after: harness.fsm.state.fleetRevision,
     datacenter: 'dc1',
     put: [],

@@ -1,0 +1,61 @@
+/** What the RPC methods for definitions let an editor do and see. */
+import { isOnlyEditor, requireEditing } from '../../../../proto/acl/editor.ts';
+import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
+import { mapSliced } from '../../../../proto/runtime/slices/lists.ts';
+import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
+import type { FleetChange } from '../../../../proto/schema/rpc/fleet.ts';
+import { type Editor, whyProtected } from '../../../leader/fleet/editor-rules.ts';
+import { hideSecrets } from '../../../leader/fleet/target-secrets.ts';
+import type { FleetRow } from '../../../state/fsm/fleet/state.ts';
+import { denied } from '../../acl/denied.ts';
+import type { MethodRequest } from '../method.ts';
+
+/** The access rule for editors and operators. */
+export function editors(_: unknown, { caller }: MethodRequest): void {
+  requireEditing(caller.access());
+}
+
+export function editorOf({ caller }: MethodRequest): Editor {
+  const access = caller.access();
+  return isOnlyEditor(access) ? access.accessorId : null;
+}
+
+/** The access rule of `fleet.put`. With `prune`, an empty status page stands for files that have none. */
+export function requireApplying(
+  { definitions, notify, statusPage = '{}' }: ParamsOf<'fleet.put'>,
+  { caller }: MethodRequest,
+): void {
+  if (notify !== undefined || statusPage !== '{}' || definitions.some(({ kind }) => kind === 'fleet_checks'))
+    caller.access().require('operator:write');
+  requireEditing(caller.access());
+}
+
+/** Throws PERMISSION_DENIED if one of the definitions is protected from editors. */
+export function requireRemovable(rows: readonly FleetRow[], editor: Editor): void {
+  for (const row of editor === null ? [] : rows) {
+    const reason = whyProtected(row);
+    if (reason !== null) throw denied(reason);
+  }
+}
+
+/** Whoever knows the URL of a cron job can hide its failures, also after their token has expired. */
+export function maySeeJobSecret(row: FleetRow | undefined, editor: Editor): boolean {
+  return editor === null || row?.creator === editor;
+}
+
+export function sourceFor(editor: Editor, source: string): string {
+  return editor === null ? source : JSON.stringify(hideSecrets(JSON.parse(source)));
+}
+
+export async function changesFor(
+  editor: Editor,
+  changes: readonly FleetChange[],
+  { context }: MethodRequest,
+): Promise<readonly FleetChange[]> {
+  if (editor === null) return changes;
+  const hide = (source: string | null) => source && sourceFor(editor, source);
+  return runSliced(
+    context.clock,
+    mapSliced(changes, (change) => ({ ...change, before: hide(change.before), after: hide(change.after) })),
+  );
+}

@@ -1,0 +1,94 @@
+/** Runs a target that is not saved yet, on an agent that could be chosen to check it. */
+import { editorLevel } from '../../../../proto/acl/editor.ts';
+import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
+import type { ParamsOf, ResultOf } from '../../../../proto/rpc/rpc.ts';
+import { filterSliced } from '../../../../proto/runtime/slices/lists.ts';
+import { runSliced, type Work } from '../../../../proto/runtime/slices/scheduler.ts';
+import type { Target } from '../../../../proto/schema/definitions/fleet.ts';
+import { testedChecksMax } from '../../../../proto/schema/rpc/agents.ts';
+import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
+import { findForbidden, parseSubmitted } from '../../../leader/fleet/editor-rules.ts';
+import { obstacleFinder } from '../../../leader/fleet/obstacles.ts';
+import { agentNodes, restricted } from '../../../state/fsm/fleet/definitions.ts';
+import { isWithheld } from '../../../state/fsm/fleet/withheld.ts';
+import { mayCheckTarget } from '../../../state/fsm/fleet-selection.ts';
+import type { State } from '../../../state/fsm/state.ts';
+import type { MethodRequest } from '../method.ts';
+import { askAgent } from './agents.ts';
+import type { MethodContext } from './context.ts';
+import { editorOf } from './editor-access.ts';
+
+type Answer = ResultOf<'targets.test'>;
+
+const timeoutMsMax = 30_000;
+const agentsAskedMax = 3;
+const runningMax = 8;
+/** The number of tests for which each server is waiting. */
+const running = new WeakMap<MethodContext, number>();
+
+export async function testTarget(
+  { source }: ParamsOf<'targets.test'>,
+  request: MethodRequest,
+): Promise<Answer> {
+  const { context, consensus } = request;
+  const { state } = consensus.fsm;
+  const editor = editorOf(request);
+  const given = tryParseJson(source) ?? null;
+  const parsed = parseSubmitted(state, 'targets', given, editor);
+  if (!parsed.ok) return { errors: parsed.errors, node: '', results: [] };
+  const { definition } = parsed.definition;
+  // An editor may submit an operator's script unchanged, but may not run it.
+  const errors = editor === null ? [] : findForbidden(JSON.parse(parsed.definition.source), definition);
+  if (errors.length > 0) return { errors, node: '', results: [] };
+  const target = editor === null ? definition : restricted(definition);
+  if (target.checks.length > testedChecksMax)
+    throw new ExpectedError('BAD_REQUEST', `a test can run at most ${testedChecksMax} checks`);
+  const others = running.get(context) ?? 0;
+  if (others >= runningMax)
+    throw new ExpectedError('BUSY', 'too many tests are running: try again in a moment');
+  running.set(context, others + 1);
+  try {
+    return await runOnFirst(await runSliced(context.clock, agentsFor(state, target)), target, context);
+  } finally {
+    running.set(context, running.get(context)! - 1);
+  }
+}
+
+/** Returns a few agents that can check the target, beginning with those that check it already. */
+function* agentsFor(state: Readonly<State>, target: Target): Work<string[]> {
+  const selected = yield* filterSliced(
+    agentNodes(state),
+    (row) =>
+      row.state === 'alive' && mayCheckTarget(target.select, row) && !isWithheld(state, target, row.name),
+  );
+  if (selected.length === 0) throw new ExpectedError('BAD_REQUEST', 'no running agent may check this target');
+  // Agents of a lower level do not know `agent.test`.
+  const obstacleOn = obstacleFinder(target.checks.map((check) => ({ level: editorLevel, ...check })));
+  const able = (yield* filterSliced(selected, (row) => obstacleOn(row) === null)).map(({ name }) => name);
+  if (able.length === 0)
+    throw new ExpectedError(
+      'BAD_REQUEST',
+      `no agent can run the test, because ${obstacleOn(selected[0]!)!.reason}`,
+    );
+  const assigned = (state.targetAgents.get(target.name) ?? []).filter((name) => able.includes(name));
+  return [...new Set([...assigned, ...able])].slice(0, agentsAskedMax);
+}
+
+/** Asks the next agent only if no server is connected to the previous one. */
+async function runOnFirst(
+  [node = '', ...others]: readonly string[],
+  target: Target,
+  context: MethodContext,
+): Promise<Answer> {
+  const checks = target.checks.map(({ definition, ...check }) => ({
+    ...check,
+    definition: { ...definition, timeoutMs: Math.min(definition.timeoutMs, timeoutMsMax) },
+  }));
+  try {
+    const { results } = await askAgent('agent.test', { node, checks: JSON.stringify(checks) }, context);
+    return { errors: [], node, results };
+  } catch (error) {
+    if (others.length === 0 || !isExpected(error, 'NOT_FOUND')) throw error;
+    return runOnFirst(others, target, context);
+  }
+}

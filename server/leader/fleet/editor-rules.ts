@@ -1,0 +1,115 @@
+/**
+ * Decides what an editor may store and remove. The agents enforce the rules for addresses again with every
+ * connection, because only they know where a name or a redirect leads.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { editorLevel } from '../../../proto/acl/editor.ts';
+import {
+  type FleetDefinitions,
+  type FleetKind,
+  parseFleetDefinition,
+  type Target,
+} from '../../../proto/schema/definitions/fleet.ts';
+import {
+  type DefinitionProblem,
+  type ParsedDefinition,
+  problem,
+} from '../../../proto/schema/definitions/problem.ts';
+import { editorAddressText, referencesIn } from '../../../proto/schema/fleet-rights.ts';
+import { notFinalizedText } from '../../../proto/version.ts';
+import { parsedOrNull, restricted } from '../../state/fsm/fleet/definitions.ts';
+import type { EditorMarks, FleetRow } from '../../state/fsm/fleet/state.ts';
+import type { State } from '../../state/fsm/state.ts';
+import { checksOf, classOf, entriesOf, entryOf } from './editor-keys.ts';
+import { needsOf, ownAddressIn } from './obstacles.ts';
+import { hasSameRequests, hasVisibleSecret, keepSecrets } from './target-secrets.ts';
+
+/** The accessor id of the author's token if the author is only an editor, and null for an operator. */
+export type Editor = string | null;
+
+export interface Submitted<Kind extends FleetKind> {
+  readonly definition: FleetDefinitions[Kind];
+  /** The JSON to store. It has the kept secrets, and must not be shown to an editor. */
+  readonly source: string;
+  readonly before: FleetRow | undefined;
+  /** Whether a file already has this definition, so that nothing needs to be stored. */
+  readonly isUnchanged: boolean;
+  readonly marks: EditorMarks;
+}
+
+/** Parses a definition, puts its hidden secrets back, and applies the limits of an editor. */
+export function parseSubmitted<Kind extends FleetKind>(
+  state: Readonly<State>,
+  kind: Kind,
+  given: unknown,
+  editor: Editor,
+): ParsedDefinition<Submitted<Kind>> {
+  const name = entryOf(given, 'name')[1];
+  const stored = valueIn(typeof name === 'string' ? state.fleet[kind].get(name) : undefined);
+  const { value, errors } = keepSecrets(given, stored);
+  if (errors.length > 0) return { ok: false, errors };
+  const parsed = parseFleetDefinition(kind, value);
+  if (!parsed.ok) return parsed;
+  const { definition } = parsed;
+  const before = state.fleet[kind].get(definition.name);
+  // A secret that an editor writes out always counts as new. Otherwise the answer would confirm a guess.
+  const isComparable = before !== undefined && (editor === null || !hasVisibleSecret(given));
+  const isUnchanged = isComparable && !before.isFromPage && isDeepStrictEqual(valueIn(before), value);
+  if (editor !== null && !isUnchanged) {
+    const refused = findForbidden(value, definition);
+    const reason = before && whyProtected(before, 'address' in definition ? definition.address : '');
+    if (reason) refused.push(problem([], reason));
+    if (state.level < editorLevel) refused.push(problem([], notFinalizedText('the right of an editor')));
+    if (refused.length > 0) return { ok: false, errors: refused };
+  }
+  // The restriction follows whoever chose the requests, so it stays when an operator applies an export.
+  const isRestricted = isComparable && hasSameRequests(stored, value) ? before.isRestricted : editor !== null;
+  const creator = editor && (before === undefined ? editor : before.creator);
+  const marks = { ...(isRestricted && { isRestricted }), ...(creator ? { creator } : {}) };
+  const marked =
+    kind === 'targets' && isRestricted ? (restricted(definition as Target) as typeof definition) : definition;
+  return {
+    ...parsed,
+    definition: { definition: marked, source: JSON.stringify(value), before, isUnchanged, marks },
+  };
+}
+
+function valueIn(row: FleetRow | undefined): unknown {
+  return row && JSON.parse(row.source);
+}
+
+/** Returns what only an operator may use in a valid target or cron job. `definition` is the parsed `value`. */
+export function findForbidden(value: unknown, definition: FleetDefinitions[FleetKind]): DefinitionProblem[] {
+  if (!('checks' in definition)) return [];
+  const [checksKey, written] = checksOf(value);
+  return definition.checks.flatMap((check, at) => {
+    const refuse = (key: string, message: string) => [problem([checksKey, at, key], message)];
+    const ofKeys = entriesOf(written[at]).flatMap(([key, item]) => {
+      if (classOf(key, item) === undefined)
+        return refuse(key, 'can be used by an operator, but not by an editor');
+      const hasReference = referencesIn(JSON.stringify(item)).length > 0;
+      return hasReference
+        ? refuse(key, 'refers to a file or variable of a host, which an editor may not do')
+        : [];
+    });
+    if (ofKeys.length > 0) return ofKeys;
+    const { spec } = check.definition;
+    if (ownAddressIn(spec) === undefined && needsOf([check]).addressRights.length === 0) return [];
+    const [key] = entryOf(written[at], spec.type === 'dns' ? 'dns_server' : spec.type);
+    return refuse(key, `is not allowed: ${editorAddressText}`);
+  });
+}
+
+/**
+ * Returns why an editor may not remove a stored definition, or replace it with one that has `address`. Returns
+ * null if the editor may do so.
+ */
+export function whyProtected(row: FleetRow, address = ''): string | null {
+  const definition = parsedOrNull(row.kind, row);
+  if (definition === null || findForbidden(valueIn(row), definition).length > 0)
+    return `"${row.name}" has checks that an editor may not write, so only an operator can change or remove it`;
+  // Other checks and programs may send their secrets to NAME.node.consul.
+  if (row.creator === undefined && 'address' in definition && ![address, ''].includes(definition.address))
+    return `an operator has published the address of "${row.name}" in DNS, so an editor cannot change or remove that address`;
+  return null;
+}
