@@ -21,6 +21,7 @@ import { commandLevels, programVersion } from '../proto/version.ts';
 import { JwtVerifier } from './api/acl/jwt-verifier.ts';
 import { aclResetFile } from './api/acl/reset-file.ts';
 import type { HttpRequester } from './api/acl/signing-keys.ts';
+import { ProviderAccess } from './api/acl/sso/provider-access.ts';
 import { TokenAccess } from './api/acl/token-access.ts';
 import { RemoteUrls } from './api/enrollment/remote-urls.ts';
 import { drain } from './api/moves/drain.ts';
@@ -271,6 +272,7 @@ export class Server {
         request: ports.request ?? noRequests,
         stopping: this.#stopping.signal,
       }),
+      ssoProvider: new ProviderAccess({ clock, logger: ports.logger, request: ports.request ?? noRequests }),
       aclReset: aclResetFile(ports.disk, ports.folder),
     });
     this.#transport = ports.transport({

@@ -50,7 +50,7 @@ export const connectionGroup = 'Connection options:';
 export function withConnection(command: Command): Command {
   // Do not use commander's `.env()` for ROLLCALL_HTTP_ADDR: it reads `process.env`, which would make tests
   // depend on the real environment. `apiOf` reads the variable instead.
-  return command
+  command
     .optionsGroup(connectionGroup)
     .option(
       '--http-addr <address>',
@@ -59,8 +59,11 @@ export function withConnection(command: Command): Command {
     .addOption(
       new Option('--token <secret>', 'ACL token (default: ROLLCALL_HTTP_TOKEN)').conflicts('tokenFile'),
     )
-    .option('--token-file <file>', 'file with the ACL token (default: ROLLCALL_HTTP_TOKEN_FILE)')
-    .option('--ca-file <file>', 'CA certificate of an agent with HTTPS (default: ROLLCALL_CACERT)')
+    .option('--token-file <file>', 'file with the ACL token (default: ROLLCALL_HTTP_TOKEN_FILE)');
+  // In `sso set`, this option names the CA of the provider.
+  if (!command.options.some(({ long }) => long === '--ca-file'))
+    command.option('--ca-file <file>', 'CA certificate of an agent with HTTPS (default: ROLLCALL_CACERT)');
+  return command
     .option('--client-cert <file>', 'certificate for agents that require one (default: ROLLCALL_CLIENT_CERT)')
     .option('--client-key <file>', 'its private key (default: ROLLCALL_CLIENT_KEY)')
     .option('--tls-server-name <name>', 'name in the certificate (default: ROLLCALL_TLS_SERVER_NAME)')

@@ -59,6 +59,7 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
   kv: ['Read and write keys.', () => import('./commands/kv.ts')],
   lock: ['Run a command while holding a lock.', () => import('./commands/lock.ts')],
   acl: ['Manage tokens and policies.', () => import('./commands/acl.ts')],
+  sso: ['Let people sign in with their company account.', () => import('./commands/sso.ts')],
   operator: ['Manage Raft servers and recover from quorum loss.', () => import('./commands/operator.ts')],
   backup: ['Write one file from which the cluster can be restored.', () => import('./commands/backup.ts')],
   restore: [
@@ -92,7 +93,7 @@ const sections = {
   'Define what is checked:': 'apply remove export targets cron-jobs check',
   'Add and remove hosts:': 'init join-token enroll leave force-leave',
   'Run the agent of a host:': 'doctor validate reload config info agent',
-  'Administer the cluster:': 'backup restore acl allowed-services keyring operator',
+  'Administer the cluster:': 'backup restore acl sso allowed-services keyring operator',
   'Set up a cluster without init and enroll:': 'join keygen tls snapshot',
 };
 

@@ -4,6 +4,7 @@ import { nodeKinds } from '../../proto/schema/node-kind.ts';
 import { useAllProblems } from './data/lists.ts';
 import { hasData, isStale, startLive } from './data/live.ts';
 import { startRights } from './data/rights.ts';
+import { isSigningIn, resumeSignIn, signInError } from './data/sign-in.ts';
 import { startSilences } from './data/silences.ts';
 import { startStatus, status } from './data/status.ts';
 import { CheckPage } from './pages/check.tsx';
@@ -65,6 +66,7 @@ function ProblemCounter() {
 
 function Page() {
   const [list = ''] = path.value;
+  const showsLogin = query('login') !== '' || isSigningIn.value || signInError.value !== '';
   return (
     <>
       <a class="skip" href="#main">
@@ -80,7 +82,7 @@ function Page() {
       <TroubleBanner />
       <main id="main" class={isStale.value && list !== 'cluster' ? 'stale' : ''}>
         <ReadOnlyNotice />
-        {query('login') === '' ? <View /> : <Login />}
+        {showsLogin ? <Login /> : <View />}
       </main>
       <footer>
         <Freshness />
@@ -91,6 +93,7 @@ function Page() {
 }
 
 startRouting();
+resumeSignIn();
 startStatus();
 startRights();
 startSilences();

@@ -1,6 +1,6 @@
 /**
- * Tokens, policies, roles, auth methods and binding rules as the servers store them. Secrets are stored as
- * hashes only.
+ * Tokens, policies, roles, auth methods and binding rules as the servers store them. The secrets of tokens
+ * are stored as hashes only.
  */
 
 import { z } from 'zod';
@@ -163,7 +163,7 @@ export const jwtConfig = z.strictObject({
 });
 export type JwtConfig = z.infer<typeof jwtConfig>;
 
-/** An auth method. Its type is always `jwt`, the only supported type. */
+/** An auth method of type `jwt`. */
 export const authMethodInput = z.object({
   name: text,
   displayName: text,
@@ -178,7 +178,25 @@ export const authMethodInput = z.object({
   config: jwtConfig,
 });
 
-export const aclAuthMethod = authMethodInput.extend(indexes);
+/** The OpenID Connect provider for single sign-on. */
+export const oidcSettings = z.object({
+  issuer: text.regex(/^https?:\/\/[^\s@?#]+$/i, 'must be a URL such as https://id.example.com'),
+  /** The provider's CA, or '' for the CAs of the host. */
+  caPem: z.string().max(65_536),
+  clientId: identityName,
+  /** The provider needs the secret itself, so it is not hashed. Only snapshots may contain it. */
+  clientSecret: identityName,
+  clientAuth: z.enum(['post', 'basic']),
+  /** The scopes besides `openid`. An empty list means the default scopes. */
+  scopes: names,
+  groupsClaim: identityName.refine((name) => name !== '__proto__'),
+  /** Whether an address without the claim `email_verified` counts as verified. */
+  trustsEmail: z.boolean(),
+});
+export type OidcSettings = z.infer<typeof oidcSettings>;
+
+/** An auth method has the type `oidc` if it has that field, which needs command level 3. */
+export const aclAuthMethod = authMethodInput.extend({ oidc: oidcSettings.optional(), ...indexes });
 export type AclAuthMethod = Readonly<z.infer<typeof aclAuthMethod>>;
 
 export const bindTypes = ['service', 'node', 'role', 'policy'] as const;
@@ -204,3 +222,10 @@ export type BindingRuleInput = z.infer<typeof bindingRuleInput>;
 
 export const aclBindingRule = bindingRuleInput.extend(indexes);
 export type AclBindingRule = Readonly<z.infer<typeof aclBindingRule>>;
+
+/** The settings of single sign-on. Each rule binds a policy. */
+export const ssoInput = z.object({
+  oidc: oidcSettings,
+  rules: z.array(bindingRuleInput.omit({ authMethod: true, bindType: true })).max(500),
+});
+export type SsoInput = z.infer<typeof ssoInput>;

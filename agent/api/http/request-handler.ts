@@ -248,7 +248,8 @@ export class RequestHandler {
     isPretty(target);
     const makeSignal = () => this.#active.signalOf(response);
     const stream = route.streams ? request : null;
-    const parts = { path, param, query, headers: request.headers, stream, makeSignal };
+    const address = request.socket.remoteAddress;
+    const parts = { path, param, address, query, headers: request.headers, stream, makeSignal };
     if (this.#context.acl === null || route.access === 'anyone')
       return this.#serve(route, new ApiRequest(parts), this.#context, exchange);
     return this.#serveWithToken(route, parts, exchange);

@@ -49,6 +49,7 @@ export function decodePath(rawPath: string): string {
 export interface RequestParts {
   readonly path?: string;
   readonly param?: string;
+  readonly address?: string | undefined;
   readonly query: URLSearchParams;
   readonly headers: IncomingHttpHeaders;
   readonly body?: Buffer;
@@ -72,6 +73,8 @@ export class ApiRequest extends QueryParameters {
    * parameter.
    */
   readonly param: string;
+  /** The IP address from which the request came, or '' if it is unknown. */
+  readonly address: string;
   readonly headers: IncomingHttpHeaders;
   /** The request body. It stays empty until access is granted, because it is read only then. */
   body: Buffer;
@@ -93,6 +96,7 @@ export class ApiRequest extends QueryParameters {
   constructor({
     path = '',
     param = '',
+    address = '',
     query,
     headers,
     body = noBody,
@@ -104,6 +108,7 @@ export class ApiRequest extends QueryParameters {
   }: RequestParts) {
     super(query, path);
     this.param = param;
+    this.address = address;
     this.headers = headers;
     this.body = body;
     this.stream = stream;

@@ -39,6 +39,7 @@ import { checkValueRoutes } from './ui/check-values.ts';
 import { clusterStatusRoutes } from './ui/cluster-status.ts';
 import { gossipStatusRoutes } from './ui/gossip-status.ts';
 import { nodeActionRoutes } from './ui/node-actions.ts';
+import { ssoRoutes } from './ui/sso.ts';
 import { statusPageRoutes } from './ui/status-page.ts';
 
 /**
@@ -49,6 +50,7 @@ export const allRoutes = {
   ...rootRoutes,
   ...aclRoutes,
   ...aclLoginRoutes,
+  ...ssoRoutes,
   ...serverRoutes,
   ...joinTokenRoutes,
   ...agentRoutes,

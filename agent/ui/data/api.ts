@@ -9,6 +9,9 @@ import { root } from './root.ts';
 /** Storage key of the token. It includes the path prefix, because one proxy may serve several clusters. */
 const tokenKey = `rollcall-token${root}`;
 
+/** Storage key that exists if the token comes from single sign-on. */
+export const ssoKey = `rollcall-sso${root}`;
+
 /** Storage key of the user's name. The page behind the link in a notification reads it too. */
 export const userKey = 'rollcall-user';
 
@@ -19,7 +22,9 @@ export const token = localStorage.getItem(tokenKey) ?? '';
  * Logs in with a token, or logs out with ''. The page is loaded again, so that it keeps no data of the old
  * token.
  */
-export function setToken(value: string): void {
+export function setToken(value: string, { isFromSignIn = false } = {}): void {
+  if (isFromSignIn) localStorage.setItem(ssoKey, 'true');
+  else localStorage.removeItem(ssoKey);
   localStorage.removeItem(userKey);
   if (value === '') localStorage.removeItem(tokenKey);
   else localStorage.setItem(tokenKey, value);
@@ -36,6 +41,8 @@ for (const event of ['storage', 'pageshow']) {
 
 /** True while the agent does not know the token, for example because the token was deleted or has expired. */
 export const isTokenUnknown = signal(false);
+/** True while a login proxy in front of the agent, such as oauth2-proxy, refuses the requests. */
+export const isProxySessionOver = signal(false);
 /** True after the agent has refused a request because the ACL token is missing or insufficient. */
 export const needsToken = signal(false);
 /** Whether the agent's default ACL policy is `deny`, so that responses omit what the token may not read. */
@@ -80,10 +87,13 @@ export async function request<T>(
 ): Promise<T> {
   const response = await fetch(root + path, {
     method,
-    headers: token === '' ? {} : { 'X-Consul-Token': token },
+    // With this `Accept`, a login proxy answers 401 instead of beginning a new login for each request.
+    headers: { Accept: 'application/json', ...(token !== '' && { 'X-Consul-Token': token }) },
     signal: AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(stop ? [stop] : [])]),
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });
+  isProxySessionOver.value = response.status === 401 && !response.headers.has(errorCodeHeader);
+  if (isProxySessionOver.value) throw new ApiError(401, 'Your session has expired. Reload the page.', null);
   isReadOnly.value = response.headers.has('X-Rollcall-Read-Only');
   deniesByDefault.value = response.headers.get('X-Consul-Default-ACL-Policy') === 'deny';
   const text = await response.text();

@@ -1,4 +1,5 @@
 /** How old the data is, and what is wrong with the agent or the servers. */
+import { isProxySessionOver, isTokenUnknown } from '../data/api.ts';
 import { isStale, lastEventWallMs, loadError } from '../data/live.ts';
 import {
   heardWallMs,
@@ -13,9 +14,11 @@ import { href } from '../route.ts';
 import { formatAge, formatClock, formatTime } from '../text/time.ts';
 
 export function TroubleBanner() {
+  if (isProxySessionOver.value) return <ProxySessionBanner />;
   const found = trouble.value;
   if (found === null) {
-    return loadError.value === '' ? null : (
+    // The login screen explains an unknown token.
+    return loadError.value === '' || isTokenUnknown.value ? null : (
       <div class="banner warn" role="alert">
         <strong>The current state cannot be loaded:</strong> <span>{loadError}</span>
       </div>
@@ -39,6 +42,20 @@ export function TroubleBanner() {
           ))}
         </p>
       )}
+    </aside>
+  );
+}
+
+function ProxySessionBanner() {
+  return (
+    <aside aria-label="Connection" class="banner bad">
+      <div role="alert">
+        <strong>Your session has expired.</strong> <span>This page is no longer updated.</span>
+      </div>
+      <DataAge />
+      <button type="button" onClick={() => location.reload()}>
+        Reload and sign in
+      </button>
     </aside>
   );
 }

@@ -1,7 +1,8 @@
 /** Says who is logged in and what they may do, with the buttons to log in and out. */
-import { deniesByDefault, isReadOnly, needsToken, setToken, token } from '../data/api.ts';
+import { deniesByDefault, isReadOnly, needsToken, token } from '../data/api.ts';
 import { hasData } from '../data/live.ts';
 import { maySilence, rights, userName } from '../data/rights.ts';
+import { logOut } from '../data/sign-in.ts';
 import { setQuery } from '../route.ts';
 
 const lacksRights = () => hasData.value && !isReadOnly.value && rights.value !== null && !maySilence.value;
@@ -24,7 +25,7 @@ export function TokenForm() {
 
 export function LogoutButton() {
   return (
-    <button type="button" class="link" onClick={() => setToken('')}>
+    <button type="button" class="link" onClick={logOut}>
       Log out
     </button>
   );

@@ -41,7 +41,7 @@ export const aclRpc = {
    */
   'acl.resolve': call(bySecret).returns<ResolvedToken>(),
   /** Returns the token with this secret, along with its policies and roles. Rejects with TOKEN_UNKNOWN. */
-  'acl.self': call(bySecret).returns<LinkedToken & { userName?: string }>(),
+  'acl.self': call(bySecret).returns<LinkedToken & { userName?: string; isSignedIn?: boolean }>(),
   /**
    * Lists the tokens, policies and roles, as stored on the leader. If `accessorId` is given, only that token
    * is listed; with '', no tokens are listed.
@@ -52,6 +52,7 @@ export const aclRpc = {
     policies: ReadonlyArray<Omit<AclPolicy, 'parsedRules'>>;
     roles: readonly AclRole[];
   }>(),
+  /** The client secret of single sign-on is '' in the answer. */
   'acl.authMethods': call(noParams).returns<{
     index: number;
     methods: readonly AclAuthMethod[];

@@ -29,3 +29,4 @@ export * from './self-monitoring.ts';
 export * from './sessions.ts';
 export * from './silences.ts';
 export * from './snapshots.ts';
+export * from './sso.ts';

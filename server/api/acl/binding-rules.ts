@@ -5,7 +5,7 @@ import type { AclAuthMethod, BindingRuleInput, JwtConfig, TokenInput } from '../
 import { type AclState, linkedId } from '../../state/fsm/acl/state.ts';
 import { denied } from './denied.ts';
 
-type Claims = Readonly<Record<string, unknown>>;
+export type Claims = Readonly<Record<string, unknown>>;
 
 /**
  * The claims of a JWT, renamed by the auth method's `ClaimMappings` and `ListClaimMappings`. The selectors of
@@ -61,6 +61,7 @@ export function bind(
   { name: authMethod, config }: AclAuthMethod,
   claims: Claims,
   datacenter: string,
+  noMatchText = 'no binding rule gives this JWT an identity, or a role or policy that exists',
 ): Pick<TokenInput, 'policies' | 'roles' | 'serviceIdentities' | 'nodeIdentities'> {
   const mapped = mapClaims(claims, config);
   const names = {
@@ -94,7 +95,7 @@ export function bind(
   if (most > bindingsMax)
     throw denied(`the binding rules give this JWT more than ${bindingsMax} names of one type`);
   if (most > 0) return rights;
-  throw denied('no binding rule gives this JWT an identity, or a role or policy that exists');
+  throw denied(noMatchText);
 }
 
 function compileSelector({ selector }: BindingRuleInput, { ListClaimMappings = {} }: JwtConfig): Filter {
@@ -124,7 +125,7 @@ function boundName({ bindName }: BindingRuleInput, values: MappedClaims['value']
   return bindName.replace(variable, (_, name: string) => values[name]!.toLowerCase());
 }
 
-function mapClaims(claims: Claims, { ClaimMappings = {}, ListClaimMappings = {} }: JwtConfig): MappedClaims {
+export function mapClaims(claims: Claims, { ClaimMappings = {}, ListClaimMappings = {} }: JwtConfig): MappedClaims {
   const map = <Value>(mappings: Record<string, string>, convert: (found: unknown, claim: string) => Value) =>
     Object.fromEntries(
       Object.entries(mappings).flatMap(([claim, name]) => {

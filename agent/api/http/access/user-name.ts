@@ -11,3 +11,14 @@ export async function userNameOf(request: ApiRequest, { acl, rpc }: RouteContext
   if (acl === null || !secret) return '';
   return (await rpc.call('acl.self', { secret }, { timeoutMs: 5_000 })).userName ?? '';
 }
+
+/**
+ * Returns the name to record for an action: the name that the request has `given`, or else that of its token. A
+ * person who has signed in cannot give another name.
+ */
+export async function authorOf(request: ApiRequest, { acl, rpc }: RouteContext, given: string): Promise<string> {
+  const secret = secretOf(request);
+  if (acl === null || !secret) return given;
+  const { userName = '', isSignedIn } = await rpc.call('acl.self', { secret });
+  return isSignedIn ? userName : given || userName;
+}

@@ -11,7 +11,7 @@ const indexes = { CreateIndex: count, ModifyIndex: count };
 
 export const listedMethod = z.object({
   Name: text,
-  Type: z.literal('jwt'),
+  Type: z.enum(['jwt', 'oidc']),
   DisplayName: text.optional(),
   Description: text.optional(),
   MaxTokenTTL: text.optional().describe('Without it, tokens do not expire.'),
@@ -20,7 +20,18 @@ export const listedMethod = z.object({
 });
 export type ListedAuthMethod = JsonOf<typeof listedMethod>;
 
-export const method = listedMethod.extend({ Config: jwtConfig });
+export const oidcConfig = z.object({
+  OIDCDiscoveryURL: text,
+  OIDCDiscoveryCACert: text,
+  OIDCClientID: text,
+  OIDCScopes: z.array(text),
+  ClientAuth: text,
+  GroupsClaim: text,
+  TrustEmail: z.boolean(),
+});
+export type OidcConfig = JsonOf<typeof oidcConfig>;
+
+export const method = listedMethod.extend({ Config: jwtConfig.extend(oidcConfig.partial().shape) });
 export type AuthMethod = JsonOf<typeof method>;
 
 export const rule = z.object({

@@ -12,7 +12,7 @@ import { defineRoutes, type RouteContext } from '../route.ts';
 import { deleteRow, findOr404, needsAcls, write } from './acl.ts';
 import type { AuthMethod, BindingRule, ListedAuthMethod } from './acl-login-schemas.ts';
 import type { Token } from './acl-schemas.ts';
-import { shapeToken } from './acl-shapes.ts';
+import { shapeOidc, shapeToken } from './acl-shapes.ts';
 
 const bodies = lazyImport(() => import('./acl-login-bodies.ts'));
 
@@ -130,7 +130,7 @@ async function read({ rpc }: RouteContext) {
 async function showMethod(context: RouteContext, name: string): Promise<ApiResponse<AuthMethod>> {
   const { methods, headers } = await read(context);
   const row = findOr404('auth method', methods, (method) => method.name === name);
-  return json({ ...shapeListedMethod(row), Config: row.config }, headers);
+  return json({ ...shapeListedMethod(row), Config: { ...row.config, ...(row.oidc && shapeOidc(row.oidc)) } }, headers);
 }
 
 async function putMethod(request: ApiRequest, context: RouteContext): Promise<ApiResponse<AuthMethod>> {
@@ -166,7 +166,7 @@ async function putRule(request: ApiRequest, context: RouteContext): Promise<ApiR
 function shapeListedMethod(row: AclAuthMethod): ListedAuthMethod {
   return {
     Name: row.name,
-    Type: 'jwt',
+    Type: row.oidc ? 'oidc' : 'jwt',
     ...(row.displayName !== '' && { DisplayName: row.displayName }),
     ...(row.description !== '' && { Description: row.description }),
     ...(row.maxTokenTtlMs !== null && { MaxTokenTTL: formatDuration(row.maxTokenTtlMs) }),

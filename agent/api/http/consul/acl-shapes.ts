@@ -1,7 +1,8 @@
 /** Tokens, policies and roles in the JSON form of Consul. */
 import { createHash } from 'node:crypto';
 import type { RpcCalls } from '../../../../proto/rpc/rpc.ts';
-import type { AclRole } from '../../../../proto/schema/acl.ts';
+import type { AclRole, OidcSettings } from '../../../../proto/schema/acl.ts';
+import type { OidcConfig } from './acl-login-schemas.ts';
 import type { ListedPolicy, Policy, Role, Token } from './acl-schemas.ts';
 
 type AclList = RpcCalls['acl.list']['answer'];
@@ -75,6 +76,18 @@ export function shapePolicy({ id, name, description, rules, datacenters, ...row 
 export function shapeListedPolicy(row: PolicyRow): ListedPolicy {
   const { Rules: _, ...shown } = shapePolicy(row);
   return { ...shown, Datacenters: row.datacenters.length === 0 ? null : row.datacenters };
+}
+
+export function shapeOidc(oidc: OidcSettings): OidcConfig {
+  return {
+    OIDCDiscoveryURL: oidc.issuer,
+    OIDCDiscoveryCACert: oidc.caPem,
+    OIDCClientID: oidc.clientId,
+    OIDCScopes: oidc.scopes,
+    ClientAuth: oidc.clientAuth,
+    GroupsClaim: oidc.groupsClaim,
+    TrustEmail: oidc.trustsEmail,
+  };
 }
 
 function shapeStored(row: Pick<AclRole, 'createIndex' | 'modifyIndex'>, content: unknown) {

@@ -7,7 +7,7 @@
 import { requireSilencing, silencePermissions } from '../../../../proto/acl/on-call.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
-import { userNameOf } from '../access/user-name.ts';
+import { authorOf } from '../access/user-name.ts';
 import { parseBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
@@ -86,7 +86,7 @@ async function parseTarget(request: ApiRequest, context: RouteContext) {
   if ((body.incident === '') === (body.node === '')) {
     throw new ExpectedError('BAD_REQUEST', 'Specify either an Incident or a Node');
   }
-  const by = body.by || (await userNameOf(request, context));
+  const by = await authorOf(request, context, body.by);
   if (by === '')
     throw new ExpectedError(
       'BAD_REQUEST',

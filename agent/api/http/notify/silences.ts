@@ -10,6 +10,7 @@ import type { SilenceDraft, SilenceStatus } from '../../../../proto/schema/rpc/s
 import { formatDuration } from '../../../../proto/text/duration.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
 import { makeUuid } from '../../../../proto/text/uuid.ts';
+import { authorOf } from '../access/user-name.ts';
 import { parseBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
@@ -80,9 +81,10 @@ function requireChange({ access }: ApiRequest, { facts }: RouteContext): void {
   if (!access.allows('node:write', facts.node)) requireSilencing(access);
 }
 
-async function parseSilence(request: ApiRequest, { random, rpc }: RouteContext) {
+async function parseSilence(request: ApiRequest, context: RouteContext) {
+  const { random, rpc } = context;
   const {
-    by,
+    by: givenName,
     reason,
     for: durationMs,
     start,
@@ -100,6 +102,7 @@ async function parseSilence(request: ApiRequest, { random, rpc }: RouteContext) 
   if ([...Object.values(names), ...Object.values(labels)].every((pattern) => pattern === '')) {
     throw invalid('Node: name a Node, Service, Check, Tag or Labels; `*` stands for all');
   }
+  const by = await authorOf(request, context, givenName);
   if (by === '') throw invalid('By: who wants the silence?');
   if (reason === '') throw invalid('Reason: others need to know it');
   if (cron === '' && (timezone !== '' || end !== '')) throw invalid('Cron: Timezone and End need it');

@@ -2,7 +2,7 @@
 
 import { hashSecret } from '../../../../proto/acl/secret.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
-import type { AclPolicy } from '../../../../proto/schema/acl.ts';
+import type { AclAuthMethod, AclPolicy } from '../../../../proto/schema/acl.ts';
 import { aclRpc, type LinkedToken } from '../../../../proto/schema/rpc/acl.ts';
 import { makeSecret } from '../../../../proto/text/own-secrets.ts';
 import { makeUuid } from '../../../../proto/text/uuid.ts';
@@ -37,7 +37,7 @@ export const aclMethods = defineMethods(aclRpc, {
     handle: ({ secret }, { context, consensus }) => {
       const { accessorId } = tokensOf(context).resolve(secret);
       const { acl } = consensus.fsm.state;
-      return { ...linkedToken(acl, accessorId), userName: userNameOf(acl, accessorId) };
+      return { ...linkedToken(acl, accessorId), userName: userNameOf(acl, accessorId), isSignedIn: isSignedIn(acl, accessorId) };
     },
   },
   'acl.list': {
@@ -64,7 +64,7 @@ export const aclMethods = defineMethods(aclRpc, {
     handle: (_, { context, consensus }) => {
       tokensOf(context);
       const { authMethods, bindingRules, index } = consensus.fsm.state.acl;
-      return { index, methods: [...authMethods.values()], rules: [...bindingRules.values()] };
+      return { index, methods: [...authMethods.values()].map(withoutSecret), rules: [...bindingRules.values()] };
     },
   },
   // A login needs no token, because the JWT is the proof of access.
@@ -80,6 +80,7 @@ export const aclMethods = defineMethods(aclRpc, {
           `ACL not found: auth method ${JSON.stringify(authMethod)} not found`,
         );
       }
+      if (method.oidc) throw denied('this auth method is only for signing in on the web page');
       const claims = await context.jwts.verify(method, jwt);
       const secret = makeSecret(context.random);
       const token = {
@@ -147,7 +148,7 @@ export const aclMethods = defineMethods(aclRpc, {
   },
 });
 
-function tokensOf({ tokens }: MethodContext): TokenAccess {
+export function tokensOf({ tokens }: MethodContext): TokenAccess {
   if (tokens !== null) return tokens;
   throw new ExpectedError('BAD_REQUEST', 'ACL support disabled', { status: 401 });
 }
@@ -163,7 +164,7 @@ function hasToken(context: MethodContext, secret: string): boolean {
 }
 
 /** Returns a token with its policies and roles, without the hash of its secret. Throws TOKEN_UNKNOWN. */
-function linkedToken({ tokens, policies, roles, index }: AclState, accessorId: string): LinkedToken {
+export function linkedToken({ tokens, policies, roles, index }: AclState, accessorId: string): LinkedToken {
   const row = tokens.get(accessorId);
   if (row === undefined) throw new ExpectedError('TOKEN_UNKNOWN');
   const { secretHash: _, ...token } = row;
@@ -175,6 +176,15 @@ function linkedToken({ tokens, policies, roles, index }: AclState, accessorId: s
   };
 }
 
+function withoutSecret(method: AclAuthMethod): AclAuthMethod {
+  return method.oidc ? { ...method, oidc: { ...method.oidc, clientSecret: '' } } : method;
+}
+
+/** Whether the token comes from single sign-on. */
+function isSignedIn({ tokens, authMethods }: AclState, accessorId: string): boolean {
+  return authMethods.get(tokens.get(accessorId)?.login?.authMethod ?? '')?.oidc !== undefined;
+}
+
 function withoutParsed({ parsedRules: _, ...policy }: AclPolicy): Omit<AclPolicy, 'parsedRules'> {
   return policy;
 }
@@ -183,8 +193,9 @@ function withoutParsed({ parsedRules: _, ...policy }: AclPolicy): Omit<AclPolicy
  * Returns the name of the person who uses a token, which is the token's description. Returns '' for the
  * tokens that rollcall has described itself, such as the operator token of a server.
  */
-function userNameOf({ tokens, bootstrapIndex }: AclState, accessorId: string): string {
-  const { description, enrolled, login, secretHash, createIndex } = tokens.get(accessorId)!;
-  const isGenerated = enrolled || login || secretHash === '' || createIndex === bootstrapIndex;
+function userNameOf(acl: AclState, accessorId: string): string {
+  const { description, enrolled, login, secretHash, createIndex } = acl.tokens.get(accessorId)!;
+  const isWorkload = login && !isSignedIn(acl, accessorId);
+  const isGenerated = enrolled || isWorkload || secretHash === '' || createIndex === acl.bootstrapIndex;
   return isGenerated ? '' : description.trim().slice(0, 100);
 }

@@ -16,6 +16,7 @@ import type { ForwardToLeader } from '../../../raft/consensus/forward-to-leader.
 import type { CatalogRead } from '../../../state/reads/catalog.ts';
 import type { JwtVerifier } from '../../acl/jwt-verifier.ts';
 import type { AclReset } from '../../acl/reset-file.ts';
+import type { ProviderAccess } from '../../acl/sso/provider-access.ts';
 import type { TokenAccess } from '../../acl/token-access.ts';
 import type { RemoteUrls } from '../../enrollment/remote-urls.ts';
 import type { CallGroups } from '../call-groups.ts';
@@ -69,6 +70,7 @@ export interface MethodContext {
   /** Resolves tokens to their permissions; null while access control is off. */
   readonly tokens: TokenAccess | null;
   readonly jwts: JwtVerifier;
+  readonly ssoProvider: ProviderAccess;
   /** The file with which an operator allows another bootstrap of access control. */
   readonly aclReset: AclReset;
   /**

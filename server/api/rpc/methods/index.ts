@@ -28,6 +28,7 @@ import { selfMonitoringMethods } from './self-monitoring.ts';
 import { sessionMethods } from './sessions.ts';
 import { silenceMethods } from './silences.ts';
 import { snapshotMethods } from './snapshots.ts';
+import { ssoMethods } from './sso.ts';
 
 export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...acknowledgementMethods,
@@ -56,4 +57,5 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...silenceMethods,
   ...maintenanceMethods,
   ...snapshotMethods,
+  ...ssoMethods,
 };

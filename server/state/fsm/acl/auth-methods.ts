@@ -18,6 +18,7 @@ export function applyAuthMethodPut(
 ): ApplyResult {
   const { acl } = change.state;
   const before = acl.authMethods.get(method.name);
+  if (before?.oidc) return reject('BAD_REQUEST', 'change this auth method with `rollcall sso set`');
   if (before === undefined && acl.authMethods.size >= sharedLimits.auth_methods.max) {
     return tooMany(sharedLimits.auth_methods);
   }

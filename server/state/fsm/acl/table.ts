@@ -12,6 +12,7 @@ import {
   aclPolicy,
   aclRole,
   aclToken,
+  ssoInput,
   type TokenInput,
   tokenInput,
 } from '../../../../proto/schema/acl.ts';
@@ -27,6 +28,7 @@ import {
   applyBindingRulePut,
 } from './auth-methods.ts';
 import { applyRoleDelete, applyRolePut } from './roles.ts';
+import { applySsoPut, ssoRefusal } from './sso.ts';
 import {
   type AclChange,
   type AclState,
@@ -122,6 +124,7 @@ export const aclTable = defineTable({
     'acl.authMethod.delete': { level: 1, version: 1, apply: applyAuthMethodDelete },
     'acl.bindingRule.put': { level: 1, version: 1, apply: applyBindingRulePut },
     'acl.bindingRule.delete': { level: 1, version: 1, apply: applyBindingRuleDelete },
+    'acl.sso.put': { level: 3, version: 1, schema: ssoInput, refusal: ssoRefusal, apply: applySsoPut },
     'acl.login': { level: 1, version: 1, schema: loginBody, refusal: loginRefusal, apply: applyLogin },
     'acl.bootstrap': { level: 1, version: 1, refusal: bootstrapRefusal, apply: applyBootstrap },
   },
