@@ -4,10 +4,13 @@ import { nodeKinds } from '../../proto/schema/node-kind.ts';
 import { useAllProblems } from './data/lists.ts';
 import { hasData, isStale, startLive } from './data/live.ts';
 import { startRights } from './data/rights.ts';
+import { isSigningIn, resumeSignIn, signInError } from './data/sign-in.ts';
 import { startSilences } from './data/silences.ts';
 import { startStatus, status } from './data/status.ts';
+import { forms } from './edit/forms.ts';
 import { CheckPage } from './pages/check.tsx';
 import { Cluster } from './pages/cluster.tsx';
+import { AddPage, EditPage } from './pages/edit.tsx';
 import { Events } from './pages/events.tsx';
 import { Checks, Nodes, NodesOfKind, Services } from './pages/lists.tsx';
 import { Locks } from './pages/locks.tsx';
@@ -34,6 +37,9 @@ function View() {
   if (list === 'nodes' && name !== undefined && part === 'checks' && id !== undefined) {
     return <CheckPage key={`${name} ${id}`} node={name} id={id} />;
   }
+  if (list === 'nodes' && name !== undefined && part === 'edit') return <EditPage key={name} name={name} />;
+  const form = list === 'add' && forms.get(name ?? '');
+  if (form) return <AddPage key={name} form={form} />;
   if (list === 'nodes') return name === undefined ? <Nodes /> : <NodePage key={name} name={name} />;
   const kind = nodeKinds.find((each) => kindLists[each].page === list);
   if (kind !== undefined) return <NodesOfKind key={kind} kind={kind} />;
@@ -65,6 +71,7 @@ function ProblemCounter() {
 
 function Page() {
   const [list = ''] = path.value;
+  const showsLogin = query('login') !== '' || isSigningIn.value || signInError.value !== '';
   return (
     <>
       <a class="skip" href="#main">
@@ -80,7 +87,7 @@ function Page() {
       <TroubleBanner />
       <main id="main" class={isStale.value && list !== 'cluster' ? 'stale' : ''}>
         <ReadOnlyNotice />
-        {query('login') === '' ? <View /> : <Login />}
+        {showsLogin ? <Login /> : <View />}
       </main>
       <footer>
         <Freshness />
@@ -91,6 +98,7 @@ function Page() {
 }
 
 startRouting();
+resumeSignIn();
 startStatus();
 startRights();
 startSilences();

@@ -5,8 +5,6 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import axe, { type AxeResults } from 'axe-core';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import type { ApiProblemList } from '../../agent/api/http/notify/problems-schemas.ts';
@@ -14,10 +12,10 @@ import { rollcall } from '../agent/cli/harness.ts';
 import { describeWithPeers } from '../peers.ts';
 import { type TestAgent, TestFleet } from './agents.ts';
 import { launchChromium } from './chromium.ts';
+import { findBarriers, photograph } from './page-checks.ts';
 
 /** For every step: a busy machine may take long. */
 const timeout = 120_000;
-const screenshots = fileURLToPath(new URL('../../.rollcall/screenshots', import.meta.url));
 const markup = '<img src="x" onerror="document.title = 1">';
 const config = `
 enable_local_script_checks: true
@@ -88,29 +86,6 @@ describeWithPeers('the web page', ['chromium'], () => {
     await page.getByRole('heading', { level: 1, name, exact: true }).waitFor();
   }
 
-  async function photograph(name: string): Promise<void> {
-    for (const [size, width, height] of [['desktop', 1280, 900] as const, ['phone', 390, 844] as const]) {
-      await page.setViewportSize({ width, height });
-      await page.screenshot({ path: join(screenshots, `${name}-${size}.png`), timeout });
-      const contentWidth = await page.evaluate('document.documentElement.scrollWidth');
-      expect(contentWidth, `${name} on a ${size}`).toBe(width);
-    }
-  }
-
-  /** What axe finds: missing names, low contrast … */
-  async function findBarriers(...colorSchemes: Array<'light' | 'dark'>): Promise<string[]> {
-    const found: string[] = [];
-    for (const colorScheme of colorSchemes) {
-      await page.emulateMedia({ colorScheme });
-      await page.evaluate(axe.source);
-      const { violations } = (await page.evaluate('axe.run()')) as AxeResults;
-      found.push(
-        ...violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${colorScheme} ${id}: ${html}`)),
-      );
-    }
-    return found;
-  }
-
   test('shows failures first, as they happen', async () => {
     // The check, and its service without a healthy instance.
     await open('/ui', '1 problem');
@@ -148,11 +123,11 @@ describeWithPeers('the web page', ['chromium'], () => {
   ])('%s: fits on a phone, and people with a screen reader can use it', async (name, path, heading, text) => {
     await open(path, heading);
     await page.getByText(text).first().waitFor();
-    await photograph(name);
+    await photograph(page, name);
     // Most pages have the colours of these two.
     const schemes =
       name === 'overview' || name === 'check' ? (['light', 'dark'] as const) : (['light'] as const);
-    expect(await findBarriers(...schemes)).toEqual([]);
+    expect(await findBarriers(page, ...schemes)).toEqual([]);
   });
 
   test('filters by label and tag, and groups; the address keeps the selection', async () => {
@@ -311,7 +286,7 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     expect(await focusAfter('ArrowDown')).toBe('host-1: critical');
     await page.keyboard.press('Tab');
     expect(await page.locator('.map :focus').count()).toBe(0);
-    expect(await findBarriers('light')).toEqual([]);
+    expect(await findBarriers(page, 'light')).toEqual([]);
     await page.getByText('host-0, host-1').click();
     await page.getByRole('button', { name: 'Next' }).click();
     await page.getByText('101 to 120 of 120 are shown').waitFor();
@@ -340,7 +315,7 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     const sentence = /Gone for .*: the agent crashed or was killed/;
     await page.locator('.story').getByText(sentence).waitFor();
     await page.locator('.changes').getByText(sentence).first().waitFor();
-    await photograph('returned');
+    await photograph(page, 'returned');
   });
 
   test('keeps the problems and instances of a host that was shut down', async () => {
@@ -351,20 +326,20 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
     await page.getByText('1 of 2 hosts alive, 1 expected back').waitFor();
     await page.locator('.host tr', { hasText: 'web shut down, expected back' }).waitFor();
     await page.getByRole('link', { name: /shop 0 of 1/ }).waitFor();
-    await photograph('shut-down');
+    await photograph(page, 'shut-down');
     await page.goto(`${server.url}/ui/services/shop`);
     await page.getByText('Its host web was shut down, and is expected back.').waitFor();
     await page.goto(`${server.url}/ui/nodes`);
     await page.locator('tr', { hasText: 'web shut down, expected back' }).getByRole('link').click();
     await page.getByText(/web was shut down at .* and is expected back/).waitFor();
-    await photograph('expected-back');
+    await photograph(page, 'expected-back');
     expect(await rollcall(['checks', 'web', '--http-addr', server.url])).toMatchObject({
       code: 0,
       out: expect.stringMatching(/^web was shut down at .* and is expected back/),
     });
     web.restart();
     await page.getByText(/The agent on web restarted/).waitFor();
-    await photograph('restarted');
+    await photograph(page, 'restarted');
   });
 
   test('a host, a cron job and a website have their figures, on their own pages and on the overview', async () => {
@@ -397,8 +372,8 @@ targets: [{name: blog, checks: [{id: home, http: "${server.url}/ui", interval: 1
       .toEqual(
         [/Disks[\d.]+ %$/, /Memory[\d.]+ %$/, /Load[\d.]+$/].map((text) => expect.stringMatching(text)),
       );
-    await photograph('host');
-    expect(await findBarriers('light')).toEqual([]);
+    await photograph(page, 'host');
+    expect(await findBarriers(page, 'light')).toEqual([]);
 
     await page.goto(`${agent.url}/ui/nodes/backup`);
     await page.getByRole('button', { name: 'Show the secret URL' }).click();
@@ -409,8 +384,8 @@ targets: [{name: blog, checks: [{id: home, http: "${server.url}/ui", interval: 1
     await page.locator('tr', { hasText: 'succeeded' }).waitFor();
     expect(await page.locator('.facts').textContent()).toMatch(/every 2h,.*Next deadline.*in 2 h/);
     await page.locator('.events').getByText('backup was added.').waitFor();
-    await photograph('job');
-    expect(await findBarriers('light')).toEqual([]);
+    await photograph(page, 'job');
+    expect(await findBarriers(page, 'light')).toEqual([]);
     await page.getByRole('button', { name: 'More', exact: true }).press('Enter');
     await page.getByRole('link', { name: 'Events', exact: true }).click();
     await page.getByText(/^(?!unknown)\S+ added .*cron job backup/).waitFor();
@@ -508,15 +483,15 @@ targets: [{name: blog, checks: [{id: home, http: "${server.url}/ui", interval: 1
     await open('/ui', '1 problem');
     await server.process.kill();
     await page.getByText('The only server is gone: nothing is recorded').waitFor();
-    await photograph('no-servers');
-    expect(await findBarriers('dark')).toEqual([]);
+    await photograph(page, 'no-servers');
+    expect(await findBarriers(page, 'dark')).toEqual([]);
     await fleet.until(
       'the status page is stale',
       async () => (await web.get<{ Stale: boolean }>('/v1/status/page'))?.Stale,
     );
     await web.process.kill();
     await page.getByText('The agent web does not respond').waitFor();
-    await photograph('no-agent');
+    await photograph(page, 'no-agent');
     expect(await page.title()).toMatch(/^\(!\)/);
   });
 });

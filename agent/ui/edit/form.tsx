@@ -1,0 +1,173 @@
+/** The form that adds or changes a website, a device or a cron job. */
+import type { ComponentChildren } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
+import { causeOf } from '../../../proto/text/check-output.ts';
+import type { ApiTargetTest } from '../../api/http/fleet/apply-schemas.ts';
+import { ApiError, request } from '../data/api.ts';
+import { Output } from '../parts/output.tsx';
+import { Status } from '../parts/status.tsx';
+import { navigate, nodeHref } from '../route.ts';
+import { CopyBox } from './copy.tsx';
+import { type Edits, fieldAt, textOf, withEdits } from './draft.ts';
+import { FieldInput } from './field.tsx';
+import { type Field, type Form, nameField } from './forms.ts';
+import { listHref } from './links.tsx';
+import { definitionPath, justSaved, type Mistakes, mistakesOf, saveDefinition } from './requests.ts';
+
+const testTimeoutMs = 70_000;
+
+/** `opened` is the definition to change. Without it, the form adds one. */
+export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefinition }) {
+  const [stored, setStored] = useState(opened);
+  const [edits, setEdits] = useState<Edits>({});
+  const [mistakes, setMistakes] = useState<Mistakes>([]);
+  const [busyText, setBusyText] = useState('');
+  const [result, setResult] = useState<{ of: Edits; view: ComponentChildren }>();
+  const element = useRef<HTMLFormElement>(null);
+  useLayoutEffect(() => focusFirstMistake(element.current!), [mistakes]);
+
+  const base = stored?.Definition ?? form.initial;
+  const draft = withEdits(form, base, edits);
+  const body = { Kind: form.kind, Definition: draft };
+  const fields = form.fields.filter(
+    ({ label, needs }) => (!needs || needs in draft) && !(stored && label === nameField.label),
+  );
+
+  /** Runs the work of a button, and shows its result or the mistakes. */
+  const attempt = async (text: string, work: () => Promise<ComponentChildren>) => {
+    if (busyText !== '') return;
+    const missing = fields.filter((field) => field.isRequired && textOf(field, draft) === '');
+    setMistakes(missing.map(({ keys }) => ({ Path: [keys[0]!], Message: 'must not be empty' })));
+    if (missing.length > 0) return;
+    setBusyText(text);
+    const view = await work()
+      .catch(mergeAfterConflict)
+      .catch((error: unknown) => void setMistakes(mistakesOf(error)));
+    setResult({ of: edits, view });
+    setBusyText('');
+  };
+  const mergeAfterConflict = async (error: unknown) => {
+    if (!stored || !(error instanceof ApiError) || error.status !== 409) throw error;
+    const newest = await request<ApiDefinition>(definitionPath(stored.Name)).catch(() => stored);
+    if (newest.Revision === stored.Revision || newest.Owner === 'file') throw error;
+    setStored(newest);
+    return <Conflict form={form} before={stored} newest={newest} />;
+  };
+  const save = async () => {
+    justSaved.value = await saveDefinition(body, stored);
+    navigate(nodeHref(justSaved.value.Name));
+    return null;
+  };
+  const test = async () => {
+    const options = { method: 'PUT', body: draft, timeoutMs: testTimeoutMs };
+    const answer = await request<ApiTargetTest>('/v1/apply/test', options);
+    setMistakes(answer.Errors);
+    return answer.Checks.map((check) => <TestResult key={check.CheckID} node={answer.Node} check={check} />);
+  };
+  const copy = async () => (
+    <CopyBox text={(await saveDefinition(body, stored, { 'dry-run': true })).YAML} copiesAtOnce />
+  );
+
+  const mistakesAt = (field?: Field) => mistakes.filter(({ Path }) => fieldAt(fields, Path) === field);
+  const input = (field: Field) => (
+    <FieldInput
+      key={field.label}
+      field={field === nameField ? { ...field, placeholder: String(draft.name) } : field}
+      text={edits[field.label] ?? textOf(field, base)}
+      mistake={mistakesAt(field)
+        .map(({ Message }) => Message)
+        .join('; ')}
+      onInput={(text) => setEdits((others) => ({ ...others, [field.label]: text }))}
+    />
+  );
+  const submit = (event: SubmitEvent) => {
+    event.preventDefault();
+    void attempt('Saving …', save);
+  };
+  return (
+    <form class="definition" ref={element} onSubmit={submit} autocomplete="off" noValidate>
+      {fields.filter((field) => !field.isAdvanced).map(input)}
+      <details>
+        <summary>More settings</summary>
+        {fields.filter((field) => field.isAdvanced).map(input)}
+      </details>
+      <div class="actions">
+        <button type="submit" class="primary">
+          Save
+        </button>
+        {form.kind === 'targets' && (
+          <button type="button" onClick={() => attempt('Testing …', test)}>
+            Test
+          </button>
+        )}
+        <button type="button" onClick={() => attempt('One moment …', copy)}>
+          Copy as YAML
+        </button>
+        <a href={stored ? nodeHref(stored.Name) : listHref(form.kind)}>Cancel</a>
+      </div>
+      <Outcome version={result}>
+        {mistakesAt(undefined).map(({ Path, Message }) => (
+          <p key={`${Path} ${Message}`} class="banner bad">
+            {Path.length > 0 && `${Path.join('.')}: `}
+            {Message}
+          </p>
+        ))}
+        {/* A result says nothing about values that were typed after its request. */}
+        {busyText || (result?.of === edits && result.view)}
+      </Outcome>
+    </form>
+  );
+}
+
+function focusFirstMistake(form: HTMLFormElement): void {
+  const inputs = form.querySelectorAll<HTMLElement>('[aria-invalid=true]');
+  for (const input of inputs) input.closest('details')?.setAttribute('open', '');
+  inputs[0]?.focus();
+}
+
+/** Scrolls into view when `version` changes, because the end of the form may be below the screen. */
+function Outcome({ version, children }: { version: unknown; children: ComponentChildren }) {
+  const element = useRef<HTMLDivElement>(null);
+  useLayoutEffect(
+    () => void element.current?.firstElementChild?.scrollIntoView({ block: 'nearest' }),
+    [version],
+  );
+  return (
+    <div ref={element} role="status">
+      {children}
+    </div>
+  );
+}
+
+function TestResult({ node, check }: { node: string; check: ApiTargetTest['Checks'][number] }) {
+  return (
+    <div class="story">
+      <Status status={check.Status} />{' '}
+      <span class="quiet">
+        from {node}, after {Math.round(check.DurationMs)} ms. Nothing is saved yet.
+      </span>
+      <Output text={causeOf(check.Output)} />
+    </div>
+  );
+}
+
+function Conflict({ form, before, newest }: { form: Form; before: ApiDefinition; newest: ApiDefinition }) {
+  const now = (field: Field) => textOf(field, newest.Definition);
+  const changed = form.fields.filter((field) => now(field) !== textOf(field, before.Definition));
+  return (
+    <div class="banner warn">
+      <strong>
+        Not saved: {newest.ChangedBy || 'somebody else'} has changed this {form.noun} in the meantime.
+      </strong>
+      {changed.map((field) => (
+        <p key={field.label}>
+          “{field.label}” is now {now(field) || 'empty'}.
+        </p>
+      ))}
+      <p>
+        The form now shows that version, except in the fields that you have changed. Check it, and save again.
+      </p>
+    </div>
+  );
+}

@@ -1,0 +1,196 @@
+/** The fields of the forms for websites, devices and cron jobs. The servers validate the values. */
+import type { EditableKind } from '../../../proto/schema/api/definitions.ts';
+
+/** An entry of `targets` or `cron_jobs`, as in a file. */
+export type Definition = Record<string, unknown>;
+
+export interface Field {
+  readonly label: string;
+  /** The paths at which a definition can have the value, such as `checks.0.http`. Only one of them is set. */
+  readonly keys: readonly string[];
+  readonly hint?: string;
+  /** What applies while the field is empty. */
+  readonly placeholder?: string;
+  readonly suggestions?: readonly string[];
+  readonly isRequired?: boolean;
+  readonly isCheckbox?: boolean;
+  /** Whether the field is under "More settings". */
+  readonly isAdvanced?: boolean;
+  /** A key without which this field is neither shown nor stored. */
+  readonly needs?: string;
+  /** Chooses among several `keys`. */
+  keyFor?(text: string): string;
+  /** Converts a text that is not empty to its value. Default: the text itself. */
+  parse?(text: string): unknown;
+}
+
+export interface Form {
+  readonly noun: string;
+  readonly kind: EditableKind;
+  readonly initial: Definition;
+  readonly fields: readonly Field[];
+}
+
+const number = (text: string) => (/^\d+$/.test(text) ? Number(text) : text);
+const list = (text: string) => text.split(/\s*,\s*/).filter(Boolean);
+/** Also accepts durations as people write them, such as `5 minutes`. */
+const duration = (text: string) =>
+  text
+    .replace(/(?<=\d *)(sec(ond)?|min(ute)?|hour|day)s?\b/gi, (unit) => unit[0]!.toLowerCase())
+    .replace(/(?<=\D) +| +(?=\D)/g, '');
+const isCron = (text: string) => /^@|\*|^(\S+\s+){4}/.test(text);
+
+export const nameField: Field = {
+  label: 'Name',
+  keys: ['name'],
+  hint: 'Appears in lists and notifications, and cannot be changed later.',
+  parse: (text) => text.replace(/\s+/g, '-'),
+};
+
+const interval: Field = {
+  label: 'Check every',
+  keys: ['checks.0.interval'],
+  hint: 'Such as 30s, 5m or 1h.',
+  parse: duration,
+};
+
+const labels: Field = {
+  label: 'Labels',
+  keys: ['labels'],
+  hint: 'Such as team=shop, tier=1. Labels can decide who is notified.',
+  isAdvanced: true,
+  parse: (text) => Object.fromEntries(list(text).map((pair) => [...pair.split(/\s*[=:]\s*(.*)/), ''])),
+};
+
+const targetFields: readonly Field[] = [
+  {
+    label: 'Failures in a row before it is down',
+    keys: ['checks.0.failures_before_critical'],
+    placeholder: '1',
+    isAdvanced: true,
+    parse: number,
+  },
+  { label: 'Timeout', keys: ['checks.0.timeout'], placeholder: '10s', isAdvanced: true, parse: duration },
+  {
+    label: 'Check from these hosts',
+    keys: ['from.select.node'],
+    hint: 'If only some hosts can reach it, such as office-1, berlin-*.',
+    isAdvanced: true,
+    parse: list,
+  },
+  { label: 'Check from this site', keys: ['from.site'], isAdvanced: true },
+  labels,
+  { label: 'Notes', keys: ['checks.0.notes'], isAdvanced: true },
+];
+
+/** With two failures in a row, a single lost packet notifies nobody. */
+const newTarget = (id: string) => ({ checks: [{ id, interval: '30s', failures_before_critical: 2 }] });
+
+const website: Form = {
+  noun: 'website',
+  kind: 'targets',
+  initial: newTarget('website'),
+  fields: [
+    {
+      label: 'URL',
+      keys: ['checks.0.http'],
+      hint: 'Such as example.com or http://intranet/health. All other fields are optional.',
+      isRequired: true,
+      parse: (text) => (/^\w+:?\/\/|^https?:/i.test(text) ? text : `https://${text}`),
+    },
+    nameField,
+    interval,
+    { label: 'Text that the page must contain', keys: ['checks.0.assert.body'] },
+    {
+      label: 'Warn before the certificate expires',
+      keys: ['checks.0.assert.certificate_days.warning'],
+      hint: 'A number of days, such as 14.',
+      parse: number,
+    },
+    {
+      label: 'Accepted status codes',
+      keys: ['checks.0.assert.status'],
+      hint: 'Such as 200-299, 401.',
+      placeholder: '200-299',
+      isAdvanced: true,
+      parse: (text) => list(text).map(number),
+    },
+    {
+      label: 'Authorization header',
+      keys: ['checks.0.header.Authorization'],
+      hint: 'Such as Bearer followed by a token. It is hidden once you have saved it.',
+      isAdvanced: true,
+      parse: (text) => [text],
+    },
+    {
+      label: 'Accept an invalid certificate',
+      keys: ['checks.0.tls_skip_verify'],
+      isCheckbox: true,
+      isAdvanced: true,
+      parse: () => true,
+    },
+    ...targetFields,
+  ],
+};
+
+const device: Form = {
+  noun: 'device',
+  kind: 'targets',
+  initial: newTarget('reachable'),
+  fields: [
+    {
+      label: 'Address',
+      keys: ['checks.0.icmp', 'checks.0.tcp'],
+      hint: 'An address such as 192.0.2.7 must answer a ping. With a port, as in printer:9100, it must accept a connection.',
+      isRequired: true,
+      keyFor: (text) => (/^[^:]*:[^:]*$|\]:/.test(text) ? 'checks.0.tcp' : 'checks.0.icmp'),
+    },
+    nameField,
+    interval,
+    ...targetFields,
+  ],
+};
+
+const cronJob: Form = {
+  noun: 'cron job',
+  kind: 'cron_jobs',
+  initial: {},
+  fields: [
+    { ...nameField, isRequired: true },
+    {
+      label: 'Schedule',
+      keys: ['cron', 'every'],
+      hint: 'As in the crontab, such as 0 3 * * *, or the time between two runs, such as 15m or 1d.',
+      isRequired: true,
+      keyFor: (text) => (isCron(text) ? 'cron' : 'every'),
+      parse: (text) => (isCron(text) ? text : duration(text.replace(/^every /i, ''))),
+    },
+    {
+      label: 'Time zone',
+      keys: ['timezone'],
+      hint: 'Of the computer that runs the job, such as Europe/Berlin.',
+      placeholder: 'UTC',
+      suggestions: Intl.supportedValuesOf('timeZone'),
+      needs: 'cron',
+    },
+    {
+      label: 'Grace time',
+      keys: ['grace'],
+      hint: 'How long rollcall waits for the job after it was due. Allow for its slowest run.',
+      placeholder: '1h',
+      parse: duration,
+    },
+    labels,
+    { label: 'Notes', keys: ['notes'], isAdvanced: true },
+  ],
+};
+
+/** The forms by their part of the page's URL. */
+export const forms: ReadonlyMap<string, Form> = new Map([
+  ['website', website],
+  ['device', device],
+  ['cron-job', cronJob],
+]);
+
+/** For a target with another type of check, which only the HTTP API can add. */
+export const otherTarget: Form = { ...device, fields: [interval, ...targetFields] };

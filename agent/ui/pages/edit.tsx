@@ -1,0 +1,49 @@
+/** The pages that add and change a website, a device or a cron job. */
+import type { ComponentChildren } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
+import { request } from '../data/api.ts';
+import { mayEdit, rights } from '../data/rights.ts';
+import { ownedByFile } from '../edit/definition.tsx';
+import { formOf } from '../edit/draft.ts';
+import { DefinitionForm } from '../edit/form.tsx';
+import type { Form } from '../edit/forms.ts';
+import { definitionPath } from '../edit/requests.ts';
+
+export function AddPage({ form }: { form: Form }) {
+  return (
+    <ForEditors title={`Add a ${form.noun}`}>
+      <DefinitionForm form={form} />
+    </ForEditors>
+  );
+}
+
+export function EditPage({ name }: { name: string }) {
+  return (
+    <ForEditors title={`Edit ${name}`}>
+      <StoredForm name={name} />
+    </ForEditors>
+  );
+}
+
+function ForEditors({ title, children }: { title: string; children: ComponentChildren }) {
+  return (
+    <>
+      <h1 tabIndex={-1}>{title}</h1>
+      {mayEdit.value
+        ? children
+        : rights.value && <p>Only an editor can do this, at the page's main address.</p>}
+    </>
+  );
+}
+
+/** Reads the definition only once, so that saving notices every change that the user has not seen. */
+function StoredForm({ name }: { name: string }) {
+  const [found, setFound] = useState<ApiDefinition | string>('Loading …');
+  useEffect(() => {
+    request<ApiDefinition>(definitionPath(name)).then(setFound, (error: Error) => setFound(error.message));
+  }, [name]);
+  if (typeof found === 'string') return <p>{found}</p>;
+  if (found.Owner === 'file') return <p>{ownedByFile}</p>;
+  return <DefinitionForm form={formOf(found.Kind, found.Definition)} opened={found} />;
+}

@@ -1,0 +1,53 @@
+import { expect, test } from 'vitest';
+import { type Edits, fieldAt, formOf, withEdits } from '../../../agent/ui/edit/draft.ts';
+import { forms } from '../../../agent/ui/edit/forms.ts';
+import { parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
+
+const check = (keys: object) => ({ checks: [keys] });
+
+test.each<[string, Edits, object]>([
+  ['website', { URL: ' example.com ' }, { name: 'example.com', ...check({ http: 'https://example.com' }) }],
+  ['website', { URL: 'example.com:8443/shop/?to=http://x' }, { name: 'example.com-8443-shop' }],
+  ['website', { URL: 'http://ada:secret@example.com/s3cr3t' }, { name: 'example.com' }],
+  ['website', { URL: 'bücher.example', Name: 'Our shop' }, { name: 'Our-shop' }],
+  ['website', { URL: 'a.test', 'Check every': '1 hour 5 Minutes' }, check({ interval: '1h5m' })],
+  [
+    'website',
+    { URL: 'a.test', 'Accepted status codes': '200-299, 401' },
+    check({ assert: { status: ['200-299', 401] } }),
+  ],
+  ['website', { URL: 'a.test', Labels: 'team=shop, tier: 1' }, { labels: { team: 'shop', tier: '1' } }],
+  ['device', { Address: 'printer:9100' }, { name: 'printer-9100', ...check({ tcp: 'printer:9100' }) }],
+  ['device', { Address: '2001:db8::1' }, check({ icmp: '2001:db8::1' })],
+  ['device', { Address: '[2001:db8::1]:22' }, check({ tcp: '[2001:db8::1]:22' })],
+  [
+    'cron-job',
+    { Name: 'a', Schedule: '@daily', 'Time zone': 'Asia/Tokyo' },
+    { cron: '@daily', timezone: 'Asia/Tokyo' },
+  ],
+  ['cron-job', { Name: 'a', Schedule: 'every 2 days', 'Time zone': 'Asia/Tokyo' }, { every: '2d' }],
+])('the %s form makes a valid definition of %j', (page, edits, expected) => {
+  const form = forms.get(page)!;
+  const definition = withEdits(form, form.initial, edits);
+  expect(definition).toMatchObject(expected);
+  expect(parseFleetDefinition(form.kind, definition)).toMatchObject({ ok: true, warnings: [] });
+  expect(formOf(form.kind, definition)).toBe(form);
+});
+
+test('an edit changes only the fields in which the user has typed', () => {
+  const first = { id: 'a', http: 'https://a.test', method: 'POST', assert: { body: ['x, y', 'z'] } };
+  const kept = { name: 'a', meta: { rack: '7' }, checks: [first, { id: 'b', dns: 'a.test' }] };
+  const stored = { ...kept, from: { select: { node: 'web-*' } } };
+  expect(withEdits(formOf('targets', stored), stored, { 'Check from these hosts': '' })).toStrictEqual(kept);
+});
+
+test.each([
+  [['checks', 0, 'http'], 'URL'],
+  [['checks', 0, 'header', 'Authorization', 0], 'Authorization header'],
+  [['checks', 0, 'assert', 'certificate_days'], 'Warn before the certificate expires'],
+  [['checks', 1, 'http'], undefined],
+  [['checks', 0], undefined],
+  [[], undefined],
+])('a mistake at %j belongs to the field %s', (path, label) => {
+  expect(fieldAt(forms.get('website')!.fields, path)?.label).toBe(label);
+});

@@ -1,0 +1,180 @@
+/** An editor works on the web page, over plain HTTP, where browsers have no clipboard API. */
+import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { join } from 'node:path';
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { rollcall } from '../agent/cli/harness.ts';
+import { describeWithPeers } from '../peers.ts';
+import { type TestAgent, TestFleet } from './agents.ts';
+import { launchChromium } from './chromium.ts';
+import { findBarriers, photograph } from './page-checks.ts';
+
+const timeout = 120_000;
+const secret = '11111111-2222-3333-4444-555555555555';
+
+describeWithPeers('editing on the web page', ['chromium'], () => {
+  let fleet: TestFleet;
+  let agent: TestAgent;
+  let browser: Browser;
+  let page: Page;
+  let address: string;
+  const errors: string[] = [];
+  const website = createServer((request, response) =>
+    response.writeHead(request.headers.authorization === 'Bearer open-sesame' ? 200 : 401).end(),
+  );
+
+  const asAdmin = (...words: string[]) => rollcall([...words, '--http-addr', agent.url, '--token', secret]);
+  const open = (path: string, tab = page) => tab.goto(`http://mon.test:${agent.ports.http}/ui${path}`);
+  const field = (label: string, tab = page) => tab.getByLabel(label, { exact: true });
+  const see = (text: string | RegExp, tab = page) => tab.getByText(text).first().waitFor();
+  const control = (name: string) =>
+    page.locator('main').locator(`:is(a, button, summary):text-is("${name}")`);
+  const press = (name: string) => control(name).click();
+  const seeMistake = (label: string) => field(label).and(page.locator('[aria-invalid=true]:focus')).waitFor();
+
+  async function logIn(role: string, name: string): Promise<Page> {
+    const { out } = await asAdmin('acl', 'token', 'create', role, '--name', name, '--format', 'json');
+    const tab = await browser.newPage();
+    tab.setDefaultTimeout(timeout);
+    tab.on('pageerror', (error) => errors.push(error.message));
+    await tab.addInitScript(`localStorage.setItem('rollcall-token', '${JSON.parse(out).SecretID}')`);
+    return tab;
+  }
+
+  async function readClipboard(): Promise<string> {
+    await page.evaluate('document.body.appendChild(document.createElement("textarea")).focus()');
+    await page.keyboard.press('Control+V');
+    return page.locator('textarea').inputValue();
+  }
+
+  beforeAll(async () => {
+    // The checks of an editor cannot reach loopback addresses.
+    const own = Object.values(networkInterfaces())
+      .flat()
+      .find((each) => each?.family === 'IPv4' && !each.internal)!;
+    await once(website.listen(0, own.address), 'listening');
+    address = `${own.address}:${(website.address() as AddressInfo).port}`;
+    fleet = await TestFleet.create();
+    const file = join(fleet.folder, 'acl.yaml');
+    await writeFile(
+      file,
+      `acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${secret}}}`,
+    );
+    agent = await fleet.start('server-1', ['--dev', '--config', file]);
+    browser = await launchChromium(timeout);
+    await fleet.until('the token works', () => agent.get(`/v1/acl/token/self?token=${secret}`));
+    page = await logIn('--editor', 'Ada');
+  });
+
+  afterEach(() => expect(errors).toEqual([]));
+
+  afterAll(async () => {
+    await browser?.close();
+    await fleet?.stop();
+    website.close();
+  });
+
+  test('a website is tested, added, changed by two people, and taken over by a file', async () => {
+    await open('');
+    await press('Add a website');
+    await press('Save');
+    await seeMistake('URL');
+    await field('URL').fill(`http://${address}`);
+    await field('Check every').fill('often');
+    await page.keyboard.press('Enter');
+    await seeMistake('Check every');
+    await photograph(page, 'edit-mistake');
+    await field('Check every').fill('1 minute');
+    await press('Test');
+    await see('401 Unauthorized');
+    await press('More settings');
+    await field('Authorization header').fill('Bearer open-sesame');
+    await press('Test');
+    await see('200 OK');
+    await photograph(page, 'edit-test');
+    expect(await findBarriers(page, 'dark', 'light')).toEqual([]);
+    await press('Save');
+    await see('Saved by Ada');
+
+    await press('Edit');
+    expect(await field('Authorization header').inputValue()).toBe('(hidden)');
+    await page.reload();
+    await field('URL').fill('elsewhere.example');
+    await press('Save');
+    await seeMistake('Authorization header');
+    await field('URL').fill(`http://${address}`);
+    await field('Notes').fill('Call the agency');
+    const other = await logIn('--editor', 'Ben');
+    await other.goto(page.url());
+    await field('Check every', other).fill('5m');
+    await other.keyboard.press('Enter');
+    await see('Saved by Ben', other);
+    await other.close();
+    await press('Save');
+    await see(/Ben has changed this website.*“Check every” is now 5m/);
+    await photograph(page, 'edit-conflict');
+    await press('Save');
+    await see('Saved by Ada');
+    const { out } = await asAdmin('export');
+    for (const kept of ['interval: 5m', 'Call the agency', 'Bearer open-sesame']) expect(out).toContain(kept);
+
+    await press('Copy as YAML');
+    await see('Copied.');
+    await photograph(page, 'edit-yaml');
+    const file = join(fleet.folder, 'website.yaml');
+    await writeFile(file, (await readClipboard()).replace('(hidden)', 'Bearer open-sesame'));
+    expect(await asAdmin('apply', file)).toMatchObject({ code: 0 });
+    await page.reload();
+    await press('Show the definition');
+    await see('interval: 5m');
+    expect(await control('Edit').count()).toBe(0);
+    expect(await page.content()).not.toContain('open-sesame');
+  });
+
+  test('a cron job gets a line for its crontab, and is paused, resumed and removed', async () => {
+    await open('/cron-jobs');
+    await press('Add a cron job');
+    await press('Save');
+    await seeMistake('Name');
+    await page.keyboard.type('backup');
+    await field('Schedule').fill('0 3 * * *');
+    await press('Copy as YAML');
+    await see('name: backup');
+    await press('Save');
+    const line = await page.getByText(/^0 3 \* \* \* .*mon\.test/).innerText();
+    expect((await agent.fetch('GET', /\/v1\/ping\/[\w-]+/.exec(line)![0])).status).toBe(200);
+    await press('Pause');
+    await see('Paused by Ada');
+    await photograph(page, 'edit-job');
+    expect(await findBarriers(page, 'light')).toEqual([]);
+    await press('Resume');
+    await page.locator('.lead', { hasText: 'passing' }).waitFor();
+    await press('Remove …');
+    await page.getByRole('button', { name: 'Remove backup' }).click();
+    await see('There are none yet.');
+  });
+
+  test('a device on loopback is refused at its field', async () => {
+    await open('/websites');
+    await press('Add a device');
+    await field('Address').fill('127.0.0.1:22');
+    await press('Test');
+    await seeMistake('Address');
+    await field('Address').fill(address);
+    await press('Test');
+    await see(/passing from server-1/);
+  });
+
+  test('a colleague on call is not offered to edit', async () => {
+    const tab = await logIn('--on-call', 'Cy');
+    await open('/add/website', tab);
+    await see('Only an editor can do this', tab);
+    await tab.getByRole('link', { name: 'Cron jobs' }).click();
+    await tab.getByRole('heading', { name: 'Cron jobs' }).waitFor();
+    expect(await tab.getByText('Add a cron job').count()).toBe(0);
+  });
+});
