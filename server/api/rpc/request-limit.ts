@@ -5,6 +5,8 @@ import type { InputLimit } from '../../../proto/encoding/codec.ts';
 import { inputLimits } from '../../../proto/rpc/input-limits.ts';
 import type { Caller } from './caller.ts';
 import type { Method } from './method.ts';
+import { isOnlyEditor, requireEditing } from '../../../proto/acl/editor.ts';
+import { editors } from './methods/editor-access.ts';
 
 /**
  * Returns the limit for a request that is beyond `inputLimits.small`. Throws PERMISSION_DENIED if the caller
@@ -14,6 +16,10 @@ import type { Method } from './method.ts';
 export function requestLimit({ access: rule }: Method, caller: Caller): InputLimit {
   if (rule === 'anyone' || rule === 'servers') return inputLimits.small;
   const access = caller.access();
+  if (rule === editors) {
+    requireEditing(access);
+    return isOnlyEditor(access) ? inputLimits.usual : inputLimits.operator;
+  }
   if (typeof rule === 'string' && rule !== 'filtered') access.require(rule);
   access.requireCredentials();
   return rule === 'operator:write' || rule === 'acl:write' ? inputLimits.operator : inputLimits.usual;

@@ -20,14 +20,16 @@ export function editorOf({ caller }: MethodRequest): Editor {
   return isOnlyEditor(access) ? access.accessorId : null;
 }
 
-/** The access rule of `fleet.put`. With `prune`, an empty status page stands for files that have none. */
+/**
+ * Throws PERMISSION_DENIED if an editor applies more than targets and cron jobs. With `prune`, an empty status
+ * page stands for files that have none.
+ */
 export function requireApplying(
   { definitions, notify, statusPage = '{}' }: ParamsOf<'fleet.put'>,
   { caller }: MethodRequest,
 ): void {
   if (notify !== undefined || statusPage !== '{}' || definitions.some(({ kind }) => kind === 'fleet_checks'))
     caller.access().require('operator:write');
-  requireEditing(caller.access());
 }
 
 /** Throws PERMISSION_DENIED if one of the definitions is protected from editors. */

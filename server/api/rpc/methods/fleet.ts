@@ -47,12 +47,13 @@ function ofOwnNode(agent: { node: string; nodeId: string }, { context, caller }:
 
 export const fleetMethods = defineMethods(fleetRpc, {
   'fleet.put': {
-    access: requireApplying,
+    access: editors,
     runsOn: 'leader',
     // Repeating the call is harmless, because the second attempt finds no differences.
     idempotency: 'idempotent',
     readBarrier: 'default',
     handle: async (params, request) => {
+      requireApplying(params, request);
       const { definitions, prune, dryRun, by } = params;
       const { context, consensus } = request;
       const { fsm, raftNode } = consensus;

@@ -7,14 +7,14 @@ import { viewState } from '../../../../server/state/fsm/snapshot.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
 import { finish, sourcesOf } from './sources.ts';
 
-const eve = { by: 'eve', token: '', isRestricted: true };
+const eve = { by: 'eve', token: '' };
 const backup = { name: 'backup', every: '1h' };
 const rowOf = ({ fsm }: FsmHarness, name = 'backup') => fsm.state.fleet.cron_jobs.get(name);
 
 /** The command that the leader would propose now. */
 function save(harness: FsmHarness, job: typeof backup) {
   const seen = rowOf(harness, job.name) ?? null;
-  const { plan, name } = finish(planEdit(harness.fsm.state, 'cron_jobs', job, seen));
+  const { plan, name } = finish(planEdit(harness.fsm.state, 'cron_jobs', job, seen, 'eve'));
   return editCommand(plan, seen ?? { name, revision: 0 }, eve, 'dc1');
 }
 
@@ -30,7 +30,7 @@ const commands = {
   pause: () => ({ kind: 'fleet.pause', v: 1, node: 'backup', enable: true, reason: '' }) as const,
   takeover(harness: FsmHarness) {
     const plan = finish(planApply(harness.fsm.state, sourcesOf({ cron_jobs: [backup] }), false));
-    const author = { by: 'ann', isRestricted: false };
+    const author = { by: 'ann', marks: [] };
     return { kind: 'fleet.apply', v: 1, ...commandOf(plan, { ...eve, ...author }, 'dc1'), author } as const;
   },
 };

@@ -1,0 +1,43 @@
+/** The agent's own limits for the checks of editors, on a host that allows everything else. */
+import { expect, test } from 'vitest';
+import { guardedCheckTypes } from '../../../../agent/local/fleet/address-rules.ts';
+import { testCheck } from '../../../../agent/local/fleet/test-runs.ts';
+import { realCheckHost } from '../../../../checks/host/real-check-host.ts';
+import type { CheckHost } from '../../../../checks/types/index.ts';
+import { parseFleetDefinition } from '../../../../proto/schema/definitions/fleet.ts';
+import { fleetRights } from '../../../../proto/schema/fleet-rights.ts';
+
+const host = realCheckHost('editor-checks') as CheckHost;
+const policy = { enabled: true, allow: fleetRights };
+const ports = {
+  clock: host.clock,
+  policy,
+  checkTypes: guardedCheckTypes(host, policy, new Set()),
+  outputLimits: () => ({ bytesMax: 4_096, discard: false }),
+};
+
+test.each([
+  { args: ['/bin/true'] },
+  { http: 'https://shop.example/', tls_ca_file: '/etc/hosts' },
+  { http: 'https://shop.example/', body: `\${env:HOME}` },
+  { http: 'http://localhost:1/' },
+  { http: 'http://0.0.0.0:1/' },
+  { http: 'http://[::ffff:127.0.0.1]:1/' },
+  { http: 'http://shop.example/', dns_server: '127.0.0.1' },
+  { tcp: '169.254.0.1:1' },
+  { tcp: '[::]:1' },
+  { udp: 'localhost:1' },
+  { tls: 'localhost:1' },
+  { grpc: 'localhost:1' },
+  { h2ping: 'localhost:1' },
+  { icmp: 'localhost' },
+  { dns: 'shop.example', dns_server: 'localhost' },
+  { snmp: 'localhost', snmp_community: 'public' },
+])('an agent refuses %j from an editor', async (keys) => {
+  const parsed = parseFleetDefinition('fleet_checks', { id: 'c', interval: '1m', ...keys });
+  if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
+  expect(await testCheck(ports, { ...parsed.definition, isRestricted: true })).toMatchObject({
+    status: 'refused',
+    output: expect.stringContaining('the checks of an editor may not'),
+  });
+});
