@@ -76,6 +76,11 @@ install_peers() {
       nomad=1.11.3 vault=2.0.1 opentofu=1.11.5 traefik=3.7.1
 }
 
+install_oauth2_proxy() {
+  command -v oauth2-proxy ||
+    micromamba create --yes --quiet --prefix "$PWD/.rollcall/oauth2-proxy" --channel conda-forge oauth2-proxy=7.15.1
+}
+
 # Debian 12 has only Compose 1, which replaces containers in another order.
 install_compose() {
   PATH=$PWD/.rollcall/compose/bin:$PATH
@@ -83,4 +88,4 @@ install_compose() {
     micromamba create --yes --quiet --prefix "$PWD/.rollcall/compose" --channel conda-forge docker-compose=2.40.1
 }
 
-PATH=$(node_folder "$shipped_node"):$PATH:$PWD/.rollcall/peers:$PWD/.rollcall/conda/bin
+PATH=$(node_folder "$shipped_node"):$PATH:$PWD/.rollcall/peers:$PWD/.rollcall/conda/bin:$PWD/.rollcall/oauth2-proxy/bin

@@ -52,6 +52,7 @@ const folderOf: Readonly<Record<string, RegExp>> = {
   'dns-packet': /^agent\/api\/dns\//,
   'net-snmp': /^checks\/snmp\//,
   jose: /^server\/api\/acl\//,
+  'openid-client': /^server\/api\/acl\/sso\/provider\.ts$/,
   nodemailer: /^server\/notify\/receivers\//,
   'sorted-btree': /^server\/state\/fsm\/kv\//,
   ws: /^(agent\/api\/http|proto\/remote)\//,

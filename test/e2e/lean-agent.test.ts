@@ -100,6 +100,7 @@ test('a client agent does not load the large libraries that only other commands 
   ]);
   expect((await Promise.all(files.map(bundledIn))).flat()).toEqual([]);
   expect(scripts).not.toContain('node:internal/deps/undici');
-  const heavy = /\/node_modules\/(zod|yaml|ajv|execa|ws|undici|modern-tar|dns-packet|jose|age-encryption)\//;
+  const heavy =
+    /\/node_modules\/(zod|yaml|ajv|execa|ws|undici|modern-tar|dns-packet|jose|openid-client|age-encryption)\//;
   expect(scripts.split('\n').filter((url) => heavy.test(url))).toEqual([]);
 });

@@ -36,10 +36,19 @@ export function command(io: Io): Command {
     .option('--on-call <rule>', 'who may also acknowledge and silence; may be repeated', collectRule)
     .option('--editor <rule>', 'who may edit websites, devices and cron jobs; may be repeated', collectRule)
     .option('--ca-file <file>', "private CA of the provider; for the agent's CA, set ROLLCALL_CACERT")
-    .option('--scope <name>', 'scope to request instead of profile, email and groups; may be repeated', collect)
+    .option(
+      '--scope <name>',
+      'scope to request instead of profile, email and groups; may be repeated',
+      collect,
+    )
     .option('--groups-claim <name>', 'claim with the groups, or a JSON pointer to it (default: groups)')
     .option('--trust-email', 'treat addresses as verified if the provider does not say whether they are')
-    .addOption(new Option('--client-auth <method>', 'how the secret is sent (default: post)').choices(['post', 'basic']));
+    .addOption(
+      new Option('--client-auth <method>', 'how the secret is sent (default: post)').choices([
+        'post',
+        'basic',
+      ]),
+    );
   withAgent(setCommand).action((options: SetOptions) => set(options, io));
   withAgent(sso.command('show'))
     .description('Show the settings and rules, without the secret.')
@@ -65,7 +74,10 @@ async function set({ caFile, ...options }: SetOptions, io: Io): Promise<void> {
     matches.map((Match) => ({ Match, Policy })),
   );
   if (Rules.length === 0)
-    throw new Exit(exitUsage, 'say who may sign in with --viewer, --on-call or --editor, as in --viewer group:staff');
+    throw new Exit(
+      exitUsage,
+      'say who may sign in with --viewer, --on-call or --editor, as in --viewer group:staff',
+    );
   const body = {
     OIDCDiscoveryURL: options.issuer,
     OIDCDiscoveryCACert: caFile === undefined ? '' : await readCertificates(caFile),
@@ -83,7 +95,8 @@ async function set({ caFile, ...options }: SetOptions, io: Io): Promise<void> {
   if (options.format === 'json') return printJson(io, change);
   const { RedirectURI, EndedSessions } = change;
   await io.print(`Single sign-on is set up. Register this redirect URI at the provider:\n  ${RedirectURI}\n`);
-  if (EndedSessions > 0) await io.print('Everybody has to sign in again, because this change can take rights away.\n');
+  if (EndedSessions > 0)
+    await io.print('Everybody has to sign in again, because this change can take rights away.\n');
   if (!isSecureUrl(new URL(RedirectURI)))
     await io.printError('warning: notify.page_url has no HTTPS, so tokens cross the network unencrypted\n');
 }
@@ -109,7 +122,9 @@ async function show(options: SharedOptions, io: Io): Promise<void> {
 
 /** Leaves out everything else in the file, which may also have a private key. */
 async function readCertificates(file: string): Promise<string> {
-  const found = (await readText('--ca-file', file)).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g);
+  const found = (await readText('--ca-file', file)).match(
+    /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g,
+  );
   if (found === null) throw new Exit(exitUsage, `--ca-file: ${file} contains no certificate in PEM format`);
   return found.join('\n');
 }

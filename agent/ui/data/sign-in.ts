@@ -85,7 +85,9 @@ async function runStep(step: () => Promise<void>): Promise<void> {
     await step();
   } catch (error) {
     signInError.value =
-      error instanceof ApiError ? error.message.replace(/^Permission denied: /, '') : 'The agent does not respond.';
+      error instanceof ApiError
+        ? error.message.replace(/^Permission denied: /, '')
+        : 'The agent does not respond.';
   }
   isSigningIn.value = false;
 }

@@ -3,7 +3,14 @@ import { useEffect } from 'preact/hooks';
 import { createTokenCommand } from '../../../proto/acl/refusal-advice.ts';
 import { isReadOnly, isTokenUnknown, setToken, token } from '../data/api.ts';
 import { hasData, isUnreadable } from '../data/live.ts';
-import { isSignedIn, isSigningIn, loadRedirectUri, redirectUri, signIn, signInError } from '../data/sign-in.ts';
+import {
+  isSignedIn,
+  isSigningIn,
+  loadRedirectUri,
+  redirectUri,
+  signIn,
+  signInError,
+} from '../data/sign-in.ts';
 import { heardWallMs } from '../data/status.ts';
 import { LogoutButton } from '../parts/token-form.tsx';
 import { setQuery } from '../route.ts';
@@ -48,7 +55,9 @@ function Reason() {
     );
   }
   if (token === '' || !isUnreadable.value) return null;
-  const expired = isSignedIn ? 'Your session has expired or was ended.' : 'Your token is unknown or has expired.';
+  const expired = isSignedIn
+    ? 'Your session has expired or was ended.'
+    : 'Your token is unknown or has expired.';
   return (
     <p class="banner bad" role="alert">
       {isTokenUnknown.value ? expired : 'Your token may not read any host.'} <LogoutButton />

@@ -125,7 +125,10 @@ function boundName({ bindName }: BindingRuleInput, values: MappedClaims['value']
   return bindName.replace(variable, (_, name: string) => values[name]!.toLowerCase());
 }
 
-export function mapClaims(claims: Claims, { ClaimMappings = {}, ListClaimMappings = {} }: JwtConfig): MappedClaims {
+export function mapClaims(
+  claims: Claims,
+  { ClaimMappings = {}, ListClaimMappings = {} }: JwtConfig,
+): MappedClaims {
   const map = <Value>(mappings: Record<string, string>, convert: (found: unknown, claim: string) => Value) =>
     Object.fromEntries(
       Object.entries(mappings).flatMap(([claim, name]) => {

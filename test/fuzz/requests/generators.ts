@@ -7,7 +7,7 @@ import { hashSecret } from '../../../proto/acl/secret.ts';
 import { decode } from '../../../proto/encoding/codec.ts';
 import type { State } from '../../../server/state/fsm/state.ts';
 import { declaredBy } from '../../proto/failures.ts';
-import { signerOf } from '../../server/api/acl/fixtures.ts';
+import { oidcOf, signerOf } from '../../server/api/acl/fixtures.ts';
 import { applicant } from '../../server/api/enrollment/fixtures.ts';
 import { forwarded } from '../../server/api/rpc/forwarded.ts';
 import type { SeededRandom } from '../../sim/machine/random.ts';
@@ -361,6 +361,13 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
     },
   ],
   'acl.bindingRule.delete': [(w) => acl('acl.bindingRule.delete', { id: uuid(w) })],
+  'acl.sso.put': [
+    (w) =>
+      request('sso.put', {
+        oidc: oidcOf(),
+        rules: [{ id: uuid(w), description: '', selector: '', bindName: 'on-call' }],
+      }),
+  ],
   'acl.login': [() => request('acl.login', { authMethod: 'ci', jwt, description: '' })],
   'acl.bootstrap': [
     (w) =>

@@ -16,7 +16,11 @@ export async function userNameOf(request: ApiRequest, { acl, rpc }: RouteContext
  * Returns the name to record for an action: the name that the request has `given`, or else that of its token. A
  * person who has signed in cannot give another name.
  */
-export async function authorOf(request: ApiRequest, { acl, rpc }: RouteContext, given: string): Promise<string> {
+export async function authorOf(
+  request: ApiRequest,
+  { acl, rpc }: RouteContext,
+  given: string,
+): Promise<string> {
   const secret = secretOf(request);
   if (acl === null || !secret) return given;
   const { userName = '', isSignedIn } = await rpc.call('acl.self', { secret });

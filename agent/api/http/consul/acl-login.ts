@@ -130,7 +130,10 @@ async function read({ rpc }: RouteContext) {
 async function showMethod(context: RouteContext, name: string): Promise<ApiResponse<AuthMethod>> {
   const { methods, headers } = await read(context);
   const row = findOr404('auth method', methods, (method) => method.name === name);
-  return json({ ...shapeListedMethod(row), Config: { ...row.config, ...(row.oidc && shapeOidc(row.oidc)) } }, headers);
+  return json(
+    { ...shapeListedMethod(row), Config: { ...row.config, ...(row.oidc && shapeOidc(row.oidc)) } },
+    headers,
+  );
 }
 
 async function putMethod(request: ApiRequest, context: RouteContext): Promise<ApiResponse<AuthMethod>> {

@@ -15,7 +15,9 @@ export const ssoBody = z.strictObject({
   client_auth: z.enum(['post', 'basic']).default('post'),
   groups_claim: z.string().default('groups'),
   trust_email: z.boolean().default(false),
-  rules: z.array(z.strictObject({ match: z.string().describe('`group:NAME` or `email:ADDRESS`.'), policy: z.string() })),
+  rules: z.array(
+    z.strictObject({ match: z.string().describe('`group:NAME` or `email:ADDRESS`.'), policy: z.string() }),
+  ),
 });
 
 export const authUrlBody = z.strictObject({

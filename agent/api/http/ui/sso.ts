@@ -83,7 +83,9 @@ const perForwardedAddress = new ClientLimit(4);
 function inTurn<T>(request: ApiRequest, call: () => Promise<T>): Promise<T> {
   const { address, signal } = request;
   const forwarded = request.header('x-forwarded-for').split(',').at(-1);
-  return perForwardedAddress.run(`${address} ${forwarded}`, signal, () => perAddress.run(address, signal, call));
+  return perForwardedAddress.run(`${address} ${forwarded}`, signal, () =>
+    perAddress.run(address, signal, call),
+  );
 }
 
 async function redirectUriOf({ acl, rpc, gossip }: RouteContext): Promise<string> {
@@ -112,11 +114,15 @@ async function readSettings(context: RouteContext): Promise<SsoSettings> {
   return { RedirectURI: await redirectUriOf(context), Config: shapeOidc(oidc), Rules };
 }
 
-async function putSettings(request: ApiRequest, { rpc, random }: RouteContext): Promise<ApiResponse<SsoChange>> {
+async function putSettings(
+  request: ApiRequest,
+  { rpc, random }: RouteContext,
+): Promise<ApiResponse<SsoChange>> {
   const body = await parseBody(request, (await schemas()).ssoBody);
   const rules = body.rules.map(({ match, policy }) => {
     const selector = selectorOf(match);
-    if (selector === null) throw new ExpectedError('BAD_REQUEST', 'Invalid Match: write group:NAME or email:ADDRESS');
+    if (selector === null)
+      throw new ExpectedError('BAD_REQUEST', 'Invalid Match: write group:NAME or email:ADDRESS');
     return { id: makeUuid(random), description: match, selector, bindName: policy };
   });
   const oidc = {

@@ -37,12 +37,18 @@ export function bindPerson(acl: AclState, method: AclAuthMethod, claims: Claims,
 /** Returns why rules ignore the person's address, or '' if they use it. */
 function emailDoubt(verified: unknown, trustsEmail: boolean): string {
   if (verified === true || verified === 'true') return '';
-  if (/^(false|0)$/i.test(String(verified))) return ' (ignored, because the provider says that it is not verified)';
-  return trustsEmail ? '' : ' (ignored, because the provider does not say that it is verified; see --trust-email)';
+  if (/^(false|0)$/i.test(String(verified)))
+    return ' (ignored, because the provider says that it is not verified)';
+  return trustsEmail
+    ? ''
+    : ' (ignored, because the provider does not say that it is verified; see --trust-email)';
 }
 
 /** People can often choose their own name, which then appears in logs and notifications. */
 function oneLine(claim: unknown): string {
   if (typeof claim !== 'string') return '';
-  return claim.slice(0, 100).replace(/[\p{Cc}\p{Cs}\p{Bidi_Control}\s]+/gu, ' ').trim();
+  return claim
+    .slice(0, 100)
+    .replace(/[\p{Cc}\p{Cs}\p{Bidi_Control}\s]+/gu, ' ')
+    .trim();
 }

@@ -35,32 +35,44 @@ export class ProviderAccess {
     const refuse = (error: unknown, advice: string): never => {
       const lines = [
         `the provider ${settings.issuer} cannot be used: ${describeFailure(error, settings)}`,
-        isProviderDown(error) ? 'The servers must reach the provider. If it has a private CA, use --ca-file.' : advice,
+        isProviderDown(error)
+          ? 'The servers must reach the provider. If it has a private CA, use --ca-file.'
+          : advice,
         `The redirect URI to register is ${redirectUri}`,
       ];
       throw new ExpectedError('BAD_REQUEST', lines.join('\n'));
     };
     const provider = await this.#discover(settings).catch((error: unknown) =>
-      refuse(error, 'The issuer is the URL below which the provider serves /.well-known/openid-configuration.'),
+      refuse(
+        error,
+        'The issuer is the URL below which the provider serves /.well-known/openid-configuration.',
+      ),
     );
     const otherAuth = settings.clientAuth === 'post' ? 'basic' : 'post';
     await provider
       .testClient(redirectUri)
       .catch((error: unknown) =>
-        refuse(error, `The client ID or the client secret is wrong, or the provider needs --client-auth ${otherAuth}.`),
+        refuse(
+          error,
+          `The client ID or the client secret is wrong, or the provider needs --client-auth ${otherAuth}.`,
+        ),
       );
   }
 
   /** Runs one step of a sign-in. Rejects with BUSY or PERMISSION_DENIED, and a message for the person. */
   async use<T>(settings: OidcSettings, step: (provider: Provider) => Promise<T>): Promise<T> {
-    if (this.#running >= runningMax) throw new ExpectedError('BUSY', 'Too many sign-ins are waiting. Try again.');
+    if (this.#running >= runningMax)
+      throw new ExpectedError('BUSY', 'Too many sign-ins are waiting. Try again.');
     this.#running++;
     try {
       return await step(await this.#discover(settings));
     } catch (error) {
       this.#warn(error, settings);
       if (isProviderDown(error))
-        throw new ExpectedError('BUSY', 'The sign-in provider is not available. Try again later, or use a token.');
+        throw new ExpectedError(
+          'BUSY',
+          'The sign-in provider is not available. Try again later, or use a token.',
+        );
       const reason = isClientRefused(error)
         ? 'The provider has refused the credentials of rollcall.'
         : 'The provider has not confirmed this sign-in. Sign in again.';

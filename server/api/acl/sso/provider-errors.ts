@@ -18,7 +18,8 @@ export class ProviderDown extends Error {}
 
 function causesOf(error: unknown): Failure[] {
   const causes: Failure[] = [];
-  for (let at = error; at instanceof Object && causes.length < 5; at = (at as Failure).cause) causes.push(at as Failure);
+  for (let at = error; at instanceof Object && causes.length < 5; at = (at as Failure).cause)
+    causes.push(at as Failure);
   return causes;
 }
 
@@ -44,7 +45,8 @@ export function describeFailure(error: unknown, { clientId, clientSecret }: Oidc
   ]);
   const text =
     issuer === undefined
-      ? (causes.find((cause) => cause instanceof ProviderDown)?.message ?? [...new Set(parts)].filter(Boolean).join(': '))
+      ? (causes.find((cause) => cause instanceof ProviderDown)?.message ??
+        [...new Set(parts)].filter(Boolean).join(': '))
       : `it calls itself ${JSON.stringify(issuer)}, and --issuer must be exactly that`;
   const redact = redactor([clientSecret, `${clientId}:${clientSecret}`]);
   return redact(text).slice(0, 400);

@@ -55,9 +55,11 @@ export class Provider {
   /** Tests the client's credentials with an invented code. Providers check the client before the code. */
   async testClient(redirectUri: string): Promise<void> {
     const parameters = { code: testValue, code_verifier: testValue, redirect_uri: redirectUri };
-    await client.genericGrantRequest(this.#config, 'authorization_code', parameters).catch((error: unknown) => {
-      if (isClientRefused(error) || isProviderDown(error)) throw error;
-    });
+    await client
+      .genericGrantRequest(this.#config, 'authorization_code', parameters)
+      .catch((error: unknown) => {
+        if (isClientRefused(error) || isProviderDown(error)) throw error;
+      });
   }
 
   async authUrl(redirectUri: string, attempt: Attempt): Promise<string> {
@@ -119,7 +121,9 @@ function requireSecureEndpoints(metadata: client.ServerMetadata, issuer: URL): v
     const url = URL.parse(metadata[name] ?? '');
     if (url === null) throw new Error(`its metadata has no ${name}`);
     if (url.protocol === 'https:' || (issuer.protocol === 'http:' && isSecureUrl(url))) continue;
-    throw new Error(`its ${name} ${url} has no HTTPS. If the provider is behind a proxy, tell the provider its public URL`);
+    throw new Error(
+      `its ${name} ${url} has no HTTPS. If the provider is behind a proxy, tell the provider its public URL`,
+    );
   }
 }
 

@@ -37,7 +37,11 @@ export const aclMethods = defineMethods(aclRpc, {
     handle: ({ secret }, { context, consensus }) => {
       const { accessorId } = tokensOf(context).resolve(secret);
       const { acl } = consensus.fsm.state;
-      return { ...linkedToken(acl, accessorId), userName: userNameOf(acl, accessorId), isSignedIn: isSignedIn(acl, accessorId) };
+      return {
+        ...linkedToken(acl, accessorId),
+        userName: userNameOf(acl, accessorId),
+        isSignedIn: isSignedIn(acl, accessorId),
+      };
     },
   },
   'acl.list': {
@@ -64,7 +68,11 @@ export const aclMethods = defineMethods(aclRpc, {
     handle: (_, { context, consensus }) => {
       tokensOf(context);
       const { authMethods, bindingRules, index } = consensus.fsm.state.acl;
-      return { index, methods: [...authMethods.values()].map(withoutSecret), rules: [...bindingRules.values()] };
+      return {
+        index,
+        methods: [...authMethods.values()].map(withoutSecret),
+        rules: [...bindingRules.values()],
+      };
     },
   },
   // A login needs no token, because the JWT is the proof of access.

@@ -28,7 +28,8 @@ export const ssoMethods = defineMethods(ssoRpc, {
       tokensOf(context);
       const redirectUri = redirectUriOf(context);
       if (redirectUri === '') {
-        const text = 'set notify.page_url to the address of the web page first, because the provider sends people back there';
+        const text =
+          'set notify.page_url to the address of the web page first, because the provider sends people back there';
         throw new ExpectedError('BAD_REQUEST', text);
       }
       await context.ssoProvider.test(oidc, redirectUri);
@@ -40,7 +41,12 @@ export const ssoMethods = defineMethods(ssoRpc, {
     ...idempotentWrite,
     handle: async (input, { context, consensus }) => {
       tokensOf(context);
-      return (await proposeUnlessRefused(consensus, { kind: 'acl.sso.put', v: 1, ...input })).result;
+      const { endedSessions } = await proposeUnlessRefused(consensus, {
+        kind: 'acl.sso.put',
+        v: 1,
+        ...input,
+      });
+      return { endedSessions };
     },
   },
   // The login screen calls the next three methods before the person has a token.
@@ -75,7 +81,9 @@ async function finishSignIn(params: ParamsOf<'sso.callback'>, request: MethodReq
   const query = new URLSearchParams(params.query);
   const attempt = resumeAttempt(key, params.clientNonce, query.get('state') ?? '', context.clock.wallMs());
   if (query.has('error')) throw denied(refusalText(query));
-  const claims = await context.ssoProvider.use(oidc, (provider) => provider.redeem(redirectUri, query, attempt));
+  const claims = await context.ssoProvider.use(oidc, (provider) =>
+    provider.redeem(redirectUri, query, attempt),
+  );
   const secret = makeSecret(context.random);
   const token = {
     ...bindPerson(request.consensus.fsm.state.acl, method, claims, context.datacenter),
@@ -84,7 +92,11 @@ async function finishSignIn(params: ParamsOf<'sso.callback'>, request: MethodReq
     local: true,
     expiresInMs: method.maxTokenTtlMs,
   };
-  const login = { token, methodIndex: method.modifyIndex, subjectHash: hashSecret(`${oidc.issuer} ${claims.sub}`) };
+  const login = {
+    token,
+    methodIndex: method.modifyIndex,
+    subjectHash: hashSecret(`${oidc.issuer} ${claims.sub}`),
+  };
   const linked = await context.leader.run({
     wasForwarded: false,
     idempotency: 'idempotent',
@@ -123,7 +135,7 @@ function setupOf({ context, consensus }: MethodRequest) {
  * and the provider compares it with the URI of the first step.
  */
 function redirectUriOf({ notify }: MethodContext): string {
-  const page = URL.parse(notify.config()?.pageUrl ?? '');
+  const page = URL.parse(notify.config()?.pageUrl || notify.configInFiles()?.pageUrl || '');
   return page === null ? '' : page.origin + page.pathname.replace(/\/+$/, '') + callbackPath;
 }
 

@@ -26,16 +26,24 @@ export function applySsoPut(change: AclChange, input: SsoInput) {
     modifyIndex: index,
   });
   for (const { id } of rulesOf(acl)) acl.bindingRules.delete(id);
-  const shared = { authMethod: ssoMethodName, bindType: 'policy', createIndex: index, modifyIndex: index } as const;
+  const shared = {
+    authMethod: ssoMethodName,
+    bindType: 'policy',
+    createIndex: index,
+    modifyIndex: index,
+  } as const;
   for (const rule of input.rules) acl.bindingRules.set(rule.id, { ...rule, ...shared });
   acl.index = index;
-  return { result: { endedSessions } };
+  return { endedSessions };
 }
 
 export function ssoRefusal({ acl }: AclChange['state'], { rules }: SsoInput) {
   const before = acl.authMethods.get(ssoMethodName);
   if (before !== undefined && before.oidc === undefined)
-    return reject('BAD_REQUEST', `an auth method of type jwt has the name "${ssoMethodName}": delete it first`);
+    return reject(
+      'BAD_REQUEST',
+      `an auth method of type jwt has the name "${ssoMethodName}": delete it first`,
+    );
   if (before === undefined && acl.authMethods.size >= sharedLimits.auth_methods.max)
     return tooMany(sharedLimits.auth_methods);
   if (acl.bindingRules.size - rulesOf(acl).length + rules.length > sharedLimits.binding_rules.max)
@@ -60,7 +68,8 @@ function keepsAllRights(acl: AclState, { oidc, rules }: SsoInput): boolean {
     keys.every((key) => before?.[key] === oidc[key]) &&
     rulesOf(acl).every(
       ({ bindType, bindName, selector }) =>
-        bindType === 'policy' && rules.some((rule) => rule.selector === selector && rule.bindName === bindName),
+        bindType === 'policy' &&
+        rules.some((rule) => rule.selector === selector && rule.bindName === bindName),
     )
   );
 }

@@ -6,6 +6,8 @@ import { allRoutes } from '../../../../agent/api/http/routes.ts';
 /** Bodies and queries with which a route gets as far as asking the servers. */
 const validInputs: Readonly<Record<string, { body?: object; query?: string }>> = {
   'POST /v1/acl/login': { body: { AuthMethod: 'x', BearerToken: 'x'.repeat(16_000) } },
+  'POST /v1/acl/oidc/auth-url': { body: { ClientNonce: 'x'.repeat(256) } },
+  'POST /v1/acl/oidc/callback': { body: { ClientNonce: 'x'.repeat(256), Query: 'x'.repeat(16_000) } },
   'GET /v1/notify/ack': { query: 'incident=x&signature=x' },
   'POST /v1/notify/ack': { query: 'incident=x&signature=x&by=x' },
   'PUT /v1/catalog/register': { body: { Node: 'x', Address: '192.0.2.1' } },

@@ -2,7 +2,13 @@
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { SignJWT } from 'jose';
 import type { Clock } from '../../../../proto/runtime/host.ts';
-import type { AclAuthMethod, BindingRuleInput, JwtConfig, TokenInput } from '../../../../proto/schema/acl.ts';
+import type {
+  AclAuthMethod,
+  BindingRuleInput,
+  JwtConfig,
+  OidcSettings,
+  TokenInput,
+} from '../../../../proto/schema/acl.ts';
 import type { HttpRequester, SigningKeysPorts } from '../../../../server/api/acl/signing-keys.ts';
 import type { AclState } from '../../../../server/state/fsm/acl/state.ts';
 import { tokenOf } from '../rpc/tokens.ts';
@@ -32,6 +38,19 @@ export function methodOf(config: JwtConfig, name = 'ci'): AclAuthMethod {
     config: { JWTSupportedAlgs: ['ES256'], ...config },
     createIndex: 1,
     modifyIndex: 1,
+  };
+}
+
+export function oidcOf(): OidcSettings {
+  return {
+    issuer: 'https://id.example.com',
+    caPem: '',
+    clientId: 'rollcall',
+    clientSecret: 'secret',
+    clientAuth: 'post',
+    scopes: [],
+    groupsClaim: 'groups',
+    trustsEmail: false,
   };
 }
 

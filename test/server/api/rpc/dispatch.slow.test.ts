@@ -13,6 +13,7 @@ import { checkOf, identityOf, membershipOf, put, serviceOf } from '../../fsm-har
 import { cronReport } from '../../leader/fleet/cron-report.ts';
 import { observed } from '../../leader/liveness/fixtures.ts';
 import { sessionOf } from '../../state/fsm/kv/fixtures.ts';
+import { oidcOf } from '../acl/fixtures.ts';
 import { applicant, joinTokenOf, tokenFields } from '../enrollment/fixtures.ts';
 import { forwarded } from './forwarded.ts';
 import { deleteToken, management, putToken, tokenOf, writeNode } from './tokens.ts';
@@ -81,6 +82,12 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'acl.resolve': [anyone, { secret: 'reader' }],
   'acl.self': [anyone, { secret: 'reader' }],
   'acl.write': [managers, { command: { kind: 'acl.policy.delete', v: 1, id: 'x' } }],
+  'sso.authUrl': [anyone, { clientNonce: randomUUID() }],
+  'sso.callback': [anyone, { clientNonce: randomUUID(), query: '' }],
+  'sso.createToken': [servers, { token: tokenOf('signed-in'), methodIndex: 0, subjectHash: 'x' }],
+  'sso.put': [managers, { oidc: oidcOf(), rules: [] }],
+  'sso.status': [anyone, {}],
+  'sso.test': [managers, { oidc: oidcOf() }],
   'agent.maintenance': [managers, { node, service: '', enable: true, reason: '' }],
   'agent.output': [ownNode, { node, checks: ['serfHealth'] }],
   'agent.ping': [servers, { node }],
