@@ -15,6 +15,8 @@ import { secretOn } from '../caller.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import type { MethodContext } from './context.ts';
 import { proposeUnlessRefused } from './propose-unless-refused.ts';
+import { editorLevel } from '../../../../proto/acl/editor.ts';
+import { notFinalizedText } from '../../../../proto/version.ts';
 
 /** Settings for a write that first reads the leader's state. */
 const leaderWrite = { ...leaderRead, idempotency: 'notIdempotent' } as const;
@@ -136,6 +138,9 @@ export const aclMethods = defineMethods(aclRpc, {
         await consensus.raftNode.readBarrier('default');
         checkBindingRule(consensus.fsm.state.acl, command.rule);
       }
+      const rules = command.kind === 'acl.policy.put' ? command.policy.parsedRules : [];
+      if (consensus.fsm.state.level < editorLevel && rules.some(({ resource }) => resource === 'editor'))
+        throw new ExpectedError('BAD_REQUEST', notFinalizedText('the right of an editor'));
       await consensus.raftNode.propose(command);
       return {};
     },
@@ -201,7 +206,7 @@ function withoutParsed({ parsedRules: _, ...policy }: AclPolicy): Omit<AclPolicy
  * Returns the name of the person who uses a token, which is the token's description. Returns '' for the
  * tokens that rollcall has described itself, such as the operator token of a server.
  */
-function userNameOf(acl: AclState, accessorId: string): string {
+export function userNameOf(acl: AclState, accessorId: string): string {
   const { description, enrolled, login, secretHash, createIndex } = acl.tokens.get(accessorId)!;
   const isWorkload = login && !isSignedIn(acl, accessorId);
   const isGenerated = enrolled || isWorkload || secretHash === '' || createIndex === acl.bootstrapIndex;

@@ -20,7 +20,7 @@ notify: {page_url: "https://Rollcall.example.com:443/"}`);
     return harness.request(method, `/v1/${path}`, body, { 'X-Consul-Token': token });
   };
   await until('the management token exists', async () => (await ask('GET acl/roles')).status === 200);
-  const run = (line: string) => rollcall([...line.split(' '), '--http-addr', ADDRESS, '--token', root]);
+  const run = (line: string) => rollcall([...line.split(' '), '--http-addr', harness.url, '--token', root]);
   return {
     ask,
     run,
