@@ -7,8 +7,10 @@ import { startRights } from './data/rights.ts';
 import { isSigningIn, resumeSignIn, signInError } from './data/sign-in.ts';
 import { startSilences } from './data/silences.ts';
 import { startStatus, status } from './data/status.ts';
+import { forms } from './edit/forms.ts';
 import { CheckPage } from './pages/check.tsx';
 import { Cluster } from './pages/cluster.tsx';
+import { AddPage, EditPage } from './pages/edit.tsx';
 import { Events } from './pages/events.tsx';
 import { Checks, Nodes, NodesOfKind, Services } from './pages/lists.tsx';
 import { Locks } from './pages/locks.tsx';
@@ -35,6 +37,9 @@ function View() {
   if (list === 'nodes' && name !== undefined && part === 'checks' && id !== undefined) {
     return <CheckPage key={`${name} ${id}`} node={name} id={id} />;
   }
+  if (list === 'nodes' && name !== undefined && part === 'edit') return <EditPage key={name} name={name} />;
+  const form = list === 'add' && forms.get(name ?? '');
+  if (form) return <AddPage key={name} form={form} />;
   if (list === 'nodes') return name === undefined ? <Nodes /> : <NodePage key={name} name={name} />;
   const kind = nodeKinds.find((each) => kindLists[each].page === list);
   if (kind !== undefined) return <NodesOfKind key={kind} kind={kind} />;

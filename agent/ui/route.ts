@@ -39,6 +39,14 @@ export const nodeHref = (node: string) => href('nodes', node);
 export const checkHref = (node: string, check: string) => href('nodes', node, 'checks', check);
 export const serviceHref = (service: string) => href('services', service);
 
+export function navigate(to: string): void {
+  history.pushState(null, '', to);
+  url.value = new URL(location.href);
+  scrollTo(0, 0);
+  // Focus the heading, so that screen readers start reading the new page there.
+  requestAnimationFrame(() => document.querySelector('h1')?.focus());
+}
+
 export function startRouting(): void {
   addEventListener('popstate', () => {
     url.value = new URL(location.href);
@@ -50,10 +58,6 @@ export function startRouting(): void {
     if (link === null || !isPlain || link.target !== '' || link.origin !== location.origin) return;
     if (link.pathname !== base && !link.pathname.startsWith(`${base}/`)) return;
     event.preventDefault();
-    history.pushState(null, '', link.href);
-    url.value = new URL(link.href);
-    scrollTo(0, 0);
-    // Focus the heading, so that screen readers start reading the new page there.
-    requestAnimationFrame(() => document.querySelector('h1')?.focus());
+    navigate(link.href);
   });
 }

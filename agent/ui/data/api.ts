@@ -60,13 +60,17 @@ export class ApiError extends Error {
   readonly status: number;
   /** Such as `TOKEN_UNKNOWN`, or null if the response names no code. */
   readonly code: string | null;
+  /** The response as the agent has sent it. */
+  readonly body: string;
 
-  constructor(status: number, message: string, code: string | null) {
+  constructor(status: number, body: string, code: string | null) {
+    const message = plainMessage(body);
     const options = tokenOptionsFor(message);
     const advice = `. Log in with another token. This creates one on a server: ${createTokenCommand} ${options}`;
     super(options === '' ? message || `HTTP status ${status}` : message.trim().replace(/\.$/, '') + advice);
     this.status = status;
     this.code = code;
+    this.body = body;
   }
 }
 
@@ -99,7 +103,7 @@ export async function request<T>(
   const text = await response.text();
   const code = response.headers.get(errorCodeHeader);
   if (code === 'TOKEN_UNKNOWN' || code === 'PERMISSION_DENIED') needsToken.value = true;
-  if (!response.ok) throw new ApiError(response.status, plainMessage(text), code);
+  if (!response.ok) throw new ApiError(response.status, text, code);
   return (text === '' ? undefined : JSON.parse(text)) as T;
 }
 

@@ -21,6 +21,8 @@ const isOnCall = computed(() => !isReadOnly.value && rights.value?.OnCallWrite =
 export const maySilence = computed(() => isOnCall.value || mayOperate.value);
 /** Whether the page offers to start and end maintenance. */
 export const mayMaintain = computed(() => isOnCall.value || mayChangeNodes.value);
+/** Whether the page offers to add, change, pause and remove websites, devices and cron jobs. */
+export const mayEdit = computed(() => !isReadOnly.value && rights.value?.EditorWrite === true);
 
 /** The name of the person who is logged in, or '' if the token is not a personal one. */
 export const userName = computed(() => rights.value?.Name ?? '');

@@ -1,8 +1,10 @@
 /** The lists of all services, hosts, websites, cron jobs and checks. */
+import type { EditableKind } from '../../../proto/schema/api/definitions.ts';
 import type { ListedCheck, ListedNode, ListedService } from '../../../proto/schema/lists.ts';
 import { type NodeKind, nodeKinds } from '../../../proto/schema/node-kind.ts';
 import { countText, kindCount } from '../../api/text/problems.ts';
 import { kindTitles } from '../../api/text/report.ts';
+import { AddLinks } from '../edit/links.tsx';
 import { FilteredList } from '../parts/filtered-list.tsx';
 import { NodeTable } from '../parts/node-tables.tsx';
 import { NetworkCheckPanel, NodePanel, Panel } from '../parts/panels.tsx';
@@ -14,7 +16,7 @@ import { kindLists, listText, serviceTitle } from '../text/names.ts';
 
 const sitesMax = 10;
 /** The key in the files of `rollcall apply` that defines each kind. */
-const applyKeys: Partial<Record<NodeKind, string>> = { target: 'targets', job: 'cron_jobs' };
+const applyKeys: Partial<Record<NodeKind, EditableKind>> = { target: 'targets', job: 'cron_jobs' };
 
 const serviceColumns: Columns<ListedService> = {
   Status: (service) => <Status status={service.Status} />,
@@ -42,11 +44,12 @@ export function NodesOfKind({ kind }: { kind: NodeKind }) {
         title={kindLists[kind].title}
         list="nodes"
         fixed={{ kind, figures: true }}
+        actions={key && <AddLinks kind={key} />}
         empty={
           key && (
             <>
-              To add one, write it under <code>{key}:</code> in a file, and run{' '}
-              <code>rollcall apply FILE</code>.
+              There are none yet. An editor can add them here, or from a file with <code>rollcall apply</code>
+              .
             </>
           )
         }

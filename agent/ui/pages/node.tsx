@@ -2,6 +2,8 @@ import type { ListedNode } from '../../../proto/schema/lists.ts';
 import { shutdownText } from '../../../proto/text/shutdown-text.ts';
 import { kindTitles } from '../../api/text/report.ts';
 import { useList } from '../data/lists.ts';
+import { mayEdit } from '../data/rights.ts';
+import { DefinitionActions } from '../edit/definition.tsx';
 import { FailureStorySection } from '../history/failure.tsx';
 import { AvailabilityHistory } from '../history/history.tsx';
 import { RecordedEvents } from '../history/recorded-events.tsx';
@@ -102,6 +104,9 @@ function Summary({ node }: { node: ListedNode }) {
         site={node.Kind === 'host' ? node.Remote?.Site : Meta.site}
         check={undefined}
       />
+      {mayEdit.value && (node.Kind === 'target' || node.Kind === 'job') && (
+        <DefinitionActions name={Name} version={Maintenance} />
+      )}
       <Actions
         node={Name}
         isMaintained={Maintenance !== null}

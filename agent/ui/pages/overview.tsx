@@ -6,6 +6,7 @@ import type { FleetMap } from '../../../proto/schema/lists.ts';
 import { countText, expectedText, headlineOf } from '../../api/text/problems.ts';
 import { problemCounts, useAllProblems } from '../data/lists.ts';
 import { isStale } from '../data/live.ts';
+import { AddLinks } from '../edit/links.tsx';
 import { EventList } from '../history/event-list.tsx';
 import { pageEvents, useEvents } from '../history/recorded-events.tsx';
 import { FleetCounts } from '../parts/fleet-counts.tsx';
@@ -79,6 +80,7 @@ function limitFor(count: number): number {
 function Panels({ map }: { map: FleetMap }) {
   return (
     <>
+      {map.Targets === 0 && <AddLinks />}
       {map.Targets > 0 && <NodePanel kind="target" limit={limitFor(map.Targets)} />}
       <NetworkCheckPanel />
       <div class="columns">

@@ -26,6 +26,8 @@ interface PageProps {
   readonly fixed?: Params;
   /** Shown instead of the search if the list has no rows at all. */
   readonly empty?: ComponentChildren;
+  /** Shown below the title. */
+  readonly actions?: ComponentChildren;
   /** Returns a text such as `9 hosts`. */
   countOf(count: number): string;
 }
@@ -34,6 +36,7 @@ export function FilteredList<Name extends keyof Rows>({
   title,
   fixed = {},
   empty,
+  actions,
   countOf,
   ...props
 }: Props<Name> & PageProps) {
@@ -56,6 +59,7 @@ export function FilteredList<Name extends keyof Rows>({
     return (
       <>
         <h1 tabIndex={-1}>{title}</h1>
+        {actions}
         <p>{empty}</p>
       </>
     );
@@ -63,6 +67,7 @@ export function FilteredList<Name extends keyof Rows>({
   return (
     <>
       <h1 tabIndex={-1}>{title}</h1>
+      {actions}
       <SearchBar what={title.toLowerCase()} statuses={found?.Statuses.map((each) => each.Status) ?? []}>
         {props.list !== 'services' && !fixed.kind && (
           <Choice name="kind" label="Kind" none="Any kind" options={nodeKinds} titles={kindTitles} />

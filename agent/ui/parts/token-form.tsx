@@ -1,7 +1,7 @@
 /** Says who is logged in and what they may do, with the buttons to log in and out. */
 import { deniesByDefault, isReadOnly, needsToken, token } from '../data/api.ts';
 import { hasData } from '../data/live.ts';
-import { maySilence, rights, userName } from '../data/rights.ts';
+import { mayEdit, maySilence, rights, userName } from '../data/rights.ts';
 import { logOut } from '../data/sign-in.ts';
 import { setQuery } from '../route.ts';
 
@@ -14,7 +14,7 @@ export function TokenForm() {
       {token !== '' && (
         <span class="quiet">
           Logged in{userName.value && ` as ${userName.value}`}
-          {lacksRights() && '; you may only look'}
+          {lacksRights() && !mayEdit.value && '; you may only look'}
         </span>
       )}
       <LoginButton label={token === '' ? 'Log in' : 'Use another token'} />

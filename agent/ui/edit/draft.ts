@@ -1,0 +1,60 @@
+/**
+ * Converts between a definition and the texts of its form. Only the fields in which the user has typed are
+ * written. So hidden secrets, keys without a field, and a colleague's changes to other fields all stay.
+ */
+import { isRecord } from '../../../proto/encoding/type-guards.ts';
+import type { EditableKind } from '../../../proto/schema/api/definitions.ts';
+import { type Definition, type Field, type Form, forms, otherTarget } from './forms.ts';
+
+/** What the user has typed, by the label of the field. */
+export type Edits = Readonly<Record<string, string>>;
+
+export function formOf(kind: EditableKind, definition: Definition): Form {
+  const fits = (form: Form) => form.kind === kind && textOf(form.fields[0]!, definition) !== '';
+  return [...forms.values()].find(fits) ?? otherTarget;
+}
+
+export function textOf({ keys }: Field, definition: Definition): string {
+  const value = keys
+    .map((key) => key.split('.').reduce<unknown>((inner, part) => Object(inner)[part], definition))
+    .find((found) => found !== undefined);
+  return (isRecord(value) ? Object.entries(value).map((pair) => pair.join('=')) : [value].flat()).join(', ');
+}
+
+/** Applies the edits to a copy of `base`. A target without a name is named after its address. */
+export function withEdits({ fields, kind }: Form, base: Definition, edits: Edits): Definition {
+  const definition = structuredClone(base);
+  for (const { label, keys, needs, keyFor, parse = String } of fields) {
+    const text = needs && !(needs in definition) ? '' : edits[label]?.trim();
+    if (text === undefined) continue;
+    for (const key of keys) {
+      const isSet = text !== '' && key === (keyFor?.(text) ?? key);
+      setAt(definition, key.split('.'), isSet ? parse(text) : undefined);
+    }
+  }
+  return { name: kind === 'targets' ? nameFor(textOf(fields[0]!, definition)) : '', ...definition };
+}
+
+/** The value `undefined` removes the key, and the maps that become empty. */
+function setAt(parent: Definition, [key = '', ...rest]: readonly string[], value: unknown): void {
+  const child = rest.length === 0 ? value : (parent[key] ?? {});
+  if (rest.length > 0) setAt(child as Definition, rest, value);
+  if (child === undefined || (isRecord(child) && Object.keys(child).length === 0)) delete parent[key];
+  else parent[key] = child;
+}
+
+/** Uses the start of a path only if it is a short word, because a path can be a secret. */
+function nameFor(address: string): string {
+  const url = address.includes('://') && URL.canParse(address) ? new URL(address) : null;
+  const text = url ? url.host + (/^\/[a-z]{1,12}(?=\/|$)/.exec(url.pathname)?.[0] ?? '') : address;
+  return (text.match(/[\w.-]+/g) ?? []).join('-').slice(0, 128);
+}
+
+/** Returns the field that a mistake at this path is about, unless that could be several fields or none. */
+export function fieldAt(fields: readonly Field[], path: ReadonlyArray<string | number>): Field | undefined {
+  const at = `${path.join('.')}.`;
+  const found = fields.filter(({ keys }) =>
+    keys.some((key) => at.startsWith(`${key}.`) || key.startsWith(at)),
+  );
+  return found.length === 1 ? found[0] : undefined;
+}

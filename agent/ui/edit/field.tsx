@@ -1,0 +1,52 @@
+import { useId } from 'preact/hooks';
+import type { Field } from './forms.ts';
+
+interface Props {
+  readonly field: Field;
+  readonly text: string;
+  /** What is wrong with the text, or ''. */
+  readonly mistake: string;
+  onInput(text: string): void;
+}
+
+export function FieldInput({ field, text, mistake, onInput }: Props) {
+  const id = useId();
+  const shared = { id, 'aria-invalid': mistake !== '', 'aria-describedby': `${id}-help` };
+  return (
+    <div class="field">
+      <label for={id}>{field.label}</label>
+      {field.isCheckbox ? (
+        <input
+          {...shared}
+          type="checkbox"
+          checked={text === 'true'}
+          onInput={(event) => onInput(event.currentTarget.checked ? 'true' : '')}
+        />
+      ) : (
+        <input
+          {...shared}
+          value={text}
+          required={field.isRequired}
+          placeholder={field.placeholder}
+          list={field.suggestions && `${id}-list`}
+          autocapitalize="off"
+          spellcheck={false}
+          onInput={(event) => onInput(event.currentTarget.value)}
+        />
+      )}
+      {field.suggestions && (
+        <datalist id={`${id}-list`}>
+          {field.suggestions.map((value) => (
+            <option key={value} value={value} />
+          ))}
+        </datalist>
+      )}
+      <small id={`${id}-help`} class="quiet">
+        {mistake && <strong class="bad">{mistake}</strong>}
+        {text.includes('(hidden)')
+          ? '(hidden) stands for a stored secret. Leave it to keep the secret.'
+          : field.hint}
+      </small>
+    </div>
+  );
+}

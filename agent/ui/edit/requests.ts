@@ -1,0 +1,55 @@
+/** The requests that read and change one website, device or cron job. */
+import { signal } from '@preact/signals';
+import { messageOf } from '../../../proto/errors.ts';
+import type {
+  ApiDefinition,
+  ApiFieldErrors,
+  ApiSavedDefinition,
+  EditableKind,
+} from '../../../proto/schema/api/definitions.ts';
+import { ApiError, type Params, request, userKey, withParams } from '../data/api.ts';
+import { root } from '../data/root.ts';
+import type { Definition } from './forms.ts';
+
+export type Mistakes = ApiFieldErrors['Errors'];
+
+/** Passes the result of the form to the page that follows it. */
+export const justSaved = signal<ApiSavedDefinition | null>(null);
+
+const base = location.origin + root;
+
+function pathOf(parts: readonly string[], params: Params): string {
+  return withParams(['/v1/definitions', ...parts.map(encodeURIComponent)].join('/'), params);
+}
+
+function change<T>(method: string, parts: readonly string[], params: Params, body?: unknown): Promise<T> {
+  return request(pathOf(parts, { ...params, by: localStorage.getItem(userKey) ?? '' }), { method, body });
+}
+
+export function definitionPath(name: string): string {
+  return pathOf([name], { base });
+}
+
+/** Adds a definition, or replaces `stored`. Rejects with status 409 if `stored` is out of date. */
+export function saveDefinition(
+  body: { Kind: EditableKind; Definition: Definition },
+  stored: ApiDefinition | undefined,
+  params: Params = {},
+): Promise<ApiSavedDefinition> {
+  return stored === undefined
+    ? change('POST', [], { ...params, base }, body)
+    : change('PUT', [stored.Name], { ...params, base, cas: stored.Revision }, body);
+}
+
+export function setPaused(name: string, enable: boolean): Promise<void> {
+  return change('PUT', ['pause', name], { enable });
+}
+
+export function removeDefinition({ Name, Revision }: ApiDefinition): Promise<void> {
+  return change('DELETE', [Name], { cas: Revision });
+}
+
+export function mistakesOf(error: unknown): Mistakes {
+  if (error instanceof ApiError && error.body.startsWith('{"Errors":')) return JSON.parse(error.body).Errors;
+  return [{ Path: [], Message: `That failed: ${messageOf(error)}` }];
+}
