@@ -39,7 +39,11 @@ export const aclMethods = defineMethods(aclRpc, {
     handle: ({ secret }, { context, consensus }) => {
       const { accessorId } = tokensOf(context).resolve(secret);
       const { acl } = consensus.fsm.state;
-      return { ...linkedToken(acl, accessorId), userName: userNameOf(acl, accessorId), isSignedIn: isSignedIn(acl, accessorId) };
+      return {
+        ...linkedToken(acl, accessorId),
+        userName: userNameOf(acl, accessorId),
+        isSignedIn: isSignedIn(acl, accessorId),
+      };
     },
   },
   'acl.list': {
@@ -66,7 +70,11 @@ export const aclMethods = defineMethods(aclRpc, {
     handle: (_, { context, consensus }) => {
       tokensOf(context);
       const { authMethods, bindingRules, index } = consensus.fsm.state.acl;
-      return { index, methods: [...authMethods.values()].map(withoutSecret), rules: [...bindingRules.values()] };
+      return {
+        index,
+        methods: [...authMethods.values()].map(withoutSecret),
+        rules: [...bindingRules.values()],
+      };
     },
   },
   // A login needs no token, because the JWT is the proof of access.
@@ -198,15 +206,9 @@ function withoutParsed({ parsedRules: _, ...policy }: AclPolicy): Omit<AclPolicy
  * Returns the name of the person who uses a token, which is the token's description. Returns '' for the
  * tokens that rollcall has described itself, such as the operator token of a server.
  */
-<<<<<<< HEAD
-export function userNameOf({ tokens, bootstrapIndex }: AclState, accessorId: string): string {
-  const { description, enrolled, login, secretHash, createIndex } = tokens.get(accessorId)!;
-  const isGenerated = enrolled || login || secretHash === '' || createIndex === bootstrapIndex;
-=======
-function userNameOf(acl: AclState, accessorId: string): string {
+export function userNameOf(acl: AclState, accessorId: string): string {
   const { description, enrolled, login, secretHash, createIndex } = acl.tokens.get(accessorId)!;
   const isWorkload = login && !isSignedIn(acl, accessorId);
   const isGenerated = enrolled || isWorkload || secretHash === '' || createIndex === acl.bootstrapIndex;
->>>>>>> w-sso
   return isGenerated ? '' : description.trim().slice(0, 100);
 }
