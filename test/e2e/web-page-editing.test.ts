@@ -37,7 +37,7 @@ describeWithPeers('editing on the web page', ['chromium'], () => {
   const seeMistake = (label: string) => field(label).and(page.locator('[aria-invalid=true]:focus')).waitFor();
 
   async function logIn(role: string, name: string): Promise<Page> {
-    const { out } = await asAdmin('acl', 'token', 'create', role, '--name', name, '--format', 'json');
+    const { out } = await asAdmin('acl', 'token', 'create', role, '--description', name, '--format', 'json');
     const tab = await browser.newPage();
     tab.setDefaultTimeout(timeout);
     tab.on('pageerror', (error) => errors.push(error.message));

@@ -3,11 +3,12 @@ import { useEffect, useState } from 'preact/hooks';
 import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
 import { reload } from '../data/live.ts';
 import { usePolled } from '../data/polled.ts';
+import { mayOperate } from '../data/rights.ts';
 import { When } from '../parts/since.tsx';
 import { href, navigate } from '../route.ts';
 import { CopyBox } from './copy.tsx';
 import { listHref } from './links.tsx';
-import { definitionPath, justSaved, removeDefinition, setPaused } from './requests.ts';
+import { base, definitionPath, justSaved, removeDefinition, setPaused } from './requests.ts';
 
 const everyMs = 10_000;
 
@@ -75,15 +76,24 @@ export function DefinitionActions({ name, version }: { name: string; version: un
       )}
       {shown === 'definition' && <CopyBox text={found.YAML} />}
       {shown === 'copy' && <CopyBox text={found.YAML} copiesAtOnce />}
-      {shown === 'crontab' && found.Crontab !== '' && (
-        <>
-          <p>
-            On the computer that runs the job, add this line with <code>crontab -e</code>, and put in your own
-            command. Keep the URL secret.
-          </p>
-          <CopyBox text={found.Crontab} />
-        </>
-      )}
+      {shown === 'crontab' && found.Crontab !== '' && <Crontab job={found} />}
+    </>
+  );
+}
+
+function Crontab({ job }: { job: ApiDefinition }) {
+  return (
+    <>
+      <p>
+        On the computer that runs the job, add this line with <code>crontab -e</code>, and replace the words
+        in capitals. Keep the URL secret.{' '}
+        {!mayOperate.value && 'Copy it now, because only this login and operators can see it.'}
+      </p>
+      <CopyBox text={job.Crontab} />
+      <p>If rollcall is not installed there, append this to the job's present line instead:</p>
+      <CopyBox
+        text={`; curl -fsS -m 10 --retry 5 --retry-connrefused -o /dev/null ${base}${job.PingPath}/$?`}
+      />
     </>
   );
 }

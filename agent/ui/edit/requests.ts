@@ -16,7 +16,8 @@ export type Mistakes = ApiFieldErrors['Errors'];
 /** Passes the result of the form to the page that follows it. */
 export const justSaved = signal<ApiSavedDefinition | null>(null);
 
-const base = location.origin + root;
+/** The address at which the user has opened the page, without `/ui`. */
+export const base = location.origin + root;
 
 function pathOf(parts: readonly string[], params: Params): string {
   return withParams(['/v1/definitions', ...parts.map(encodeURIComponent)].join('/'), params);
