@@ -92,7 +92,7 @@ export const aclToken = tokenInput
     secretHash: z.string(),
     policyIds: z.array(z.string()),
     roleIds: z.array(z.string()).optional(),
-    /** The name of the auth method and a hash of the JWT, if the token was created by a login. */
+    /** The name of the auth method and a hash of the JWT or the person's id, if a login created the token. */
     login: z.object({ authMethod: z.string(), jwtHash: z.string() }).optional(),
     /** When the token was created, in Unix milliseconds like `expiresWallMs`. */
     createdWallMs: z.number(),

@@ -34,7 +34,11 @@ export function command(io: Io): Command {
     .requiredOption('--client-secret-file <file>', 'file with the client secret')
     .option('--viewer <rule>', 'who may look: group:NAME or email:ADDRESS; may be repeated', collectRule)
     .option('--on-call <rule>', 'who may also acknowledge and silence; may be repeated', collectRule)
-    .option('--editor <rule>', 'who may edit websites, devices and cron jobs; may be repeated', collectRule)
+    .option(
+      '--editor <rule>',
+      'who may also edit websites, devices and cron jobs; may be repeated',
+      collectRule,
+    )
     .option('--ca-file <file>', "private CA of the provider; for the agent's CA, set ROLLCALL_CACERT")
     .option(
       '--scope <name>',

@@ -76,6 +76,8 @@ async function finish(): Promise<void> {
   const body = { ClientNonce: attempt.nonce, Query };
   const { SecretID } = await request<{ SecretID: string }>('/v1/acl/oidc/callback', { method: 'POST', body });
   setToken(SecretID, { isFromSignIn: true });
+  // Keep showing "Signing in" until the page has been loaded again.
+  await new Promise(() => {});
 }
 
 async function runStep(step: () => Promise<void>): Promise<void> {

@@ -69,7 +69,20 @@ const openWhenEmpty = new Set(['status']);
 const problemsMax = 100;
 
 /** Words that Go writes in capital letters. */
-const initialisms = new Set(['id', 'http', 'tcp', 'udp', 'grpc', 'tls', 'ttl', 'os', 'dns', 'icmp', 'snmp']);
+const initialisms = new Set([
+  'id',
+  'http',
+  'tcp',
+  'udp',
+  'grpc',
+  'tls',
+  'ttl',
+  'os',
+  'dns',
+  'icmp',
+  'snmp',
+  'oidc',
+]);
 
 export function decode<Schema extends z.ZodType>(
   schema: Schema,

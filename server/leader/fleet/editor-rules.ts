@@ -24,7 +24,7 @@ import { checksOf, classOf, entriesOf, entryOf } from './editor-keys.ts';
 import { needsOf, ownAddressIn } from './obstacles.ts';
 import { hasSameRequests, hasVisibleSecret, keepSecrets } from './target-secrets.ts';
 
-/** The accessor id of the author's token if the author is only an editor, and null for an operator. */
+/** The id of the author's token or login if the author is only an editor, and null for an operator. */
 export type Editor = string | null;
 
 export interface Submitted<Kind extends FleetKind> {

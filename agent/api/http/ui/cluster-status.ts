@@ -45,7 +45,8 @@ async function rightsOf(request: ApiRequest, context: RouteContext): Promise<Rig
   const { access } = request;
   return {
     Name: await userNameOf(request, context).catch((error: unknown) => {
-      if (isExpected(error)) return '';
+      // The servers learn of a deleted token before this agent's cache does.
+      if (isExpected(error) && error.code !== 'TOKEN_UNKNOWN') return '';
       throw error;
     }),
     OnCallWrite: access.allows('oncall:write'),

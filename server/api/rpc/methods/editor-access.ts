@@ -15,9 +15,11 @@ export function editors(_: unknown, { caller }: MethodRequest): void {
   requireEditing(caller.access());
 }
 
-export function editorOf({ caller }: MethodRequest): Editor {
+/** A person who signs in gets a new token each time, but the hash of their login stays the same. */
+export function editorOf({ caller, consensus }: MethodRequest): Editor {
   const access = caller.access();
-  return isOnlyEditor(access) ? access.accessorId : null;
+  if (!isOnlyEditor(access)) return null;
+  return consensus.fsm.state.acl.tokens.get(access.accessorId)?.login?.jwtHash ?? access.accessorId;
 }
 
 /**

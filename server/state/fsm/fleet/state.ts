@@ -30,7 +30,7 @@ export const detectionTimes = commandList(
 export const editorMarks = z.object({
   /** Set if an editor has chosen what the checks request. Agents then run them with an editor's limits. */
   isRestricted: z.literal(true).exactOptional(),
-  /** The accessor id of the editor's token that created the definition, until an operator changes it. */
+  /** The id of the editor's token or login that created the definition, until an operator changes it. */
   creator: z.string().max(64).exactOptional(),
 });
 export type EditorMarks = z.infer<typeof editorMarks>;

@@ -64,6 +64,8 @@ test('a sign-in gives a token for 12 hours, whose owner cannot act under another
   expect(silence.json()).toMatchObject({ By: 'Ada Lovelace' });
   await agent.ask('PUT apply?by=Bob', { cron_jobs: [{ name: 'backup', every: '24h' }] }, token.SecretID);
   expect((await agent.ask('GET definitions')).json()).toMatchObject([{ ChangedBy: 'Ada Lovelace' }]);
+  const inNextSession = await agent.ask('GET definitions/backup', undefined, (await signIn('ada')).SecretID);
+  expect(inNextSession.text).toContain('/v1/ping/');
 });
 
 test('a code works once, and only in the browser that asked for it', async () => {
