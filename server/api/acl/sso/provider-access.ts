@@ -86,7 +86,7 @@ export class ProviderAccess {
     const { clock, request } = this.#ports;
     const last = this.#discoveries.get(settings);
     if (last !== undefined && clock.nowMs() - last.endedMs < discoveryAgeMsMax) return last.provider;
-    const provider: Promise<Provider> = loadProvider()
+    const provider: Promise<Provider> = Promise.resolve(loadProvider())
       .then((loaded) => loaded.Provider.discover(settings, request))
       .finally(() => this.#discoveries.set(settings, { provider, endedMs: clock.nowMs() }));
     this.#discoveries.set(settings, { provider, endedMs: Number.POSITIVE_INFINITY });
