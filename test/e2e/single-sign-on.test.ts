@@ -48,7 +48,7 @@ describeWithPeers('single sign-on', ['chromium'], () => {
     );
     await writeFile(
       `${fleet.folder}/web.yaml`,
-      `acl: {${acl}}}\nchecks: [{id: queue, name: queue, ttl: 1h}]`,
+      `acl: {${acl}}}\nchecks: [{id: queue, name: queue, ttl: 1h, status: passing}]`,
     );
     await writeFile(`${fleet.folder}/secret`, clientSecret);
     [servers, browser] = await Promise.all([
@@ -57,6 +57,7 @@ describeWithPeers('single sign-on', ['chromium'], () => {
     ]);
     web = await fleet.start('web', ['--join', servers[0]!.gossip, '--config', `${fleet.folder}/web.yaml`]);
     await fleet.until('the token works', sessions);
+    await web.fetch('PUT', `/v1/agent/check/pass/queue?token=${root}`);
     await web.fetch('PUT', `/v1/agent/check/fail/queue?token=${root}`);
     const command = documentedBlock('docs/how-to/single-sign-on.md', 'Say who may do what', 'sh')
       .replace('https://id.example.com', provider.issuer)

@@ -9,7 +9,8 @@ import { freePort } from '../ports.ts';
 
 describeWithPeers('Vault as a provider', ['vault'], () => {
   test('a person gets a token only as a member of the group', async () => {
-    const address = `127.0.0.1:${await freePort()}`;
+    // Vault also listens on the next port, which an agent may get on 127.0.0.1.
+    const address = `127.0.0.82:${await freePort()}`;
     const flags = [
       '-dev',
       '-dev-no-store-token',

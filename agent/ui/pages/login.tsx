@@ -29,7 +29,7 @@ export function Login() {
           <button type="button" disabled={isSigningIn.value} onClick={signIn}>
             {isSigningIn.value ? 'Signing in …' : 'Sign in'}
           </button>
-          <p class="quiet">Or paste a token:</p>
+          <p class="quiet">Or log in with a token.</p>
         </>
       )}
       <TokenLogin hasSso={hasSso} />

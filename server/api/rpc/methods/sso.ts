@@ -41,6 +41,11 @@ export const ssoMethods = defineMethods(ssoRpc, {
     ...idempotentWrite,
     handle: async (input, { context, consensus }) => {
       tokensOf(context);
+      // A sign-in needs this key, which a cluster lacks in its first second.
+      if (consensus.fsm.state.linkKey === '') {
+        const key = Buffer.from(context.random.bytes(32)).toString('hex');
+        await consensus.raftNode.propose({ kind: 'notify.linkKey', v: 1, key });
+      }
       const { endedSessions } = await proposeUnlessRefused(consensus, {
         kind: 'acl.sso.put',
         v: 1,
