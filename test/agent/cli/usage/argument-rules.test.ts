@@ -32,7 +32,20 @@ async function fresh(path: readonly string[]): Promise<Command> {
  * words.
  */
 function samplesOf({ argChoices, parseArg, description }: Option | Argument): string[] {
-  const usual = ['one=1', 'two=2', 'one', 'two', '11', '12', '11h', '12h', '192.0.2.1', '192.0.2.2'];
+  const usual = [
+    'one=1',
+    'two=2',
+    'one',
+    'two',
+    '11',
+    '12',
+    '11h',
+    '12h',
+    '192.0.2.1',
+    '192.0.2.2',
+    'group:a',
+    'group:b',
+  ];
   return [...new Set(argChoices ?? [...usual, ...description.split(/[\s,;:()]+/)])].filter((text) => {
     try {
       parseArg?.(text, undefined);
