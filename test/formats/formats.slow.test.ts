@@ -15,6 +15,8 @@ import { ownRelease, pathIn, releasesWith } from './releases.ts';
  * it, without the advice in parentheses. Give the reason in a comment. Empty this list after a release.
  */
 const acceptedChanges: readonly string[] = [
+  // The leader accepts this rule only from command level 3 on (`editorLevel`).
+  'Raft command acl.policy.put: + .policy.parsedRules[].resource: "editor"',
   // The leader writes these fields only from command level 3 on (`affectsLevel`).
   'Raft command notify.save: + .announcements[].subject.Evidence.Affects?: array',
   'Raft command notify.save: + .announcements[].subject.Evidence.Affects?[].Added?: number',

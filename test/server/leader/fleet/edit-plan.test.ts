@@ -37,6 +37,7 @@ const commands = {
 
 function withBackup(): FsmHarness {
   const harness = new FsmHarness();
+  harness.commit({ kind: 'level.raise', v: 1, level: 3 });
   harness.commit(save(harness, backup));
   return harness;
 }
@@ -64,6 +65,7 @@ test.each([
 
 test('definitions that are added at the same time conflict only if they have the same name', () => {
   const harness = new FsmHarness();
+  harness.commit({ kind: 'level.raise', v: 1, level: 3 });
   const planned = ['a', 'a', 'A', 'b'].map((name) => save(harness, { ...backup, name }));
   expect(planned.map((command) => harness.commit(command).error === null)).toEqual([
     true,
@@ -88,6 +90,7 @@ test('a restore keeps the owner, the author, the restriction and the pause', () 
   old.commit(commands.pause());
   const records = encode(recordsIn(1, encode(viewState(old.fsm.state).records), 3));
   const harness = new FsmHarness();
+  harness.commit({ kind: 'level.raise', v: 1, level: 3 });
   harness.commit({ kind: 'restore.begin', v: 1, id: 'r' });
   harness.commit({ kind: 'restore.piece', v: 1, id: 'r', number: 1, records });
   harness.commit({ kind: 'restore.finish', v: 1, id: 'r', pieces: 1 });
