@@ -11,6 +11,7 @@ import type { AddressFilter, CheckHost } from '../types/index.ts';
 import { hostLookup, type Lookup } from './dns/lookup.ts';
 import { hostResolver } from './dns/resolver.ts';
 import { hostFacts } from './host-facts.ts';
+import { type Deadline, withinDeadline } from './network/deadline.ts';
 import { hostDialer } from './network/dialer.ts';
 import { hostHttp } from './network/http.ts';
 import { type ProxyFor, proxyFromEnvironment } from './network/http-proxy.ts';
@@ -19,7 +20,6 @@ import { pingServiceAt } from './ping-service.ts';
 import { hostControlGroup } from './process/cgroup.ts';
 import { hostProcesses } from './process/processes.ts';
 import { hostSpawner } from './process/spawner.ts';
-import { type Deadline, withinDeadline } from './network/deadline.ts';
 
 const dockerSocket = '/var/run/docker.sock';
 

@@ -4,12 +4,12 @@
  * rules for the common cases.
  */
 import { createHash } from 'node:crypto';
+import { editedResources } from '../../../proto/acl/editor.ts';
 import { type Resource, resources, unnamedResources } from '../../../proto/acl/permission.ts';
 import { viewedResources } from '../../../proto/acl/refusal-advice.ts';
 import { isCursorName } from '../../../proto/schema/cursor-name.ts';
 import type { Api } from '../http-api.ts';
 import { Exit, exitFailed, exitUsage } from '../terminal.ts';
-import { editedResources } from '../../../proto/acl/editor.ts';
 
 export interface GeneratedPolicyOptions {
   readonly viewer?: boolean;

@@ -14,10 +14,10 @@ import type { Clock, Random, StoredValue } from '../../../proto/runtime/host.ts'
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import { Notifier, sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';
+import type { FleetCheckDefinition } from '../../../proto/schema/definitions/fleet.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import type { FleetPolicy } from '../../../proto/schema/fleet-rights.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
-import type { FleetCheckDefinition } from '../../../proto/schema/definitions/fleet.ts';
 import type { TestResult } from '../../../proto/schema/rpc/agents.ts';
 import type { AgentWork } from '../../../proto/schema/rpc/fleet.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';

@@ -7,8 +7,8 @@ import type { DefinitionProblem } from '../../../proto/schema/definitions/proble
 import { takenName } from '../../state/fsm/fleet/commands.ts';
 import { editConflict } from '../../state/fsm/fleet/edit-commands.ts';
 import type { State } from '../../state/fsm/state.ts';
-import { type Author, commandOf, type Plan, planApply, storedAuthorOf } from './plan.ts';
 import { type Editor, parseSubmitted } from './editor-rules.ts';
+import { type Author, commandOf, type Plan, planApply, storedAuthorOf } from './plan.ts';
 import { unrestrictedWarnings } from './takeover.ts';
 
 type FieldProblem = Omit<DefinitionProblem, 'consul'>;

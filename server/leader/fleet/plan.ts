@@ -27,8 +27,8 @@ import { cronCheckId, type FleetRow } from '../../state/fsm/fleet/state.ts';
 import { sharedLimits } from '../../state/fsm/shared-limits.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { detectionTimeOf } from '../targets/detection-time.ts';
-import type { NotifyPlan } from './notify-plan.ts';
 import { type Editor, parseSubmitted, type Submitted } from './editor-rules.ts';
+import type { NotifyPlan } from './notify-plan.ts';
 
 /** Maximum number of names that the event lists for each action (added, changed, removed). */
 const namesMax = 100;

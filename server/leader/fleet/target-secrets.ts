@@ -6,10 +6,10 @@
  * guesses into the notes, and see which of them is hidden.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { checksOfTargetMax } from '../../../proto/schema/definitions/fleet.ts';
 import { type DefinitionProblem, problem } from '../../../proto/schema/definitions/problem.ts';
 import { credentialsIn, isPublicHeader } from '../../../proto/text/secrets.ts';
 import { checksOf, classOf, entriesOf, entryOf, folded } from './editor-keys.ts';
-import { checksOfTargetMax } from '../../../proto/schema/definitions/fleet.ts';
 
 const hidden = '(hidden)';
 /** The other assertions could search a response that repeats the secret. */

@@ -3,6 +3,7 @@
  * hosts), targets (nodes without an agent, which other agents check) and cron jobs.
  */
 import type { IncomingMessage } from 'node:http';
+import { editPermissions, requireEditing } from '../../../../proto/acl/editor.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import { appliedPageLevel, fleetKinds } from '../../../../proto/schema/constants.ts';
@@ -13,7 +14,6 @@ import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import type { ApiApplyResult, ApiDefinitions, ApiTargetTest } from './apply-schemas.ts';
-import { editPermissions, requireEditing } from '../../../../proto/acl/editor.ts';
 
 const schemas = lazyImport(() => import('./apply-schemas.ts'));
 

@@ -5,6 +5,7 @@
 
 import type { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
+import { editPermissions, requireEditing } from '../../../../proto/acl/editor.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { freeBuffer } from '../../../../proto/runtime/listeners/free-buffer.ts';
@@ -17,7 +18,6 @@ import { paced } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
 import { defineRoutes, noSchemas, type Route, type RouteContext } from '../route.ts';
-import { editPermissions, requireEditing } from '../../../../proto/acl/editor.ts';
 
 /**
  * Number of bytes that are kept from the end of the body that a cron job sends. Only the last

@@ -3,6 +3,7 @@
  * if no server is reachable. Its response is under 2 KB, so that the web page can poll it every few seconds.
  */
 
+import { mayEdit } from '../../../../proto/acl/editor.ts';
 import { isExpected, messageOf } from '../../../../proto/errors.ts';
 import type { ServerStatus } from '../../../../proto/rpc/rpc.ts';
 import { formatAddress } from '../../../../proto/text/address.ts';
@@ -16,7 +17,6 @@ import type { ApiRequest } from '../request.ts';
 import { json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import type { ClusterStatus, Rights, ServerState } from './cluster-status-schemas.ts';
-import { mayEdit } from '../../../../proto/acl/editor.ts';
 
 /**
  * Timeout of the call to the servers. It is short so that the web page quickly learns when no server

@@ -1,11 +1,13 @@
 /** Reads and changes tokens, policies, roles and auth methods, and logs in and out. */
 
+import { editorLevel } from '../../../../proto/acl/editor.ts';
 import { hashSecret } from '../../../../proto/acl/secret.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import type { AclAuthMethod, AclPolicy } from '../../../../proto/schema/acl.ts';
 import { aclRpc, type LinkedToken } from '../../../../proto/schema/rpc/acl.ts';
 import { makeSecret } from '../../../../proto/text/own-secrets.ts';
 import { makeUuid } from '../../../../proto/text/uuid.ts';
+import { notFinalizedText } from '../../../../proto/version.ts';
 import { requireInitialized } from '../../../authority.ts';
 import type { AclState } from '../../../state/fsm/acl/state.ts';
 import { bind, checkBindingRule } from '../../acl/binding-rules.ts';
@@ -15,8 +17,6 @@ import { secretOn } from '../caller.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import type { MethodContext } from './context.ts';
 import { proposeUnlessRefused } from './propose-unless-refused.ts';
-import { editorLevel } from '../../../../proto/acl/editor.ts';
-import { notFinalizedText } from '../../../../proto/version.ts';
 
 /** Settings for a write that first reads the leader's state. */
 const leaderWrite = { ...leaderRead, idempotency: 'notIdempotent' } as const;

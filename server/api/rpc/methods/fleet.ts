@@ -29,7 +29,6 @@ import { defineMethods, idempotentWrite, leaderRead, localRead, type MethodReque
 import { prepareNotify } from './apply-notify.ts';
 import { leaderTasksOf, untilStopped } from './context.ts';
 import { authorOf } from './definitions.ts';
-import { proposeUnlessRefused } from './propose-unless-refused.ts';
 import {
   changesFor,
   editorOf,
@@ -39,6 +38,7 @@ import {
   requireRemovable,
   sourceFor,
 } from './editor-access.ts';
+import { proposeUnlessRefused } from './propose-unless-refused.ts';
 import { testTarget } from './test-target.ts';
 
 function ofOwnNode(agent: { node: string; nodeId: string }, { context, caller }: MethodRequest): void {

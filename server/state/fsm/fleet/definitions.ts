@@ -1,4 +1,6 @@
 /** Parses the definitions that `rollcall apply` has stored, and finds the hosts that they select. */
+
+import { editorLevel } from '../../../../proto/acl/editor.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { NodeRow } from '../../../../proto/schema/catalog.ts';
 import {
@@ -11,7 +13,6 @@ import {
 import { defaultFleetPolicy, refusalOf, tooOldText } from '../../../../proto/schema/fleet-rights.ts';
 import type { State } from '../state.ts';
 import type { FleetRow } from './state.ts';
-import { editorLevel } from '../../../../proto/acl/editor.ts';
 
 const parsedRows = new WeakMap<FleetRow, unknown>();
 
