@@ -145,8 +145,8 @@ describeWithPeers('editing on the web page', ['chromium'], () => {
     await press('Copy as YAML');
     await see('name: backup');
     await press('Save');
-    const line = await page.getByText(/^0 3 \* \* \* .*mon\.test/).innerText();
-    expect((await agent.fetch('GET', /\/v1\/ping\/[\w-]+/.exec(line)![0])).status).toBe(200);
+    const line = await page.getByText(/^0 3 \* \* \* .*mon\.test/).textContent();
+    expect((await agent.fetch('GET', /\/v1\/ping\/[\w-]+/.exec(line!)![0])).status).toBe(200);
     await press('Pause');
     await see('Paused by Ada');
     await photograph(page, 'edit-job');

@@ -86,8 +86,7 @@ function Crontab({ job }: { job: ApiDefinition }) {
     <>
       <p>
         On the computer that runs the job, add this line with <code>crontab -e</code>, and replace the words
-        in capitals. Keep the URL secret.{' '}
-        {!mayOperate.value && 'Copy it now, because only this login and operators can see it.'}
+        in capitals. Keep the URL secret. {!mayOperate.value && 'Other editors cannot see it.'}
       </p>
       <CopyBox text={job.Crontab} />
       <p>If rollcall is not installed there, append this to the job's present line instead:</p>

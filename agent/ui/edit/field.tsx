@@ -9,6 +9,9 @@ interface Props {
   onInput(text: string): void;
 }
 
+/** The servers add Go's wording for users of Consul. It only repeats the message. */
+const goDurationError = / \(time: .*\)$/;
+
 export function FieldInput({ field, text, mistake, onInput }: Props) {
   const id = useId();
   const shared = { id, 'aria-invalid': mistake !== '', 'aria-describedby': `${id}-help` };
@@ -42,8 +45,8 @@ export function FieldInput({ field, text, mistake, onInput }: Props) {
         </datalist>
       )}
       <small id={`${id}-help`} class="quiet">
-        {mistake && <strong class="bad">{mistake}</strong>}
-        {text.includes('(hidden)')
+        {mistake && <strong class="bad">{mistake.replace(goDurationError, '')}</strong>}
+        {text.includes('(hidden)') && !mistake
           ? '(hidden) stands for a stored secret. Leave it to keep the secret.'
           : field.hint}
       </small>

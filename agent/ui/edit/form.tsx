@@ -24,6 +24,7 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
   const [mistakes, setMistakes] = useState<Mistakes>([]);
   const [busyText, setBusyText] = useState('');
   const [result, setResult] = useState<{ of: Edits; view: ComponentChildren }>();
+  const [conflict, setConflict] = useState<ComponentChildren>(null);
   const element = useRef<HTMLFormElement>(null);
   useLayoutEffect(() => focusFirstMistake(element.current!), [mistakes]);
 
@@ -37,7 +38,8 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
   /** Runs the work of a button, and shows its result or the mistakes. */
   const attempt = async (text: string, work: () => Promise<ComponentChildren>) => {
     if (busyText !== '') return;
-    const missing = fields.filter((field) => field.isRequired && textOf(field, draft) === '');
+    const toCheck = stored ? fields.filter(({ label }) => label in edits) : fields;
+    const missing = toCheck.filter((field) => field.isRequired && textOf(field, draft) === '');
     setMistakes(missing.map(({ keys }) => ({ Path: [keys[0]!], Message: 'must not be empty' })));
     if (missing.length > 0) return;
     setBusyText(text);
@@ -52,7 +54,8 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
     const newest = await request<ApiDefinition>(definitionPath(stored.Name)).catch(() => stored);
     if (newest.Revision === stored.Revision || newest.Owner === 'file') throw error;
     setStored(newest);
-    return <Conflict form={form} before={stored} newest={newest} />;
+    setConflict(<Conflict form={form} before={stored} newest={newest} />);
+    return null;
   };
   const save = async () => {
     justSaved.value = await saveDefinition(body, stored);
@@ -93,7 +96,8 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
         {fields.filter((field) => field.isAdvanced).map(input)}
       </details>
       <div class="actions">
-        <button type="submit" class="primary">
+        {/* The second click of a double click must not confirm a conflict that the first has found. */}
+        <button type="submit" class="primary" onClick={(event) => event.detail > 1 && event.preventDefault()}>
           Save
         </button>
         {form.kind === 'targets' && (
@@ -115,6 +119,7 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
         ))}
         {/* A result says nothing about values that were typed after its request. */}
         {busyText || (result?.of === edits && result.view)}
+        {conflict}
       </Outcome>
     </form>
   );

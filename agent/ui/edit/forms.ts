@@ -51,6 +51,7 @@ const interval: Field = {
   label: 'Check every',
   keys: ['checks.0.interval'],
   hint: 'Such as 30s, 5m or 1h.',
+  isRequired: true,
   parse: duration,
 };
 
@@ -94,7 +95,7 @@ const website: Form = {
     {
       label: 'URL',
       keys: ['checks.0.http'],
-      hint: 'Such as example.com or http://intranet/health. All other fields are optional.',
+      hint: 'Such as example.com or http://intranet/health. You can leave the other fields as they are.',
       isRequired: true,
       parse: (text) => (/^\w+:?\/\/|^https?:/i.test(text) ? text : `https://${text}`),
     },
@@ -105,6 +106,7 @@ const website: Form = {
       label: 'Warn before the certificate expires',
       keys: ['checks.0.assert.certificate_days.warning'],
       hint: 'A number of days, such as 14.',
+      placeholder: 'no warning',
       parse: number,
     },
     {
@@ -118,7 +120,7 @@ const website: Form = {
     {
       label: 'Authorization header',
       keys: ['checks.0.header.Authorization'],
-      hint: 'Such as Bearer followed by a token. It is hidden once you have saved it.',
+      hint: 'Such as Bearer followed by a token. Once it is saved, only operators can read it.',
       isAdvanced: true,
       parse: (text) => [text],
     },
