@@ -110,6 +110,13 @@ step('the server is upgraded again, and the upgrade is finalized', async () => {
   expect(await applyStatusPage()).toMatchObject({ exitCode: 0 });
 });
 
+step('one server after another is restarted, and each has a leader when systemctl returns', async () => {
+  for (const server of servers) {
+    await server.run('systemctl restart rollcall');
+    expect(await get(server, '/v1/status/leader')).not.toBe('');
+  }
+});
+
 step('no event is lost or doubled, and nobody was paged', async () => {
   expect(failuresIn(await load!.stopAndVerify(servers, subscriber))).toEqual([]);
   expect(webhook.heard).toEqual([]);
