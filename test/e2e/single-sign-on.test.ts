@@ -88,6 +88,10 @@ describeWithPeers('single sign-on', ['chromium'], () => {
     await submitProviderForms(page, 'ada');
     await page.getByText('Logged in as Ada Lovelace').waitFor();
     expect(page.url()).toBe(`${pageUrl}/ui/nodes/web?q=a`);
+    const { AccessorID } = (await sessions())[0]!;
+    expect(servers.flatMap(({ process }) => process.lines).find((line) => line.includes(AccessorID))).toMatch(
+      /Ada Lovelace.*subject \W+ada\W+email \W+ada@example.com/,
+    );
 
     provider.intercept = ({ socket }) => socket.destroy();
     onTestFinished(() => {

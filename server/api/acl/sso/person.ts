@@ -23,7 +23,7 @@ export function bindPerson(acl: AclState, method: AclAuthMethod, claims: Claims,
   const email = typeof claims.email === 'string' ? claims.email : '';
   const doubt = emailDoubt(claims.email_verified, method.oidc?.trustsEmail === true);
   const trusted = { ...claims, email: email !== '' && doubt === '' ? normalizeEmail(email) : undefined };
-  const name = [claims.name, claims.preferred_username, email, claims.sub].map(oneLine).find(Boolean) ?? '';
+  const name = nameOf(claims);
   const groups = (mapClaims(trusted, method.config).list.groups ?? []).join(', ');
   const shownGroups = groups.length > groupsLengthMax ? `${groups.slice(0, groupsLengthMax)} …` : groups;
   const refusal = [
@@ -32,6 +32,16 @@ export function bindPerson(acl: AclState, method: AclAuthMethod, claims: Claims,
     `Groups: ${shownGroups || `the provider sent none in the claim "${method.oidc?.groupsClaim}"`}`,
   ];
   return { description: name, ...bind(acl, method, trusted, datacenter, refusal.join('\n')) };
+}
+
+/** Names a person for the log. Only the subject is certain to be chosen by the provider. */
+export function describeAccount(claims: Claims): string {
+  const quoted = (claim: unknown) => JSON.stringify(oneLine(claim));
+  return `${quoted(nameOf(claims))} (subject ${quoted(claims.sub)}, email ${quoted(claims.email)})`;
+}
+
+function nameOf({ name, preferred_username, email, sub }: Claims): string {
+  return [name, preferred_username, email, sub].map(oneLine).find(Boolean) ?? '';
 }
 
 /** Returns why rules ignore the person's address, or '' if they use it. */

@@ -4,9 +4,12 @@
  */
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
+import type { Logger } from '../../../../proto/runtime/logger.ts';
 import type { OidcSettings } from '../../../../proto/schema/acl.ts';
+import type { Claims } from '../binding-rules.ts';
 import { denied } from '../denied.ts';
 import type { SigningKeysPorts } from '../signing-keys.ts';
+import { describeAccount } from './person.ts';
 import type { Provider } from './provider.ts';
 import { describeFailure, isClientRefused, isProviderDown } from './provider-errors.ts';
 
@@ -18,7 +21,7 @@ const runningMax = 256;
 const discoveryAgeMsMax = 1_000;
 const warningPauseMs = 5_000;
 
-type Ports = Omit<SigningKeysPorts, 'stopping'>;
+type Ports = Pick<SigningKeysPorts, 'clock' | 'request'> & { readonly logger: Pick<Logger, 'info' | 'warn'> };
 
 export class ProviderAccess {
   readonly #ports: Ports;
@@ -54,7 +57,7 @@ export class ProviderAccess {
       .catch((error: unknown) =>
         refuse(
           error,
-          `The client ID or the client secret is wrong, or the provider needs --client-auth ${otherAuth}.`,
+          `The client ID or the client secret is wrong, the redirect URI is not registered, or the provider needs --client-auth ${otherAuth}.`,
         ),
       );
   }
@@ -80,6 +83,11 @@ export class ProviderAccess {
     } finally {
       this.#running--;
     }
+  }
+
+  /** Records which account has a token, because two people can have the same name or choose another's. */
+  logSignIn(claims: Claims, accessorId: string): void {
+    this.#ports.logger.info(`${describeAccount(claims)} has signed in, and has the token ${accessorId}`);
   }
 
   #discover(settings: OidcSettings): Promise<Provider> {

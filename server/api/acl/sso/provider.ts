@@ -49,6 +49,11 @@ export class Provider {
       execute: issuer.protocol === 'http:' ? [client.allowInsecureRequests] : [],
     });
     requireSecureEndpoints(config.serverMetadata(), issuer);
+    // The library would accept every tenant of Entra ID, whose owner can invent any address or role.
+    if (config.serverMetadata().issuer.includes('{tenantid}'))
+      throw new Error(
+        'it accepts the accounts of all organizations. Put the ID of your tenant into --issuer',
+      );
     return new Provider(config, settings, request);
   }
 
@@ -92,15 +97,14 @@ export class Provider {
   }
 
   /**
-   * The scope `groups` is not standard. Among the providers that do not list it, some need it and others refuse
-   * it, so those providers are asked.
+   * The scope `groups` is not standard. Some providers need it without listing it, and others list it but
+   * refuse it for this client. So the provider is asked, and only a clear refusal leaves the scope out.
    */
   async #chooseScopes(redirectUri: string): Promise<readonly string[]> {
     const { scopes, issuer } = this.#settings;
     if (scopes.length > 0) return scopes;
     if (hostsWithoutGroups.test(new URL(issuer).hostname)) return standardScopes;
     const all = [...standardScopes, 'groups'];
-    if (this.#config.serverMetadata().scopes_supported?.includes('groups')) return all;
     const refusesGroups =
       (await this.#isRefused(all, redirectUri)) && !(await this.#isRefused(standardScopes, redirectUri));
     return refusesGroups ? standardScopes : all;
@@ -109,8 +113,8 @@ export class Provider {
   #isRefused(scopes: readonly string[], redirectUri: string): Promise<boolean> {
     const url = this.#urlWith(scopes, redirectUri, testAttempt);
     return this.#request({ method: 'GET', url, headers: {}, body: '', timeoutMs: scopeTestTimeoutMs }).then(
-      ({ status, headers }) => status >= 400 || /[?&]error=/.test(headers.location ?? ''),
-      () => true,
+      ({ status, headers }) => [400, 401, 403].includes(status) || /[?&]error=/.test(headers.location ?? ''),
+      () => false,
     );
   }
 }

@@ -108,6 +108,7 @@ async function finishSignIn(params: ParamsOf<'sso.callback'>, request: MethodReq
     local: (consensus) => createToken(consensus, login),
     remote: (leader, timeoutMs) => context.rpc(leader).call('sso.createToken', login, { timeoutMs }),
   });
+  context.ssoProvider.logSignIn(claims, token.accessorId);
   return { ...linked, secret };
 }
 

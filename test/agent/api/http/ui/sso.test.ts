@@ -1,4 +1,5 @@
 /** `rollcall sso` and the API for signing in, with a real agent and oidc-provider. */
+import { generateKeyPairSync } from 'node:crypto';
 import type { RequestListener } from 'node:http';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import type { Token } from '../../../../../agent/api/http/consul/acl-schemas.ts';
@@ -120,6 +121,19 @@ test('no answer has the client secret, even if the provider repeats it', async (
   }
 });
 
+test('the general routes can neither replace the auth method nor log in with it', async () => {
+  const login = await agent.ask('POST acl/login', { AuthMethod: 'sso', BearerToken: 'a.b.c' }, '');
+  expect(login).toMatchObject({ status: 403, text: expect.stringContaining('only for signing in') });
+  const key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey;
+  const Config = {
+    JWTValidationPubKeys: [key.export({ type: 'spki', format: 'pem' })],
+    JWTSupportedAlgs: ['ES256'],
+    BoundAudiences: ['a'],
+  };
+  const replaced = await agent.ask('PUT acl/auth-method/sso', { Name: 'sso', Type: 'jwt', Config });
+  expect(replaced.text).toContain('rollcall sso set');
+});
+
 test('`sso set` says what is wrong, and keeps the old settings', async () => {
   const serve = async (fields: object) =>
     `http://127.0.0.1:${await httpServer(metadataOnly('http', fields))}`;
@@ -152,7 +166,10 @@ test.each([
   [200, 'openid profile email groups'],
   [302, 'openid profile email'],
   [400, 'openid profile email'],
-])('if the unlisted scope groups gets status %i, the scopes are "%s"', async (status, scopes) => {
-  await set(undefined, `http://127.0.0.1:${await httpServer(metadataOnly('http', {}, status))}`);
+  [429, 'openid profile email groups'],
+  [503, 'openid profile email groups'],
+])('if the scope groups gets status %i, the scopes are "%s"', async (status, scopes) => {
+  const port = await httpServer(metadataOnly('http', { scopes_supported: ['groups'] }, status));
+  await set(undefined, `http://127.0.0.1:${port}`);
   expect(new URL((await agent.begin()).url).searchParams.get('scope')).toBe(scopes);
 });
