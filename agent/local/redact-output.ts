@@ -81,7 +81,7 @@ function credentialsOf(spec: CheckSpec): string[] {
   return [
     ...(spec.applied?.secrets ?? []),
     ...('url' in spec ? credentialsIn([['url', spec.url], ['proxy', spec.proxy], ...spec.headers]) : []),
-    ...('url' in spec && spec.applied ? possibleSecretsIn(spec.headers, spec.body) : []),
+    ...('url' in spec && spec.applied ? possibleSecretsIn(spec.url, spec.headers, spec.body) : []),
     ...('credentials' in spec ? credentialsIn(Object.entries(spec.credentials)) : []),
     ...('env' in spec ? credentialsIn(Object.entries(spec.env)) : []),
     ...('args' in spec ? credentialsInArgs(spec.args) : []),

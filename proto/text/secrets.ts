@@ -28,10 +28,17 @@ export function isPublicHeader(name: string): boolean {
 
 /**
  * Returns what may be secret in the request of an applied check, although no name marks it as a secret. Values
- * with fewer than 8 characters would occur by chance in a response.
+ * with fewer than 8 characters would occur by chance in a response. A header that repeats a part of the URL,
+ * such as `Origin`, is left out, because the output would otherwise not say which website has failed.
  */
-export function possibleSecretsIn(headers: ReadonlyArray<readonly [string, string]>, body: string): string[] {
-  const values = headers.flatMap(([name, value]) => (isPublicHeader(name) ? [] : [value]));
+export function possibleSecretsIn(
+  url: string,
+  headers: ReadonlyArray<readonly [string, string]>,
+  body: string,
+): string[] {
+  const values = headers.flatMap(([name, value]) =>
+    isPublicHeader(name) || url.includes(value) ? [] : [value],
+  );
   return [...[...values, body].filter(({ length }) => length >= 8), ...credentialsInBody(body)];
 }
 

@@ -6,6 +6,9 @@ import { networkFailure } from '../../../checks/types/network-failure.ts';
 import { refusal } from '../../../checks/types/refused.ts';
 import type { CheckSpec } from '../../../proto/schema/definitions.ts';
 
+/** The checks that have had a response. Until then, a failure may only mean that this host needs its proxy. */
+const reachedDirectly = new WeakSet<CheckSpec>();
+
 /** `host` and `type` must already be restricted to the allowed addresses. */
 export async function runForEditor(
   { addressesOf, hasProxyFor }: Pick<CheckHost, 'addressesOf' | 'hasProxyFor'>,
@@ -15,10 +18,10 @@ export async function runForEditor(
 ): Promise<CheckResult> {
   if (spec.type === 'http') {
     const result = await type.run({ ...spec, proxy: null }, context);
-    const mayNeedProxy = result.details?.error && spec.proxy !== null && hasProxyFor?.(spec.url);
-    if (!mayNeedProxy) return result;
+    if (!result.details?.error) reachedDirectly.add(spec);
+    if (reachedDirectly.has(spec) || spec.proxy === null || !hasProxyFor?.(spec.url)) return result;
     const output = `${result.output} (the checks of an editor do not use the proxy of this host)`;
-    return { ...result, output, cannotCheck: true, mayBeTargetFault: !result.cannotCheck };
+    return { ...result, output, cannotCheck: true };
   }
   if (spec.type !== 'icmp') return type.run(spec, context);
   if (addressesOf === undefined) return refusal('this host cannot resolve names');

@@ -9,7 +9,7 @@ import { editConflict } from '../../state/fsm/fleet/edit-commands.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { type Editor, parseSubmitted } from './editor-rules.ts';
 import { type Author, commandOf, type Plan, planApply, storedAuthorOf } from './plan.ts';
-import { unrestrictedWarnings } from './takeover.ts';
+import { restrictionWarnings } from './takeover.ts';
 
 type FieldProblem = Omit<DefinitionProblem, 'consul'>;
 
@@ -61,7 +61,7 @@ export function* planEdit(
   if (isTaken || (seen === null && state.fleet[kind].has(name)))
     throw refuseName('is already in use: choose another name');
   const plan = yield* planApply(state, [{ kind, source }], false, editor);
-  return { plan, name, warnings: [...parsed.warnings.map(textOf), ...unrestrictedWarnings(plan)] };
+  return { plan, name, warnings: [...parsed.warnings.map(textOf), ...restrictionWarnings(plan)] };
 }
 
 /** Returns the Raft command for a plan that stores or removes one definition. A new one has the revision 0. */

@@ -5,10 +5,12 @@ import type { FleetRow } from '../../state/fsm/fleet/state.ts';
 import type { State } from '../../state/fsm/state.ts';
 import type { Plan } from './plan.ts';
 
+function warn(rows: readonly FleetRow[], text: string): string[] {
+  return rows.length === 0 ? [] : [`${joinNames(rows.map(({ name }) => name))}: ${text}`];
+}
+
 export function takeoverWarnings(state: Readonly<State>, { changed }: Plan): string[] {
   const taken = changed.flatMap(({ before }) => (before?.isFromPage ? [before] : []));
-  const warn = (rows: readonly FleetRow[], text: string) =>
-    rows.length === 0 ? [] : [`${joinNames(rows.map(({ name }) => name))}: ${text}`];
   return [
     ...warn(taken, 'the web page can no longer change a definition that a file takes over'),
     ...warn(
@@ -18,23 +20,27 @@ export function takeoverWarnings(state: Readonly<State>, { changed }: Plan): str
   ];
 }
 
-export function unrestrictedWarnings({ changed }: Plan): string[] {
-  const names = changed
-    .filter(({ kind, before, marks }) => kind === 'targets' && before?.isRestricted && !marks.isRestricted)
-    .map(({ definition }) => definition.name);
-  if (names.length === 0) return [];
+export function restrictionWarnings({ changed }: Plan): string[] {
+  const rows = changed.flatMap(({ before, marks }) =>
+    before?.kind === 'targets' && before.isRestricted !== marks.isRestricted ? [before] : [],
+  );
   return [
-    `${joinNames(names)}: an editor wrote the checks, and with your change they run without the restrictions for editors`,
+    ...warn(
+      rows.filter((row) => row.isRestricted),
+      'an editor wrote the checks, and with your change they run without the restrictions for editors',
+    ),
+    ...warn(
+      rows.filter((row) => !row.isRestricted),
+      'with your change the checks run with the restrictions for editors, so they use no proxy and reach no loopback address',
+    ),
   ];
 }
 
 /** Names the targets and cron jobs of files that the `--prune` of an editor leaves alone. */
 export function unprunedWarnings({ fleet }: Readonly<State>, { given, removed }: Plan): string[] {
   const handled = new Set([...given.map(({ before }) => before), ...removed]);
-  const names = [...fleet.targets.values(), ...fleet.cron_jobs.values()]
-    .filter((row) => !row.isFromPage && !handled.has(row))
-    .map(({ name }) => name);
-  return names.length === 0
-    ? []
-    : [`${joinNames(names)}: an editor's --prune keeps what an operator has stored`];
+  const kept = [...fleet.targets.values(), ...fleet.cron_jobs.values()].filter(
+    (row) => !row.isFromPage && !handled.has(row),
+  );
+  return warn(kept, "an editor's --prune keeps what an operator has stored");
 }

@@ -16,7 +16,7 @@ import { findUnknownNames } from '../../../leader/fleet/notify-effects.ts';
 import { exportedNotify } from '../../../leader/fleet/notify-secrets.ts';
 import { commandOf, planApply, planRemoval, storedAuthorOf } from '../../../leader/fleet/plan.ts';
 import { planStatusPage } from '../../../leader/fleet/status-page-plan.ts';
-import { takeoverWarnings, unprunedWarnings, unrestrictedWarnings } from '../../../leader/fleet/takeover.ts';
+import { restrictionWarnings, takeoverWarnings, unprunedWarnings } from '../../../leader/fleet/takeover.ts';
 import { costOf } from '../../../leader/rate-limits.ts';
 import { metaOf } from '../../../state/fsm/catalog/host-fields.ts';
 import { agentNodes, parsedOrNull } from '../../../state/fsm/fleet/definitions.ts';
@@ -74,7 +74,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
         changes: [...(await changesFor(editor, changes, request)), ...notify.changes, ...page.changes],
         warnings: [
           ...takeoverWarnings(fsm.state, plan),
-          ...unrestrictedWarnings(plan),
+          ...restrictionWarnings(plan),
           ...(prune && editor !== null ? unprunedWarnings(fsm.state, plan) : []),
           ...warnings,
           ...notify.warnings,

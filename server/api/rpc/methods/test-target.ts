@@ -9,7 +9,7 @@ import { testedChecksMax } from '../../../../proto/schema/rpc/agents.ts';
 import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
 import { findForbidden, parseSubmitted } from '../../../leader/fleet/editor-rules.ts';
 import { obstacleFinder } from '../../../leader/fleet/obstacles.ts';
-import { agentNodes, restricted } from '../../../state/fsm/fleet/definitions.ts';
+import { agentNodes } from '../../../state/fsm/fleet/definitions.ts';
 import { isWithheld } from '../../../state/fsm/fleet/withheld.ts';
 import { mayCheckTarget } from '../../../state/fsm/fleet-selection.ts';
 import type { State } from '../../../state/fsm/state.ts';
@@ -36,11 +36,10 @@ export async function testTarget(
   const given = tryParseJson(source) ?? null;
   const parsed = parseSubmitted(state, 'targets', given, editor);
   if (!parsed.ok) return { errors: parsed.errors, node: '', results: [] };
-  const { definition } = parsed.definition;
+  const { definition: target } = parsed.definition;
   // An editor may submit an operator's script unchanged, but may not run it.
-  const errors = editor === null ? [] : findForbidden(JSON.parse(parsed.definition.source), definition);
+  const errors = editor === null ? [] : findForbidden(JSON.parse(parsed.definition.source), target);
   if (errors.length > 0) return { errors, node: '', results: [] };
-  const target = editor === null ? definition : restricted(definition);
   if (target.checks.length > testedChecksMax)
     throw new ExpectedError('BAD_REQUEST', `a test can run at most ${testedChecksMax} checks`);
   const others = running.get(context) ?? 0;

@@ -1,8 +1,11 @@
 /** The agent's own limits for the checks of editors, on a host that allows everything else. */
 import { expect, test } from 'vitest';
 import { guardedCheckTypes } from '../../../../agent/local/fleet/address-rules.ts';
+import { runForEditor } from '../../../../agent/local/fleet/editor-checks.ts';
 import { testCheck } from '../../../../agent/local/fleet/test-runs.ts';
+import { redactCheckOutput } from '../../../../agent/local/redact-output.ts';
 import { realCheckHost } from '../../../../checks/host/real-check-host.ts';
+import type { CheckResult, RunContext } from '../../../../checks/types/check-type.ts';
 import type { CheckHost } from '../../../../checks/types/index.ts';
 import { parseFleetDefinition } from '../../../../proto/schema/definitions/fleet.ts';
 import { fleetRights } from '../../../../proto/schema/fleet-rights.ts';
@@ -15,6 +18,12 @@ const ports = {
   checkTypes: guardedCheckTypes(host, policy, new Set()),
   outputLimits: () => ({ bytesMax: 4_096, discard: false }),
 };
+
+function checkOf(keys: object) {
+  const parsed = parseFleetDefinition('fleet_checks', { id: 'c', interval: '1m', ...keys });
+  if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
+  return parsed.definition;
+}
 
 test.each([
   { args: ['/bin/true'] },
@@ -34,10 +43,28 @@ test.each([
   { dns: 'shop.example', dns_server: 'localhost' },
   { snmp: 'localhost', snmp_community: 'public' },
 ])('an agent refuses %j from an editor', async (keys) => {
-  const parsed = parseFleetDefinition('fleet_checks', { id: 'c', interval: '1m', ...keys });
-  if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
-  expect(await testCheck(ports, { ...parsed.definition, isRestricted: true })).toMatchObject({
+  expect(await testCheck(ports, { ...checkOf(keys), isRestricted: true })).toMatchObject({
     status: 'refused',
     output: expect.stringContaining('the checks of an editor may not'),
   });
+});
+
+test('a host with a proxy reports a website as down only after it has reached the website directly', async () => {
+  const { spec } = checkOf({ http: 'https://shop.example/' }).definition;
+  const run = (result: CheckResult) =>
+    runForEditor({ hasProxyFor: () => true }, { run: async () => result }, spec, {} as RunContext);
+  const failure = { status: 'critical', output: 'timeout', details: { error: 'ETIMEDOUT' } } as const;
+  expect(await run(failure)).toEqual({
+    ...failure,
+    output: expect.stringContaining('proxy'),
+    cannotCheck: true,
+  });
+  await run({ status: 'passing', output: '' });
+  expect(await run(failure)).toEqual(failure);
+});
+
+test('the output keeps the URL although a header repeats it', async () => {
+  const check = checkOf({ http: 'http://127.0.0.1:1/up', header: { Origin: 'http://127.0.0.1:1' } });
+  const checkTypes = redactCheckOutput(ports.checkTypes, () => []);
+  expect((await testCheck({ ...ports, checkTypes }, check)).output).toContain('http://127.0.0.1:1/up');
 });

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { effectsOf } from '../../../../server/leader/fleet/effects.ts';
 import { commandOf, planApply, storedAuthorOf } from '../../../../server/leader/fleet/plan.ts';
+import { restrictionWarnings } from '../../../../server/leader/fleet/takeover.ts';
 import { hideSecrets } from '../../../../server/leader/fleet/target-secrets.ts';
 import { parsed } from '../../../../server/state/fsm/fleet/definitions.ts';
 import { FsmHarness, identityOf } from '../../fsm-harness.ts';
@@ -104,6 +105,15 @@ test('the restriction follows whoever has chosen the request', () => {
   expect(isRestrictedAfter('eve', { http: `${http}new` })).toBe(true);
   expect(isRestrictedAfter(null, { http: `${http}new`, interval: '2m' })).toBe(true);
   expect(isRestrictedAfter(null, { http })).toBe(false);
+});
+
+test('the author is told when a change adds or lifts the restriction', () => {
+  const { apply } = clusterWith(shop({ http }));
+  const warningsOf = (editor: string | null, body: string) =>
+    restrictionWarnings(apply(editor, [shop({ http, assert: { body } })]));
+  expect(warningsOf('eve', 'a')).toEqual([expect.stringContaining('use no proxy')]);
+  expect(warningsOf('eve', 'b')).toEqual([]);
+  expect(warningsOf(null, 'c')).toEqual([expect.stringContaining('without the restrictions')]);
 });
 
 test('an agent of release 1.1 does not check the target of an editor', () => {
