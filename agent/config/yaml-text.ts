@@ -1,9 +1,17 @@
-import { Document, Scalar, type ToStringOptions, visit } from 'yaml';
+import { Document, type Node, Scalar, type ToStringOptions, visit } from 'yaml';
 import { escapeControlChars } from '../../proto/text/control-chars.ts';
 
+/** A comment on the line above the value at `path`, which must exist. */
+interface YamlComment {
+  readonly path: readonly (string | number)[];
+  readonly text: string;
+}
+
 /** Formats a value as YAML, without wrapping long values. */
-export function toYaml(value: unknown): string {
-  return yamlText(new Document(value));
+export function toYaml(value: unknown, comments: readonly YamlComment[] = []): string {
+  const document = new Document(value);
+  for (const { path, text } of comments) (document.getIn(path, true) as Node).commentBefore = ` ${text}`;
+  return yamlText(document);
 }
 
 /**

@@ -1,34 +1,31 @@
 /** An editor works on the web page, over plain HTTP, where browsers have no clipboard API. */
-import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { rollcall } from '../agent/cli/harness.ts';
-import { describeWithPeers } from '../peers.ts';
-import { type TestAgent, TestFleet } from './agents.ts';
 import { launchChromium } from './chromium.ts';
+import {
+  websiteAddress as address,
+  describeWithNamespace,
+  managementToken,
+  useIsolatedAgent,
+} from './editors/isolated-agent.ts';
 import { findBarriers, photograph } from './page-checks.ts';
 
 const timeout = 120_000;
-const secret = '11111111-2222-3333-4444-555555555555';
 
-describeWithPeers('editing on the web page', ['chromium'], () => {
-  let fleet: TestFleet;
-  let agent: TestAgent;
+describeWithNamespace('editing on the web page', ['chromium'], () => {
   let browser: Browser;
   let page: Page;
-  let address: string;
   const errors: string[] = [];
-  const website = createServer((request, response) =>
+  const agent = useIsolatedAgent((request, response) =>
     response.writeHead(request.headers.authorization === 'Bearer open-sesame' ? 200 : 401).end(),
   );
 
-  const asAdmin = (...words: string[]) => rollcall([...words, '--http-addr', agent.url, '--token', secret]);
-  const open = (path: string, tab = page) => tab.goto(`http://mon.test:${agent.ports.http}/ui${path}`);
+  const asAdmin = (...words: string[]) =>
+    rollcall([...words, '--http-addr', agent.url, '--token', managementToken]);
+  const open = (path: string, tab = page) => tab.goto(`http://mon.test:${agent.port}/ui${path}`);
   const field = (label: string, tab = page) => tab.getByLabel(label, { exact: true });
   const see = (text: string | RegExp, tab = page) => tab.getByText(text).first().waitFor();
   const control = (name: string) =>
@@ -52,31 +49,13 @@ describeWithPeers('editing on the web page', ['chromium'], () => {
   }
 
   beforeAll(async () => {
-    // The checks of an editor cannot reach loopback addresses.
-    const own = Object.values(networkInterfaces())
-      .flat()
-      .find((each) => each?.family === 'IPv4' && !each.internal)!;
-    await once(website.listen(0, own.address), 'listening');
-    address = `${own.address}:${(website.address() as AddressInfo).port}`;
-    fleet = await TestFleet.create();
-    const file = join(fleet.folder, 'acl.yaml');
-    await writeFile(
-      file,
-      `acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${secret}}}`,
-    );
-    agent = await fleet.start('server-1', ['--dev', '--config', file]);
     browser = await launchChromium(timeout);
-    await fleet.until('the token works', () => agent.get(`/v1/acl/token/self?token=${secret}`));
     page = await logIn('--editor', 'Ada');
   });
 
   afterEach(() => expect(errors).toEqual([]));
 
-  afterAll(async () => {
-    await browser?.close();
-    await fleet?.stop();
-    website.close();
-  });
+  afterAll(() => browser?.close());
 
   test('a website is tested, added, changed by two people, and taken over by a file', async () => {
     await open('');
@@ -125,7 +104,7 @@ describeWithPeers('editing on the web page', ['chromium'], () => {
     await press('Copy as YAML');
     await see('Copied.');
     await photograph(page, 'edit-yaml');
-    const file = join(fleet.folder, 'website.yaml');
+    const file = join(agent.folder, 'website.yaml');
     await writeFile(file, (await readClipboard()).replace('(hidden)', 'Bearer open-sesame'));
     expect(await asAdmin('apply', file)).toMatchObject({ code: 0 });
     await page.reload();
@@ -146,7 +125,7 @@ describeWithPeers('editing on the web page', ['chromium'], () => {
     await see('name: backup');
     await press('Save');
     const line = await page.getByText(/^0 3 \* \* \* .*mon\.test/).textContent();
-    expect((await agent.fetch('GET', /\/v1\/ping\/[\w-]+/.exec(line!)![0])).status).toBe(200);
+    expect((await fetch(agent.url + /\/v1\/ping\/[\w-]+/.exec(line!)![0])).status).toBe(200);
     await press('Pause');
     await see('Paused by Ada');
     await photograph(page, 'edit-job');

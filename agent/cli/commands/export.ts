@@ -1,11 +1,10 @@
 /** `rollcall export`: prints the applied definitions, as a file that `rollcall apply` reads. */
 import { Command } from 'commander';
-import { Document, type YAMLMap } from 'yaml';
 import { fleetKindNames, fleetKinds } from '../../../proto/schema/constants.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { hasLiteralSecret } from '../../../proto/text/literal-secrets.ts';
 import { normalizeKey } from '../../../proto/text/suggest.ts';
-import { yamlText } from '../../config/yaml-text.ts';
+import { toYaml } from '../../config/yaml-text.ts';
 import { type AgentOptions, apiOf, withConnection } from '../common-options.ts';
 import { type Api, HttpError } from '../http-api.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
@@ -25,14 +24,12 @@ export function command(io: Io): Command {
       const ofPage = await namesOfPage(api, options);
       for (const kind of options.onlyFiles ? editableKinds : [])
         definitions[kind] = definitions[kind]?.filter((each) => !ofPage.has(nameOf(each)));
-      const document = new Document(definitions);
-      for (const kind of editableKinds) {
-        for (const [at, each] of (definitions[kind] ?? []).entries()) {
-          if (ofPage.has(nameOf(each)))
-            (document.getIn([kind, at]) as YAMLMap).commentBefore = ' Added on the web page.';
-        }
-      }
-      await io.print(yamlText(document));
+      const comments = editableKinds.flatMap((kind) =>
+        (definitions[kind] ?? []).flatMap((each, at) =>
+          ofPage.has(nameOf(each)) ? [{ path: [kind, at], text: 'Added on the web page.' }] : [],
+        ),
+      );
+      await io.print(toYaml(definitions, comments));
       if (ofPage.size > 0 && !options.onlyFiles)
         await io.printError(
           `note: if you apply this output, your file takes over ${stripControlChars(joinNames([...ofPage]))} from the web page. To avoid that, export with --only-files.\n`,

@@ -39,6 +39,7 @@ test('invalid parameters of any method give an expected error', async () => {
     'silence.list',
     'outage.list',
     'problems.list',
+    'sso.status',
     'upgrade.finalize',
   ];
   for (const [method, call] of Object.entries(calls)) {

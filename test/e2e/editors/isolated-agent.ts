@@ -1,0 +1,93 @@
+/**
+ * An agent and a website in their own network namespace. The checks of an editor cannot reach loopback, and a
+ * test must not listen on another address of this machine.
+ *
+ * Unix sockets connect the namespace with the test. A veth pair would add an address to this machine, which
+ * the agents and browsers of other tests would notice.
+ */
+import { once } from 'node:events';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { createServer, type RequestListener } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { beforeAll, describe } from 'vitest';
+import { describeWithPeers } from '../../peers.ts';
+import { freePort } from '../../ports.ts';
+import { program, until } from '../agents.ts';
+import { canCreateHosts, TestHost } from '../terminal/test-host.ts';
+import { relay } from './relay.ts';
+
+const relayMain = fileURLToPath(new URL('../../../dist/test/e2e/editors/relay-main.js', import.meta.url));
+const website = { host: '10.99.0.1', port: 8080 };
+
+/** Only the agent can reach this address. */
+export const websiteAddress = `${website.host}:${website.port}`;
+export const managementToken = '11111111-2222-3333-4444-555555555555';
+
+/** As `describeWithPeers`. In CI, a machine that forbids namespaces fails the tests. */
+export function describeWithNamespace(title: string, programs: readonly string[], suite: () => void): void {
+  if (canCreateHosts || process.env.ROLLCALL_REQUIRE_PEERS)
+    describeWithPeers(title, ['ip', ...programs], suite);
+  else describe.skip(`${title} (needs root or user namespaces)`, suite);
+}
+
+/** Runs `server-1` with ACLs during the current suite. The fields are set before the suite's later hooks run. */
+export function useIsolatedAgent(serveWebsite: RequestListener) {
+  const agent = { folder: '', port: 0, url: '' };
+  let host: TestHost;
+
+  beforeAll(async () => {
+    host = await TestHost.create();
+    agent.folder = await mkdtemp(join(tmpdir(), 'rollcall-e2e-'));
+    agent.port = await freePort();
+    agent.url = `http://127.0.0.1:${agent.port}`;
+    return async () => {
+      await host.stop();
+      await rm(agent.folder, { recursive: true, force: true });
+    };
+  });
+
+  beforeAll(async () => {
+    const api = { host: '127.0.0.1', port: agent.port };
+    const apiSocket = { path: join(agent.folder, 'api') };
+    const websiteSocket = { path: join(agent.folder, 'website') };
+    await host.shell(`ip address add ${website.host}/32 dev lo`);
+    void host.run([
+      process.execPath,
+      relayMain,
+      JSON.stringify([
+        [website, websiteSocket],
+        [apiSocket, api],
+      ]),
+    ]);
+    const server = createServer(serveWebsite);
+    await once(server.listen(websiteSocket), 'listening');
+    const apiRelay = await relay(api, apiSocket);
+    return () => {
+      server.close();
+      apiRelay.close();
+    };
+  });
+
+  beforeAll(async () => {
+    const file = join(agent.folder, 'acl.yaml');
+    await writeFile(
+      file,
+      `acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${managementToken}}}`,
+    );
+    const running = host.run([
+      ...[process.execPath, program, 'agent', '--dev', '--node', 'server-1', '--bind', '127.0.0.1'],
+      ...['--config', file, '--data-dir', join(agent.folder, 'data'), '--http-port', `${agent.port}`],
+    ]);
+    await until('the token works', async () => {
+      if (running.exitCode !== null) throw new Error(`the agent has exited: ${(await running).stderr}`);
+      return fetch(`${agent.url}/v1/acl/token/self?token=${managementToken}`).then(
+        ({ ok }) => ok,
+        () => false,
+      );
+    });
+  });
+
+  return agent;
+}
