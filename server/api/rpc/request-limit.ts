@@ -1,11 +1,11 @@
 /**
  * Decides how large an RPC request may be, from its method and its token, before its parameters are decoded.
  */
+import { isOnlyEditor, requireEditing } from '../../../proto/acl/editor.ts';
 import type { InputLimit } from '../../../proto/encoding/codec.ts';
 import { inputLimits } from '../../../proto/rpc/input-limits.ts';
 import type { Caller } from './caller.ts';
 import type { Method } from './method.ts';
-import { isOnlyEditor, requireEditing } from '../../../proto/acl/editor.ts';
 import { editors } from './methods/editor-access.ts';
 
 /**

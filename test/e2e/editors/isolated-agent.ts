@@ -18,7 +18,8 @@ import { program, until } from '../agents.ts';
 import { canCreateHosts, TestHost } from '../terminal/test-host.ts';
 import { relay } from './relay.ts';
 
-const relayMain = fileURLToPath(new URL('../../../dist/test/e2e/editors/relay-main.js', import.meta.url));
+const relayMain = fileURLToPath(new URL('relay-main.ts', import.meta.url));
+const stripTypes = new URL('../../strip-types.js', import.meta.url).href;
 const website = { host: '10.99.0.1', port: 8080 };
 
 /** Only the agent can reach this address. */
@@ -55,6 +56,8 @@ export function useIsolatedAgent(serveWebsite: RequestListener) {
     await host.shell(`ip address add ${website.host}/32 dev lo`);
     void host.run([
       process.execPath,
+      '--import',
+      stripTypes,
       relayMain,
       JSON.stringify([
         [website, websiteSocket],
