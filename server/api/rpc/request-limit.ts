@@ -1,7 +1,6 @@
 /**
  * Decides how large an RPC request may be, from its method and its token, before its parameters are decoded.
  */
-
 import { isOnlyEditor, requireEditing } from '../../../proto/acl/editor.ts';
 import type { InputLimit } from '../../../proto/encoding/codec.ts';
 import { inputLimits } from '../../../proto/rpc/input-limits.ts';
