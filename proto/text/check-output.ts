@@ -110,14 +110,9 @@ function withoutQuotedHtml(failure: string): string {
   );
 }
 
-/** Puts the result before the address, and replaces Go's wording of network errors. */
-function readNetworkResult(text: string): ReadableOutput | null {
-  const request = requestError.exec(text);
-  const [address, result] = request
-    ? [`${request[1]!.toUpperCase()} ${request[2]}`, request[3]]
-    : (networkResult.exec(text)?.slice(1) ?? []);
-  if (address === undefined || result === undefined) return null;
-  const cause = result
+/** Replaces the wording that Go and Node.js have for network errors. Details may follow in a second line. */
+export function plainNetworkResult(result: string): string {
+  return result
     .replace(/^(?:(?:dial|read|write) (?:tcp|udp|unix)(?: \S+)?: )?(?:connect: )?/, '')
     .replace(/^lookup (\S+?)(?: on \S+)?: no such host/, 'the name $1 was not found')
     .replace(/^(?:i\/o timeout|context deadline exceeded \(.*headers\))/, 'no response before the timeout')
@@ -131,6 +126,16 @@ function readNetworkResult(text: string): ReadableOutput | null {
     .replace(/^http: server gave HTTP response .*/, 'the port has no TLS: use http://')
     .replace(/^EOF \((.*?): (if .*)\)$/, '$1 ($2)')
     .replace(/^Success$/, 'connected');
+}
+
+/** Puts the result before the address. */
+function readNetworkResult(text: string): ReadableOutput | null {
+  const request = requestError.exec(text);
+  const [address, result] = request
+    ? [`${request[1]!.toUpperCase()} ${request[2]}`, request[3]]
+    : (networkResult.exec(text)?.slice(1) ?? []);
+  if (address === undefined || result === undefined) return null;
+  const cause = plainNetworkResult(result);
   const isValue = /^SNMP/.test(address) ? !cause.startsWith('no response') : /^DNS.*; missing: /.test(text);
   const isCertificate = address.startsWith('TLS') && /certificate/.test(result);
   const place = address.replace(/^(?:dial|read|write) (\w+)/, (_, network: string) => network.toUpperCase());

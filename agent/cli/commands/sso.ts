@@ -4,6 +4,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { onCallPolicyName } from '../../../proto/acl/on-call.ts';
 import { isSecureUrl, selectorOf } from '../../../proto/acl/sso.ts';
 import { messageOf } from '../../../proto/errors.ts';
+import { oidcSettings } from '../../../proto/schema/acl.ts';
 import type { SsoChange } from '../../api/http/ui/sso-schemas.ts';
 import { ensurePolicies, generatePolicies } from '../acl/generated-policies.ts';
 import { apiOf, collect, printJson, type SharedOptions, withAgent } from '../common-options.ts';
@@ -29,7 +30,7 @@ export function command(io: Io): Command {
   const setCommand = sso
     .command('set')
     .description('Test an OpenID Connect provider, and replace all settings and rules.')
-    .requiredOption('--issuer <url>', 'URL of the provider')
+    .requiredOption('--issuer <url>', 'URL of the provider', issuerUrl)
     .requiredOption('--client-id <id>', 'client ID of rollcall at the provider')
     .requiredOption('--client-secret-file <file>', 'file with the client secret')
     .option('--viewer <rule>', 'who may look: group:NAME or email:ADDRESS; may be repeated', collectRule)
@@ -67,7 +68,15 @@ export function command(io: Io): Command {
   return sso;
 }
 
+function issuerUrl(text: string): string {
+  const { error } = oidcSettings.shape.issuer.safeParse(text);
+  if (error) throw new InvalidArgumentError('It must be a URL such as https://id.example.com.');
+  return text;
+}
+
 function collectRule(text: string, before?: readonly string[]): readonly string[] {
+  // A comma alone is no mistake, because the name of an LDAP group has commas.
+  if (/[,\s](?:group|email):/.test(text)) throw new InvalidArgumentError('Repeat the option for each rule.');
   if (selectorOf(text) === null) throw new InvalidArgumentError('It must be group:NAME or email:ADDRESS.');
   return collect(text, before);
 }

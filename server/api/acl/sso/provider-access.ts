@@ -5,6 +5,7 @@
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import type { OidcSettings } from '../../../../proto/schema/acl.ts';
+import { plainNetworkResult } from '../../../../proto/text/check-output.ts';
 import { denied } from '../denied.ts';
 import type { SigningKeysPorts } from '../signing-keys.ts';
 import type { Provider } from './provider.ts';
@@ -33,14 +34,15 @@ export class ProviderAccess {
   /** Rejects with BAD_REQUEST and a message for the administrator if the settings cannot work. */
   async test(settings: OidcSettings, redirectUri: string): Promise<void> {
     const refuse = (error: unknown, advice: string): never => {
-      const lines = [
-        `the provider ${settings.issuer} cannot be used: ${describeFailure(error, settings)}`,
+      const [cause] = plainNetworkResult(describeFailure(error, settings)).split('\n');
+      const sentences = [
+        `the provider ${settings.issuer} cannot be used (${cause}).`,
         isProviderDown(error)
           ? 'The servers must reach the provider. If it has a private CA, use --ca-file.'
           : advice,
         `The redirect URI to register is ${redirectUri}`,
       ];
-      throw new ExpectedError('BAD_REQUEST', lines.join('\n'));
+      throw new ExpectedError('BAD_REQUEST', sentences.join(' '));
     };
     const provider = await this.#discover(settings).catch((error: unknown) =>
       refuse(

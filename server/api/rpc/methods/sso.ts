@@ -29,7 +29,7 @@ export const ssoMethods = defineMethods(ssoRpc, {
       const redirectUri = redirectUriOf(context);
       if (redirectUri === '') {
         const text =
-          'set notify.page_url to the address of the web page first, because the provider sends people back there';
+          'set notify.page_url to the address of the web page first, because the provider sends people back there. Add it to the file with your receivers, and run `rollcall apply FILE`.';
         throw new ExpectedError('BAD_REQUEST', text);
       }
       await context.ssoProvider.test(oidc, redirectUri);

@@ -144,7 +144,7 @@ test('`sso set` says what is wrong, and keeps the old settings', async () => {
 
 test('a private CA needs --ca-file', async () => {
   const issuer = `https://127.0.0.1:${await httpsServer('good', metadataOnly('https'))}`;
-  expect((await set(undefined, issuer)).error).toMatch(/certificate.*--ca-file/s);
+  expect((await set(undefined, issuer)).error).toMatch(/certificate[^;]*\)\. The servers.*--ca-file/);
   expect((await set(`--viewer group:staff --ca-file ${trustTestCa.caFile}`, issuer)).error).toBe('');
 });
 
@@ -155,4 +155,10 @@ test.each([
 ])('if the unlisted scope groups gets status %i, the scopes are "%s"', async (status, scopes) => {
   await set(undefined, `http://127.0.0.1:${await httpServer(metadataOnly('http', {}, status))}`);
   expect(new URL((await agent.begin()).url).searchParams.get('scope')).toBe(scopes);
+});
+
+test('`sso set` names the option that has a mistake', async () => {
+  expect((await set(undefined, 'id.example.com')).error).toMatch(/--issuer.*must be a URL/);
+  expect((await set('--viewer group:a,group:b')).error).toMatch(/--viewer.*Repeat the option/);
+  expect((await set('--viewer group:cn=staff,ou=groups')).error).toBe('');
 });
