@@ -12,6 +12,10 @@ interface Props {
 /** The servers add Go's wording for users of Consul. It only repeats the message. */
 const goDurationError = / \(time: .*\)$/;
 
+/** A message that begins with the user's value in quotes keeps the spelling of that value. */
+const asSentence = (mistake: string) =>
+  mistake.replace(goDurationError, '').replace(/^[a-z]/, (letter) => letter.toUpperCase());
+
 export function FieldInput({ field, text, mistake, onInput }: Props) {
   const id = useId();
   const shared = { id, 'aria-invalid': mistake !== '', 'aria-describedby': `${id}-help` };
@@ -45,7 +49,7 @@ export function FieldInput({ field, text, mistake, onInput }: Props) {
         </datalist>
       )}
       <small id={`${id}-help`} class="quiet">
-        {mistake && <strong class="bad">{mistake.replace(goDurationError, '')}</strong>}
+        {mistake && <strong class="bad">{asSentence(mistake)}</strong>}
         {text.includes('(hidden)') && !mistake
           ? '(hidden) stands for a stored secret. Leave it to keep the secret.'
           : field.hint}

@@ -153,6 +153,12 @@ function TestResult({ node, check }: { node: string; check: ApiTargetTest['Check
         from {node}, after {Math.round(check.DurationMs)} ms. Nothing is saved yet.
       </span>
       <Output text={causeOf(check.Output)} />
+      {/\bset tls_/.test(check.Output) && (
+        <p class="quiet">
+          This form has no such setting. Ask your administrator to define the website in a file. If the
+          certificate does not matter, choose “Accept an invalid certificate” under “More settings”.
+        </p>
+      )}
     </div>
   );
 }
