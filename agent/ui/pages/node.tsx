@@ -34,6 +34,7 @@ export function NodePage({ name }: { name: string }) {
   useKindInNavigation(found?.Rows[0]?.Kind);
   if (found === undefined) return <h1 tabIndex={-1}>{name}</h1>;
   const [node] = found.Rows;
+  const version = `${node?.Status} ${node?.Since}`;
   return (
     <>
       <h1 tabIndex={-1}>{name}</h1>
@@ -47,7 +48,7 @@ export function NodePage({ name }: { name: string }) {
       <ProblemList selection={{ node: name }} />
       {node?.Kind === 'target' && node.Figures && <KeyFigures figures={node.Figures} />}
       {node?.State === 'failed' && <FailureStorySection node={name} isFailed />}
-      {node?.Kind === 'job' && <Job name={name} />}
+      {node?.Kind === 'job' && <Job name={name} version={version} />}
       {node?.Kind === 'site' && (
         <>
           <SiteHosts site={name} />
@@ -77,8 +78,8 @@ export function NodePage({ name }: { name: string }) {
       {node?.State === 'alive' && node.Kind !== 'job' && (
         <Values checks={checks?.Rows.toSorted((a, b) => resourceRank(a) - resourceRank(b)) ?? []} />
       )}
-      <AvailabilityHistory kind="node" name={name} version={`${node?.Status} ${node?.Since}`} />
-      {node?.Kind === 'target' && <TargetAgents target={name} />}
+      <AvailabilityHistory kind="node" name={name} version={version} />
+      {node?.Kind === 'target' && <TargetAgents target={name} version={version} />}
       {node?.State !== 'failed' && <FailureStorySection node={name} isFailed={false} />}
       <RecordedEvents params={{ node: name }} />
     </>

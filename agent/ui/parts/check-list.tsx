@@ -43,14 +43,18 @@ export function resultText({ Type, Status: status, Output: recorded, Figures }: 
 }
 
 /** Says how old the result is. Without an answer of the agent, it is that of the last change of status. */
-export function ResultAge({ check: { Figures, NodeKind, Since: since } }: { check: ListedCheck }) {
+export function ResultAge({
+  check: { Figures, NodeKind, Status: status, Since: since },
+}: {
+  check: ListedCheck;
+}) {
   if (Figures)
     return (
       <span class="since">
         <Checked figures={Figures} />
       </span>
     );
-  if (NodeKind === 'job' || since === '') return null;
+  if (NodeKind === 'job' || status === 'pending' || since === '') return null;
   return (
     <span class="since">
       from the last change of status, <Relative ms={Date.parse(since)} />

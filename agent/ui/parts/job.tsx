@@ -14,8 +14,9 @@ import { Table } from './table.tsx';
 
 const everyMs = 5_000;
 
-export function Job({ name }: { name: string }) {
-  const [found] = usePolled<ApiCronJob[]>(withParams('/v1/cron-jobs', { name }), everyMs);
+/** The job is read again when `version` changes. */
+export function Job({ name, version }: { name: string; version?: string }) {
+  const [found] = usePolled<ApiCronJob[]>(withParams('/v1/cron-jobs', { name }), everyMs, version);
   if (typeof found === 'string') return <p class="quiet">The schedule cannot be loaded: {found}</p>;
   const job = found?.[0];
   if (job === undefined) return null;

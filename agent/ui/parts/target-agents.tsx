@@ -14,20 +14,31 @@ const everyMs = 5_000;
 
 /**
  * Shows the result of each agent that checks the node `target`. It shows one check, or all checks of that
- * node if `check` is not given.
+ * node if `check` is not given. The results are read again when `version` changes.
  */
-export function TargetAgents({ target, check }: { target: string; check?: string }) {
-  const [found] = usePolled<ApiTarget>(`/v1/targets/${encodeURIComponent(target)}`, everyMs);
+export function TargetAgents({
+  target,
+  check,
+  version,
+}: {
+  target: string;
+  check?: string;
+  version?: string;
+}) {
+  const [found] = usePolled<ApiTarget>(`/v1/targets/${encodeURIComponent(target)}`, everyMs, version);
   if (found === undefined) return null;
   const checks =
     typeof found === 'string' ? [] : found.Checks.filter(({ CheckID }) => (check ?? CheckID) === CheckID);
   const rows = checks.flatMap(({ CheckID, Agents }) => Agents.map((agent) => ({ ...agent, CheckID })));
   if (typeof found !== 'string' && checks.length === 0) return null;
+  const isNew = checks.every((each) => each.Status === 'pending');
   return (
     <section>
       <h2>Checked by</h2>
       {typeof found === 'string' && <p class="quiet">The agents cannot be loaded: {found}</p>}
-      {typeof found !== 'string' && rows.length === 0 && <p>No agent checks this website or device.</p>}
+      {typeof found !== 'string' && rows.length === 0 && (
+        <p>{isNew ? 'No agent has been chosen yet.' : 'No agent checks this website or device.'}</p>
+      )}
       {rows.length > 0 && (
         <Table
           rows={rows}
