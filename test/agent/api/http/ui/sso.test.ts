@@ -158,7 +158,7 @@ test('`sso set` says what is wrong, and keeps the old settings', async () => {
 
 test('a private CA needs --ca-file', async () => {
   const issuer = `https://127.0.0.1:${await httpsServer('good', metadataOnly('https'))}`;
-  expect((await set(undefined, issuer)).error).toMatch(/certificate.*--ca-file/s);
+  expect((await set(undefined, issuer)).error).toMatch(/certificate[^;]*\)\. The servers.*--ca-file/);
   expect((await set(`--viewer group:staff --ca-file ${trustTestCa.caFile}`, issuer)).error).toBe('');
 });
 
@@ -172,4 +172,10 @@ test.each([
   const port = await httpServer(metadataOnly('http', { scopes_supported: ['groups'] }, status));
   await set(undefined, `http://127.0.0.1:${port}`);
   expect(new URL((await agent.begin()).url).searchParams.get('scope')).toBe(scopes);
+});
+
+test('`sso set` names the option that has a mistake', async () => {
+  expect((await set(undefined, 'id.example.com')).error).toMatch(/--issuer.*must be a URL/);
+  expect((await set('--viewer group:a,group:b')).error).toMatch(/--viewer.*Repeat the option/);
+  expect((await set('--viewer group:cn=staff,ou=groups')).error).toBe('');
 });
