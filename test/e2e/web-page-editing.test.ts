@@ -121,6 +121,9 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await seeMistake('Name');
     await page.keyboard.type('backup');
     await field('Schedule').fill('0 3 * * *');
+    await press('Save');
+    await seeMistake('Time zone');
+    await field('Time zone').fill('UTC');
     await press('Copy as YAML');
     await see('name: backup');
     await press('Save');
@@ -131,6 +134,7 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await photograph(page, 'edit-job');
     expect(await findBarriers(page, 'light')).toEqual([]);
     await press('Resume');
+    await see('Resumed by Ada');
     await page.locator('.lead', { hasText: 'passing' }).waitFor();
     await press('Remove …');
     await page.getByRole('button', { name: 'Remove backup' }).click();

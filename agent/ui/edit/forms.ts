@@ -170,9 +170,10 @@ const cronJob: Form = {
     {
       label: 'Time zone',
       keys: ['timezone'],
-      hint: 'Of the computer that runs the job, such as Europe/Berlin.',
-      placeholder: 'UTC',
-      suggestions: Intl.supportedValuesOf('timeZone'),
+      hint: 'Of the computer that runs the job, such as UTC or Europe/Berlin.',
+      // With a wrong default, a job that runs on time would be reported as late.
+      isRequired: true,
+      suggestions: ['UTC', ...Intl.supportedValuesOf('timeZone')],
       needs: 'cron',
     },
     {

@@ -150,7 +150,7 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
     case 'maintenance.started':
       return ['Maintenance of ', maintained, ` started: ${output}`];
     case 'maintenance.ended':
-      return ['Maintenance of ', maintained, ' ended.'];
+      return ['Maintenance of ', maintained, output === '' ? ' ended.' : ` ended: ${output}`];
     case 'node.enrolled':
       return [node, ` was ${output}.`];
     case 'node.joined':

@@ -39,7 +39,8 @@ export class Provider {
   /** Reads the provider's metadata. Rejects if an endpoint has plain HTTP, except on loopback. */
   static async discover(settings: OidcSettings, send: HttpRequester): Promise<Provider> {
     const { clientId, clientSecret, clientAuth, caPem } = settings;
-    const issuer = new URL(settings.issuer);
+    // People often paste the URL of the metadata, for which the library would not compare the issuer.
+    const issuer = new URL(settings.issuer.replace(/\/\.well-known\/.*/, ''));
     if (!isSecureUrl(issuer)) throw new Error('--issuer must begin with https://, except on loopback');
     const tls = { serverName: '', skipVerify: false, caFile: '', caPem, certFile: '', keyFile: '' };
     const request: HttpRequester = (fields) => send({ ...fields, tls });

@@ -90,7 +90,7 @@ export const definitionMethods = defineMethods(definitionsRpc, {
       const { fsm, raftNode } = request.consensus;
       requireUnchanged(fsm.state, storedRow(name, request));
       const author = authorOf(request, by).by;
-      const reason = author === '' ? 'Paused on the web page' : `Paused by ${author}`;
+      const reason = `${enable ? 'Paused' : 'Resumed'} ${author === '' ? 'on the web page' : `by ${author}`}`;
       await raftNode.propose({ kind: 'fleet.pause', v: 1, node: name, enable, reason });
       return {};
     },

@@ -332,6 +332,7 @@ export function applyMaintenance(
   change: Change<FleetState & MaintenanceLimitsState>,
   { node, enable, reason, durationMs }: z.infer<typeof maintenanceBody>,
   limitId = 0,
+  endMeta = byOperator,
 ): ApplyResult {
   if (change.catalog.node(node)?.appliedAs === undefined) {
     return reject('NOT_FOUND', `there is no target or cron job ${JSON.stringify(node)}`);
@@ -345,7 +346,7 @@ export function applyMaintenance(
   else if (!keepsEnd) setTimeLimit(change, node, row.id, null);
   else if (change.catalog.check(node, row.id)) setTimeLimit(change, node, row.id, { id: 0, durationMs: 0 });
   if (enable) putCheck(change, checkInput(change, node, row), byOperator, 'newest');
-  else removeCheck(change, node, row.id, byOperator);
+  else removeCheck(change, node, row.id, endMeta);
   // A job must not stay paused after the maintenance that shows the pause.
   const run = change.state.cronRuns.get(node);
   if (run?.isPaused && (!enable || durationMs !== undefined))

@@ -78,5 +78,6 @@ export function applyPause(
   if (isPaused(state, node) === enable) return unchanged;
   const run = state.cronRuns.get(node);
   if (run !== undefined && enable) setCronRun(state, node, { ...run, isPaused: true });
-  return applyMaintenance(change, body);
+  const endMeta = { Cause: 'operator', Output: body.reason } as const;
+  return applyMaintenance(change, body, 0, endMeta);
 }

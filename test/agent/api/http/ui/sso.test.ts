@@ -156,6 +156,12 @@ test('`sso set` says what is wrong, and keeps the old settings', async () => {
   expect(await works(await signIn('ada'))).toBe(true);
 });
 
+test('the issuer is also compared if --issuer is the URL of the metadata', async () => {
+  const port = await httpServer(metadataOnly('http', { issuer: 'https://other.example.com' }));
+  const { error } = await set(undefined, `http://127.0.0.1:${port}/.well-known/openid-configuration`);
+  expect(error).toContain('https://other.example.com');
+});
+
 test('a private CA needs --ca-file', async () => {
   const issuer = `https://127.0.0.1:${await httpsServer('good', metadataOnly('https'))}`;
   expect((await set(undefined, issuer)).error).toMatch(/certificate[^;]*\)\. The servers.*--ca-file/);
