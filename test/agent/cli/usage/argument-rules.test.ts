@@ -45,6 +45,8 @@ function samplesOf({ argChoices, parseArg, description }: Option | Argument): st
     '192.0.2.2',
     'group:a',
     'group:b',
+    'https://one.example.com',
+    'https://two.example.com',
   ];
   return [...new Set(argChoices ?? [...usual, ...description.split(/[\s,;:()]+/)])].filter((text) => {
     try {
