@@ -1,0 +1,24 @@
+{{- if kindIs "slice" .Values.checks }}
+{{- fail "checks must be a map from ids to checks, such as {ssh: {tcp: \"127.0.0.1:22\", interval: 30s}}." }}
+{{- end }}
+{{- $checks := list }}
+{{- range $id, $check := .Values.checks }}
+{{- if $check }}
+{{- $checks = append $checks (set (deepCopy $check) "id" $id) }}
+{{- end }}
+{{- end }}
+{{- if .Values.clusterCheck.enabled }}
+{{- /* The check has waiting times of its own, to which a start period would add. */}}
+{{- $defaults := dict "id" "kubernetes" "kubernetes" .Values.clusterCheck.pattern "once_per_site" true "start_period" "0s" }}
+{{- $checks = append $checks (merge (omit .Values.clusterCheck "enabled" "pattern") $defaults) }}
+{{- end }}
+apiVersion: v1
+kind: ConfigMap
+metadata: {{- include "rollcall.metadata" . | nindent 2 }}
+data:
+  chart.yaml: |
+    kubernetes_node: ${env:NODE_NAME}
+    checks: {{- toYaml $checks | nindent 6 }}
+  {{- with .Values.config }}
+  config.yaml: | {{- toYaml . | nindent 4 }}
+  {{- end }}
