@@ -19,6 +19,8 @@ export const programFiles = {
   servedFolder: built,
   /** The program of the child process that reads the configuration. */
   configLoader: join(built, 'programs/config-loader.js'),
+  /** The default checks of a host. */
+  packagedChecks: join(built, '../../agent/package/etc/checks.yaml'),
   /** The program of the gossip thread. */
   gossipWorker: join(built, 'programs/gossip-worker.cjs'),
 };

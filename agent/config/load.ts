@@ -3,12 +3,14 @@
  * ones: defaults, the host name, `--dev`, the files in the given order, flags. Loading does not stop at the
  * first error, but reports the errors and warnings of all layers.
  */
+import { prefixOf } from '../../checks/host/image.ts';
 import { type HostNetwork, hostNetwork } from './address/host-network.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { defaultLayer, devLayer } from './defaults.ts';
 import { type Definitions, readDefinitions } from './definitions/definitions.ts';
 import { expandDefinitions } from './definitions/expand.ts';
 import { isPackagedChecksFile } from './definitions/packaged-checks.ts';
+import { hostRootIn, hostRootLayers, readPackagedChecks, withNameOfHost } from './host-root.ts';
 import { formatProblem, type Problem, Problems } from './problems.ts';
 import { isRemoteAgent, remoteLayer } from './remote-rules.ts';
 import { reportReplacedMeta } from './replaced-meta.ts';
@@ -49,6 +51,8 @@ export interface LoadRequest {
   readonly servers?: readonly string[] | undefined;
   /** True to validate only a part of a configuration; the result then has no `config`. */
   readonly partial?: boolean;
+  /** Whether `host_root` adds the default checks of the packages. Default: true unless `partial` is set. */
+  readonly addsHostChecks?: boolean;
   /** True if a command is about to add the keys of enrollment, which other keys may then rely on. */
   readonly isEnrolling?: boolean;
 }
@@ -87,11 +91,20 @@ export async function loadConfig(
   const complete = request.partial !== true && readable && parsed.length === files.length;
   const references = { env: host.env, read: host.read, complete };
   const filled = await Promise.all(parsed.map((file) => resolveRefs(file, isSetting, references, problems)));
-  const given = [...filled, flagLayer(request.flags), ...(request.extra ? [request.extra] : [])].map(
-    (layer) => resolveAddressTemplates(layer, { host, complete }, problems),
-  );
+  const given = [
+    ...hostRootLayers(host),
+    ...filled,
+    flagLayer(request.flags),
+    ...(request.extra ? [request.extra] : []),
+  ].map((layer) => resolveAddressTemplates(layer, { host, complete }, problems));
   const right = given.map((layer) => validateSettings(layer, problems));
-  const base = [defaultLayer(), hostLayer(host), ...(dev ? [devLayer()] : [])];
+  const root = prefixOf(hostRootIn(...right));
+  const base = [defaultLayer(), hostLayer(await withNameOfHost(host, root)), ...(dev ? [devLayer()] : [])];
+  let packaged = files.find(isPackagedChecksFile);
+  if (root !== '' && packaged === undefined && (request.addsHostChecks ?? !request.partial)) {
+    packaged = await readPackagedChecks();
+    base.push(readTree(packaged, problems)!);
+  }
   const merged = mergeLayers([...base, ...(right.some(isRemoteAgent) ? [remoteLayer()] : []), ...right]);
   reportReplacedMeta(right, merged, problems);
   reportConsulKeys(mergeLayers(given.map(consulPart)), problems);
@@ -102,8 +115,7 @@ export async function loadConfig(
     references,
     problems,
   );
-  const packagedFile = files.find(isPackagedChecksFile)?.path;
-  const definitions = readDefinitions(expanded, { complete, packagedFile }, problems);
+  const definitions = readDefinitions(expanded, { complete, packagedFile: packaged?.path }, problems);
   const { folder } = host;
   // Choose no address for a partial configuration, which may be meant for another host.
   const advertised = complete

@@ -96,7 +96,7 @@ export async function accessFileSystem(
  * parent folder.
  */
 function isOutOfReach({ errorCode }: AccessFailure): boolean {
-  return errorCode === 'EACCES' || errorCode === 'ENOENT';
+  return errorCode === 'EACCES' || errorCode === 'ENOENT' || errorCode === 'EXDEV';
 }
 
 function observeFailure(
@@ -117,6 +117,8 @@ function observeFailure(
     return unmeasurable(`${reason}. Let the agent's user enter the folders above it${fuseAdvice}`);
   }
   if (errorCode === 'ENOENT' && !isExpected) return unmeasurable(reason);
+  // The mount has not reached the agent's container.
+  if (errorCode === 'EXDEV') return { ...unmeasurable(reason), isExpected: true };
   return { state: 'broken', output: `Disk ${path}: ${reason}`, details: { errorCode } };
 }
 

@@ -13,6 +13,8 @@ import type { ValueThresholds } from '../types/thresholds.ts';
 import { accessFiles } from '../types/timeout.ts';
 
 export interface DiskHost {
+  /** Only set if the agent runs in a container. */
+  readonly adaptHostCheck?: unknown;
   readonly facts: Pick<HostFacts, 'bootId' | 'disk' | 'mounts' | 'kernelFile' | 'kernelFolders'>;
   readonly sandbox: Pick<Sandbox, 'run'>;
   readonly clock: Clock;

@@ -40,12 +40,12 @@ export async function readPool(run: DiskRun, pool: string, datasets: readonly st
       Number(value),
     ]),
   );
-  if (!properties.has(`${pool} available`)) return { ...fromKernel, note: rightsNote(state, answer) };
+  if (!properties.has(`${pool} available`)) return { ...fromKernel, note: rightsNote(run, state, answer) };
   if (state === 'ONLINE') return { ...fromKernel, properties };
 
   const status = await runTool(run, ['zpool', 'status', pool]);
   const shownState = /^ *state: (\w+)/m.exec(status)?.[1];
-  if (shownState === undefined) return { ...fromKernel, properties, note: rightsNote(state, status) };
+  if (shownState === undefined) return { ...fromKernel, properties, note: rightsNote(run, state, status) };
   return { state: shownState, faults: faultsIn(status, pool), properties };
 }
 
@@ -59,9 +59,12 @@ export async function listDatasets(run: DiskRun, pool: string): Promise<string[]
   return names[0] === pool && names.slice(1).every((name) => name.startsWith(`${pool}/`)) ? names : null;
 }
 
-function rightsNote(state: string, answer: string): string {
+function rightsNote({ host }: DiskRun, state: string, answer: string): string {
+  const problem = `The agent cannot see the ${state === '' ? 'health, ' : ''}devices and snapshots of ZFS pools (${answer.split('\n', 1)[0]!.slice(0, 200)}). `;
+  if (host.adaptHostCheck)
+    return `${problem}The container needs the programs zfs and zpool, and --device /dev/zfs`;
   return (
-    `The agent cannot see the ${state === '' ? 'health, ' : ''}devices and snapshots of ZFS pools (${answer.split('\n', 1)[0]!.slice(0, 200)}). ` +
+    problem +
     'To grant the rights, run "systemctl edit rollcall" and add BindPaths=/dev/zfs and DeviceAllow=/dev/zfs under [Service]' +
     (state === '' ? "; with zfs-fuse, let the agent's user write to /run/zfs/zfs_socket instead" : '')
   );

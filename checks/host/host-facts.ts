@@ -10,24 +10,25 @@ import { hostMounts, ownMounts, readOptional } from './mounts.ts';
 import { accessPath, firstLine, isDirectlyAccessible, type PathOperation } from './path-access.ts';
 import type { HostProcesses } from './process/processes.ts';
 
-export function hostFacts(processes: Pick<HostProcesses, 'list'>): HostFacts {
+/** With a `root`, files are read below that folder. `mounts`, `user` and `group` ignore it. */
+export function hostFacts(processes: Pick<HostProcesses, 'list'>, root = ''): HostFacts {
   let bootId: string | null = null;
   return {
     async bootId() {
-      bootId ??= await readBootId();
+      bootId ??= await readBootId(root);
       return bootId ?? '';
     },
     mounts: hostMounts(),
-    disk: (path, signal) => accessPath(path, diskSpace, signal),
+    disk: (path, signal) => accessPath(path, diskSpace, signal, root),
     // Most hosts lack the files of md and ZFS. `existsSync` takes far less CPU time than a read that fails.
-    kernelFile: async (path) => (existsSync(path) ? readOptional(path) : ''),
-    kernelFolders,
-    memory,
+    kernelFile: async (path) => (existsSync(root + path) ? readOptional(root + path) : ''),
+    kernelFolders: (path) => kernelFolders(root + path),
+    memory: () => memory(root),
     load,
-    file: (path, signal) => accessPath(path, fileFacts, signal),
-    sha256: (path, signal) => accessPath(path, sha256, signal),
-    firstLine: (path, signal) => accessPath(path, firstLine, signal),
-    isDirectlyAccessible,
+    file: (path, signal) => accessPath(path, fileFacts, signal, root),
+    sha256: (path, signal) => accessPath(path, sha256, signal, root),
+    firstLine: (path, signal) => accessPath(path, firstLine, signal, root),
+    isDirectlyAccessible: (path, signal) => isDirectlyAccessible(path, signal, root),
     processes: () => processes.list(),
     user,
     group,
@@ -39,10 +40,10 @@ export function hostFacts(processes: Pick<HostProcesses, 'list'>): HostFacts {
  * container, that /proc shows the boot id of the physical machine, which stays the same when the container
  * reboots. systemd writes the id without dashes.
  */
-export async function readBootId(): Promise<string | null> {
+export async function readBootId(root = ''): Promise<string | null> {
   const text =
     process.env.ROLLCALL_BOOT_ID ??
-    (await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => ''));
+    (await readFile(`${root}/proc/sys/kernel/random/boot_id`, 'utf8').catch(() => ''));
   return text.trim().replaceAll('-', '') || null;
 }
 
@@ -53,9 +54,9 @@ async function kernelFolders(path: string): Promise<string[]> {
 }
 
 const diskSpace: PathOperation<DiskSpace> = {
-  async direct(path) {
+  async direct(path, _stats, real) {
     const { bsize, blocks, bfree, bavail, files, ffree } = await statfs(path);
-    return spaceOf(path, [bsize, blocks, bfree, bavail, files, ffree]);
+    return spaceOf(real, [bsize, blocks, bfree, bavail, files, ffree]);
   },
   command: ['stat', '-f', '-c', '%S %b %f %a %c %d'],
   parse: (output, path) => spaceOf(path, output.toString().split(' ').map(Number)),
@@ -69,7 +70,7 @@ function spaceOf(real: string, numbers: readonly number[]) {
 }
 
 const fileFacts: PathOperation<FileFacts> = {
-  direct: async (path, { mode, uid, mtimeMs }) => factsOf(path, mode, uid, mtimeMs),
+  direct: async (_path, { mode, uid, mtimeMs }, real) => factsOf(real, mode, uid, mtimeMs),
   // This command prints, for example, `81a4 0 1700000000 2023-11-14 22:13:20.250000000 +0000`. The date
   // (`%y`) is needed because the Unix time (`%Y`) has no fractions of a second.
   command: ['stat', '-c', '%f %u %Y %y'],
@@ -95,11 +96,11 @@ const sha256: PathOperation<string> = {
   parse: (output) => /[0-9a-f]{64}/.exec(output.toString())?.[0] ?? '',
 };
 
-async function memory(): ReturnType<HostFacts['memory']> {
+async function memory(root: string): ReturnType<HostFacts['memory']> {
   // Leave out the cache of ZFS in an LXC container. LXC replaces /proc/meminfo with the container's own
   // numbers, and the cache belongs to the whole host.
-  const isOfContainer = (await ownMounts()).some(({ path }) => path === '/proc/meminfo');
-  const meminfo = await readFile('/proc/meminfo', 'utf8').catch(() => '');
+  const isOfContainer = (await ownMounts()).some(({ path }) => path === `${root}/proc/meminfo`);
+  const meminfo = await readFile(`${root}/proc/meminfo`, 'utf8').catch(() => '');
   const arcstats = isOfContainer
     ? ''
     : await readFile('/proc/spl/kstat/zfs/arcstats', 'utf8').catch(() => '');

@@ -6,7 +6,7 @@
 import { posix } from 'node:path';
 import type { FstabEntry, HostMount, MountTable } from '../../proto/runtime/check-host.ts';
 import { sharePending } from '../../proto/runtime/tasks/share-pending.ts';
-import { innermost } from '../mount-points.ts';
+import { contains, innermost } from '../mount-points.ts';
 import { unlessOutOfFiles } from '../open-file-limits.ts';
 import { readKernelFile } from './read-kernel-file.ts';
 
@@ -16,6 +16,8 @@ export interface Mount extends Omit<HostMount, 'isImage' | 'isReadOnly' | 'isRea
   readonly id: string;
   /** Options of this mount, such as `rw`. */
   readonly options: readonly string[];
+  /** Whether later mounts and unmounts below the original of this mount also happen here. */
+  readonly receivesMounts: boolean;
 }
 
 /** File system types that are always read-only. */
@@ -33,6 +35,7 @@ export function parseMountinfo(text: string): Mount[] {
       root: decodeOctal(root),
       path: decodeOctal(path),
       options: options.split(','),
+      receivesMounts: / (?:master|shared):/.test(mount),
       type,
       source: decodeOctal(source),
       fileSystemOptions: fileSystemOptions.split(','),
@@ -43,21 +46,33 @@ export function parseMountinfo(text: string): Mount[] {
 /** Reads a file that some systems lack. Callers that ask at the same time share one read. */
 export const readOptional = sharePending((path) => readKernelFile(path, 'utf8').catch(unlessOutOfFiles('')));
 
-let lastOwn = { text: '', mounts: [] as readonly Mount[] };
+/** Returns a function that reads a mountinfo file. It returns the same list until a mount changes. */
+export function mountsReader(path: string): () => Promise<readonly Mount[]> {
+  let last = { text: '', mounts: [] as readonly Mount[] };
+  return async () => {
+    const text = await readOptional(path).catch((error: unknown) => {
+      // The agent has run out of file descriptors. Use the previous list of mounts, so that checks which open
+      // no file keep working.
+      if (last.text === '') throw error;
+      return last.text;
+    });
+    if (text !== last.text) last = { text, mounts: parseMountinfo(text) };
+    return last.mounts;
+  };
+}
 
 /**
  * Returns the mounts as the agent's process sees them, including covered mounts. Empty on systems without
  * /proc.
  */
-export async function ownMounts(): Promise<readonly Mount[]> {
-  const text = await readOptional('/proc/self/mountinfo').catch((error: unknown) => {
-    // The agent has run out of file descriptors. Use the previous list of mounts, so that checks which open
-    // no file keep working.
-    if (lastOwn.text === '') throw error;
-    return lastOwn.text;
-  });
-  if (text !== lastOwn.text) lastOwn = { text, mounts: parseMountinfo(text) };
-  return lastOwn.mounts;
+export const ownMounts = mountsReader('/proc/self/mountinfo');
+
+/** Returns the mounts at and below `root`, with the paths that they would have if `root` were `/`. */
+export function mountsBelow(root: string, mounts: readonly Mount[]): readonly Mount[] {
+  if (root === '') return mounts;
+  return mounts
+    .filter(({ path }) => contains(root, path))
+    .map((mount) => ({ ...mount, path: mount.path.slice(root.length) || '/' }));
 }
 
 /** Returns a function that reads the mounts and /etc/fstab of this host. */
@@ -121,7 +136,7 @@ function isSameFolder(mount: Mount, outer: Mount): boolean {
   return mount.device === outer.device && mount.root === folder;
 }
 
-function toHostMount(mount: Mount, isMountReadOnly = mount.options.includes('ro')): HostMount {
+export function toHostMount(mount: Mount, isMountReadOnly = mount.options.includes('ro')): HostMount {
   const { path, type, source, device, root, options, fileSystemOptions } = mount;
   // After a disk error, the kernel makes a file system read-only, but its mounts keep the option `rw`. Newer
   // kernels also keep `rw` on the file system itself, and add `emergency_ro`

@@ -17,7 +17,7 @@ import type { LightAbortSignal } from '../../proto/runtime/tasks/light-abort.ts'
 import { sharePending } from '../../proto/runtime/tasks/share-pending.ts';
 import { contains, innermost } from '../mount-points.ts';
 import { defaultPath } from '../script/verify-program.ts';
-import { type Mount, ownMounts } from './mounts.ts';
+import { type Mount, mountsBelow, ownMounts } from './mounts.ts';
 
 /**
  * An operation on a file, such as reading it, in two versions: one for the agent's own process, and one for a
@@ -25,8 +25,11 @@ import { type Mount, ownMounts } from './mounts.ts';
  * resolved.
  */
 export interface PathOperation<Result> {
-  /** Gets the result in the agent's process. `stats` was read while the path was resolved. */
-  direct(path: string, stats: Stats): Promise<Result>;
+  /**
+   * Gets the result in the agent's process. `stats` was read while the path was resolved. `real` is the path
+   * without the `root` of `accessPath`, as `parse` also receives it.
+   */
+  direct(path: string, stats: Stats, real: string): Promise<Result>;
   /**
    * The program and arguments that get the result in a child process. The path is added as the last argument.
    */
@@ -64,6 +67,8 @@ const readEntry = sharePending(async (path): Promise<Entry> => {
 
 /** What one check run has found out about the file systems. */
 interface Seen {
+  /** See `accessPath`. The paths in the other fields do not include it. */
+  readonly root: string;
   readonly mounts: readonly Mount[];
   /** Keyed by absolute path. */
   readonly entries: Map<string, Entry>;
@@ -76,8 +81,10 @@ interface Seen {
  */
 const seenBySignal = new WeakMap<LightAbortSignal, Seen>();
 
-async function seenBy(signal: LightAbortSignal | undefined): Promise<Seen> {
-  const seen = (signal && seenBySignal.get(signal)) ?? { mounts: await ownMounts(), entries: new Map() };
+async function seenBy(signal: LightAbortSignal | undefined, root: string): Promise<Seen> {
+  const known = signal && seenBySignal.get(signal);
+  if (known?.root === root) return known;
+  const seen = { root, mounts: mountsBelow(root, await ownMounts()), entries: new Map() };
   if (signal) seenBySignal.set(signal, seen);
   return seen;
 }
@@ -87,25 +94,43 @@ async function seenBy(signal: LightAbortSignal | undefined): Promise<Seen> {
  * if `signal` fires while a child process waits for the file system. Without a signal, it waits for a minute.
  * Calls with the same signal may not notice changes to the links and folders that an earlier call has read,
  * so use a signal for one run only.
+ *
+ * With a `root` such as `/host`, that folder counts as `/`: for `path`, for absolute links, and in errors.
  */
 export async function accessPath<Result>(
   path: string,
   operation: PathOperation<Result>,
   signal?: LightAbortSignal,
+  root = '',
 ): Promise<Result> {
-  const seen = await seenBy(signal);
+  try {
+    return await resolveAndRun(path, operation, await seenBy(signal, root), signal);
+  } catch (error) {
+    const { code, message, path: failed } = error as NodeJS.ErrnoException;
+    if (root === '' || failed === undefined || !contains(root, failed)) throw error;
+    const real = failed.slice(root.length) || '/';
+    throw Object.assign(new Error(message.split(failed).join(real)), { code, path: real });
+  }
+}
+
+async function resolveAndRun<Result>(
+  path: string,
+  operation: PathOperation<Result>,
+  seen: Seen,
+  signal: LightAbortSignal | undefined,
+): Promise<Result> {
   let rest = path;
   for (let links = 0; links <= linksMax; links++) {
     const { resolved, unresolved } = await resolveDirectly(rest, seen);
     if (unresolved === null) {
-      const { stats } = seen.entries.get(resolved) ?? (await readEntry(resolved));
-      return operation.direct(resolved, stats);
+      const { stats } = seen.entries.get(resolved) ?? (await readEntry(seen.root + resolved));
+      return operation.direct(seen.root + resolved, stats, resolved);
     }
     const steps = unresolved.map((_, at) => posix.join(resolved, ...unresolved.slice(0, at + 1)));
     const { step, output } = await runChild(
       steps,
       operation.command,
-      seen.mounts,
+      seen,
       signal ?? AbortSignal.timeout(defaultWaitMs),
     );
     // The child may have waited for many seconds. A script must not be verified with links and permissions
@@ -121,15 +146,19 @@ export async function accessPath<Result>(
  * Whether the agent's own process may access `path` without the risk of hanging. False if the path, or a
  * symbolic link in it, leads to a file system that may hang, such as NFS. See `accessPath` for `signal`.
  */
-export async function isDirectlyAccessible(path: string, signal?: LightAbortSignal): Promise<boolean> {
-  const seen = await seenBy(signal);
+export async function isDirectlyAccessible(
+  path: string,
+  signal?: LightAbortSignal,
+  root = '',
+): Promise<boolean> {
+  const seen = await seenBy(signal, root);
   // An error such as a missing file counts as accessible, because the file system has responded.
   const { unresolved } = await resolveDirectly(path, seen).catch(() => ({ unresolved: null }));
   return unresolved === null;
 }
 
 /** Reads a text file. See `accessPath` for the errors. */
-export function readTextFile(path: string, signal?: LightAbortSignal): Promise<string> {
+export function readTextFile(path: string, signal?: LightAbortSignal, root = ''): Promise<string> {
   // Follow the links again. A run reads its certificates again after a redirect, and Kubernetes renews a
   // certificate by changing a link and deleting the old folder.
   if (signal) seenBySignal.get(signal)?.entries.clear();
@@ -137,6 +166,7 @@ export function readTextFile(path: string, signal?: LightAbortSignal): Promise<s
     path,
     { direct: (real) => readFile(real, 'utf8'), command: ['cat'], parse: String },
     signal,
+    root,
   );
 }
 
@@ -183,7 +213,7 @@ async function resolveDirectly(
   let resolved = '/';
   for (const [at, part] of parts.entries()) {
     const next = posix.join(resolved, part);
-    const entry = mayHang.has(next) ? null : (entries.get(next) ?? (await readEntry(next)));
+    const entry = mayHang.has(next) ? null : (entries.get(next) ?? (await readEntry(seen.root + next)));
     // Leave the rest of the path to a child process if the next part is on a file system that may hang, or is
     // a named pipe. Opening a named pipe blocks until another process writes to it.
     if (entry === null || (entry.stats.isFIFO() && mounts.length > 0))
@@ -263,11 +293,11 @@ process.once('exit', () => {
 function runChild(
   steps: readonly string[],
   operation: readonly string[],
-  mounts: readonly Mount[],
+  { root, mounts }: Seen,
   signal: LightAbortSignal,
 ): Promise<{ step: number; output: Buffer }> {
   const path = steps.at(-1)!;
-  const argv = [...operation, path];
+  const argv = [...operation, root + path];
   const command = argv.join(' ');
   const mountIds = mounts.flatMap((mount) => (contains(mount.path, path) ? mount.id : [])).join();
   return new Promise((resolve, reject) => {
@@ -297,7 +327,8 @@ function runChild(
       }
     };
     const start = () => {
-      const shell = spawn('/bin/sh', ['-c', childScript, 'sh', ...steps, '--', ...argv], {
+      const paths = steps.map((step) => root + step);
+      const shell = spawn('/bin/sh', ['-c', childScript, 'sh', ...paths, '--', ...argv], {
         cwd: '/',
         // The agent's own PATH comes last, because its folders may hang too.
         env: { PATH: `${defaultPath}:${process.env.PATH ?? ''}`, LC_ALL: 'C' },
@@ -336,7 +367,8 @@ function runChild(
         for (const retry of [...waiting]) retry();
         const step = stepsDone();
         if (exitCode === 0) resolve({ step, output: Buffer.concat(chunks).subarray(step + 1) });
-        else reject(childError(errors.trim() || `${command} ended with ${killedBy ?? exitCode}`, path));
+        else
+          reject(childError(errors.trim() || `${command} ended with ${killedBy ?? exitCode}`, root + path));
       });
     };
     if (signal.aborted) return onAbort();

@@ -6,11 +6,13 @@
 import { NetworkError } from '../../proto/runtime/check-host.ts';
 import { hostClock } from '../../proto/runtime/host-clock.ts';
 import { hostRandom } from '../../proto/runtime/host-random.ts';
+import { lazyImport } from '../../proto/runtime/lazy-import.ts';
 import { Sandbox, type SandboxOptions } from '../script/sandbox.ts';
 import type { AddressFilter, CheckHost } from '../types/index.ts';
 import { hostLookup, type Lookup } from './dns/lookup.ts';
 import { hostResolver } from './dns/resolver.ts';
 import { hostFacts } from './host-facts.ts';
+import { isInImage, prefixOf, systemctlVariables } from './image.ts';
 import { type Deadline, withinDeadline } from './network/deadline.ts';
 import { hostDialer } from './network/dialer.ts';
 import { hostHttp } from './network/http.ts';
@@ -26,10 +28,11 @@ const dockerSocket = '/var/run/docker.sock';
 /**
  * Creates the parts of `CheckHost` that access this host. `owner` is a string that identifies this agent
  * across restarts. `onUnmarkedOrphan` reports certain processes that scripts have left behind, see
- * `OrphanReaperOptions`.
+ * `OrphanReaperOptions`. `hostRoot` is the setting `host_root`.
  */
 export function realCheckHost(
   owner: string,
+  hostRoot: string | null = null,
   onUnmarkedOrphan: NonNullable<SandboxOptions['onUnmarkedOrphan']> = () => {},
 ): Omit<CheckHost, 'aliases' | 'leaderClock'> {
   const clock = hostClock();
@@ -37,6 +40,9 @@ export function realCheckHost(
   const facts = hostFacts(processes);
   const lookup = hostLookup();
   const proxyFor = proxyFromEnvironment(process.env);
+  const root = prefixOf(hostRoot);
+  const isInContainer = root !== '' || (hostRoot === null && isInImage());
+  const adapter = lazyImport(async () => (await import('./host-root/host-checks.ts')).hostCheckAdapter(root));
   const sandbox = new Sandbox({
     spawner: hostSpawner(),
     facts,
@@ -47,6 +53,7 @@ export function realCheckHost(
     owner,
     // Copy the environment once, because every access to `process.env` searches it again.
     environment: { ...process.env },
+    systemToolEnvironment: systemctlVariables(root),
     uid: process.getuid?.() ?? 0,
     isInit: process.pid === 1,
     onUnmarkedOrphan,
@@ -57,6 +64,7 @@ export function realCheckHost(
     facts,
     ...networkClients(lookup, proxyFor),
     dockerSocket,
+    ...(isInContainer && { adaptHostCheck: async (create, ports) => (await adapter())(create, ports) }),
     pingService: pingServiceAt(),
     hasProxyFor: (url) => proxyFor(new URL(url)) !== null,
     restrictedTo: (filter) => networkClients(filtered(lookup, filter), proxyFor),

@@ -59,6 +59,8 @@ export interface SandboxOptions extends OrphanReaperOptions {
   readonly spawner: Spawner;
   readonly facts: PathFacts & Pick<HostFacts, 'user' | 'group'>;
   readonly environment: Readonly<Record<string, string | undefined>>;
+  /** Further variables for the programs that rollcall itself chooses, such as `systemctl`. */
+  readonly systemToolEnvironment?: Readonly<Record<string, string>>;
   /** User id of this process. */
   readonly uid: number;
   /**
@@ -256,6 +258,7 @@ export class Sandbox {
     if (identity !== null && identity.name !== '') {
       Object.assign(env, { HOME: identity.home, USER: identity.name, LOGNAME: identity.name });
     }
+    if (request.isSystemTool) Object.assign(env, this.#options.systemToolEnvironment);
     Object.assign(env, request.env);
     if (!Object.keys(env).some((name) => localeVariables.test(name))) env.LC_ALL = neutralLocale;
     return env;

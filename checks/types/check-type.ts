@@ -35,6 +35,8 @@ export interface CheckResult {
    * status then counts if no other agent can check the target either.
    */
   readonly mayBeTargetFault?: boolean;
+  /** The file or socket that the agent may not access, if that is why the run has failed. */
+  readonly deniedPath?: string;
   readonly metrics?: readonly Metric[];
   /** When the certificate of an https server expires, in Unix milliseconds. */
   readonly certificateEndWallMs?: number | undefined;
@@ -118,6 +120,11 @@ export function warning(output: string, more: Partial<CheckResult> = {}): CheckR
 
 export function critical(output: string, more: Partial<CheckResult> = {}): CheckResult {
   return { status: 'critical', output, ...more };
+}
+
+/** Returns the field `deniedPath` of a result if `error` says that access to `path` was denied. */
+export function ifDenied(error: unknown, path: string): Pick<CheckResult, 'deniedPath'> {
+  return (error as { code?: unknown }).code === 'EACCES' ? { deniedPath: path } : {};
 }
 
 /** The critical result of a check that this agent could not run. See `CheckResult.cannotCheck`. */

@@ -14,6 +14,7 @@ import {
   type CheckResult,
   type CheckType,
   critical,
+  ifDenied,
   passing,
   type RunContext,
   warning,
@@ -71,7 +72,9 @@ export function containerCheck(
           const reason = isMissing
             ? `there is no socket at ${paths.join(' or ')}. Start Docker, set container_socket, or for Podman run \`sudo rollcall enroll --allow containers\``
             : engine.explain(error);
-          return shortened(await listingFailure(reason, engine, records, isNamed), context);
+          const result = await listingFailure(reason, engine, records, isNamed);
+          const denied = engine.dockerService?.downReason ? {} : ifDenied(error, engine.socketPath);
+          return shortened({ ...result, ...denied }, context);
         }
       }
     },

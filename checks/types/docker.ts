@@ -9,7 +9,7 @@ import { formatDuration } from '../../proto/text/duration.ts';
 import { readDockerService, type ShowProperties } from '../containers/engine-service.ts';
 import { OutputBuffer, textOf } from '../output-buffer.ts';
 import { parsePerfdata, perfdataBytesMax } from '../perfdata.ts';
-import { type CheckResult, type CheckType, critical } from './check-type.ts';
+import { type CheckResult, type CheckType, critical, ifDenied } from './check-type.ts';
 import { exitStatus } from './script.ts';
 
 export { showWithSystemctl } from '../containers/engine-service.ts';
@@ -81,6 +81,7 @@ export function dockerCheck(
           error.code === 'ETIMEDOUT'
             ? `Timed out (${formatDuration(timeoutMs)}) running check in container ${container}`
             : `create exec failed for container ${container}: ${error.message}`,
+          ifDenied(error, socketPath),
         );
       }
     },

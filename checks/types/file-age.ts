@@ -5,7 +5,7 @@ import type { HostFacts } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatDuration } from '../../proto/text/duration.ts';
-import { type CheckType, critical, warning } from './check-type.ts';
+import { type CheckType, critical, ifDenied, warning } from './check-type.ts';
 import { compareToThresholds, metric } from './thresholds.ts';
 import { accessFiles } from './timeout.ts';
 
@@ -33,7 +33,7 @@ export function fileAgeCheck(facts: Pick<HostFacts, 'file'>, clock: Clock): Chec
         const result = compareToThresholds(-ageSeconds, thresholds, output, metrics);
         return result.status === 'passing' ? warning(output, { metrics }) : result;
       } catch (error) {
-        return critical(`File ${path}: ${messageOf(error)}`);
+        return critical(`File ${path}: ${messageOf(error)}`, ifDenied(error, path));
       }
     },
   };

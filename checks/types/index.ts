@@ -24,6 +24,8 @@ export interface CheckHost {
   readonly leaderClock: LeaderClock;
   /** Path of the Docker engine's Unix socket. */
   readonly dockerSocket: string;
+  /** Only set if the agent runs in a container. */
+  readonly adaptHostCheck?: HostCheckAdapter;
   /** Default: none. */
   readonly pingService?: PingService;
   /** Resolves a name as the network clients do. Rejects with a NetworkError. */
@@ -39,6 +41,24 @@ export interface CheckHost {
  * use. If it returns none, the connection fails.
  */
 export type AddressFilter = (addresses: readonly string[], port: number | undefined) => readonly string[];
+
+/** Creates a check type with `create`, so that it examines the host instead of the agent's container. */
+export type HostCheckAdapter = (
+  create: (ports: CheckHost) => Promise<CheckType<CheckSpec>>,
+  ports: CheckHost,
+) => Promise<CheckType<CheckSpec>>;
+
+/** The check types that examine the host itself. */
+const hostTypes: readonly CheckTypeName[] = [
+  'disk',
+  'file_age',
+  'memory',
+  'load',
+  'process',
+  'os_service',
+  'container',
+  'docker',
+];
 
 /** The check types that the agent runs. TTL checks are not run; API clients update them. */
 type RunnableName = Exclude<CheckTypeName, 'ttl'>;
@@ -104,7 +124,9 @@ export function checkTypes(ports: CheckHost): CheckTypes {
       if (cached !== undefined) return cached;
       // The cast is needed because each entry only accepts the spec of its own check type, which the type of
       // the whole table cannot express.
-      const loading = entries[name].create(ports) as Promise<CheckType<CheckSpec>>;
+      const { create } = entries[name] as Entry<CheckSpec>;
+      const adapt = hostTypes.includes(name) ? ports.adaptHostCheck : undefined;
+      const loading = adapt ? adapt(create, ports) : create(ports);
       cache.set(name, loading);
       // Do not cache a failed load, so that the next run tries again.
       loading.catch(() => cache.delete(name));

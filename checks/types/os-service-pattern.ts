@@ -53,7 +53,7 @@ async function listingFailure(
 ): Promise<CheckResult> {
   // The folder exists exactly while systemd is the init system; see sd_booted(3).
   const isWithoutSystemd =
-    /need systemctl|not been booted with systemd|Running in chroot/.test(reason) &&
+    /need systemctl|not been booted with systemd|Running in chroot|connect to .*bus/.test(reason) &&
     (await facts.file('/run/systemd/system').then(
       () => false,
       (error: NodeJS.ErrnoException) => error.code === 'ENOENT',

@@ -1,17 +1,20 @@
 /** `rollcall check test FILE[#ID]` and `rollcall check run` */
 import { randomUUID } from 'node:crypto';
 import { Command, InvalidArgumentError } from 'commander';
+import { isInImage } from '../../../checks/host/image.ts';
 import { realCheckHost } from '../../../checks/host/real-check-host.ts';
 import { checkTypes } from '../../../checks/types/index.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { suggest } from '../../../proto/text/suggest.ts';
+import { hostRootIn } from '../../config/host-root.ts';
 import { type LoadResult, loadConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problems.ts';
 import { allChecks } from '../../config/reload/config-diff.ts';
 import { collectSecrets } from '../../config/sources/env-and-file-refs.ts';
 import { redactCheckOutput } from '../../local/redact-output.ts';
 import { type SharedOptions, withFormat } from '../common-options.ts';
+import { defaultConfigDir } from '../enrollment/local-tokens.ts';
 import { isAllPassing } from '../output/format-check-result.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 import { formatTestRun, type TestRun, testCheck } from '../test-check.ts';
@@ -44,13 +47,14 @@ export function command(io: Io): Command {
 async function test(target: string, options: Options, io: Io): Promise<void> {
   const [, path = '', id = ''] = /^(.*?)(?:#([^#]*))?$/s.exec(target)!;
   const loaded = await loadConfig(
-    { paths: [path], flags: {}, partial: true },
+    { paths: [path], flags: {}, partial: true, addsHostChecks: id !== '' },
     await hostForFiles([path], io),
   );
   const errors = loaded.problems.filter(({ level }) => level === 'error');
   for (const problem of errors) await io.printError(`${stripControlChars(formatProblem(problem))}\n`);
   const definition = findCheck(loaded, id);
-  const ports = { ...realCheckHost(`check-test-${randomUUID()}`), ...withoutAgent };
+  const hostRoot = hostRootIn(loaded.tree) ?? (await hostRootOfAgent());
+  const ports = { ...realCheckHost(`check-test-${randomUUID()}`, hostRoot), ...withoutAgent };
   const kinds = redactCheckOutput(checkTypes(ports), () => collectSecrets(loaded.tree));
   let last: TestRun | undefined;
   try {
@@ -68,6 +72,12 @@ async function test(target: string, options: Options, io: Io): Promise<void> {
     await ports.sandbox.stop();
   }
   if (last === undefined || !isAllPassing(last.result)) throw new Exit(exitFailed);
+}
+
+/** In the container, a check must see the same host as in the agent, although another file sets `host_root`. */
+async function hostRootOfAgent(): Promise<string | null> {
+  if (!isInImage()) return null;
+  return hostRootIn((await loadConfig({ paths: [defaultConfigDir], flags: {}, partial: true })).tree);
 }
 
 function onlyCheck(service: string, checks: readonly CheckDefinition[]): CheckDefinition | undefined {

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
+import { isInImage } from '../../../checks/host/image.ts';
 import type { Role } from '../../../proto/enrollment/join-token.ts';
 import { formatAddress, isUnspecified } from '../../../proto/text/address.ts';
 import { describeChoice } from '../../config/address/choose-address.ts';
@@ -80,7 +81,8 @@ export function addressAdvice(
  * runs would have outdated keys or settings.
  */
 export async function startAdvice(files: HostFiles, needsRestart: boolean): Promise<string> {
-  const hasService = files.configDir === defaultConfigDir && existsSync('/run/systemd/system');
+  const hasService =
+    files.configDir === defaultConfigDir && !isInImage() && existsSync('/run/systemd/system');
   if ((await lockOwner(files.dataDir)) === null) {
     const start = hasService
       ? 'sudo systemctl enable --now rollcall'

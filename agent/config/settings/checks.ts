@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { defaultFleetPolicy, fleetRights } from '../../../proto/schema/fleet-rights.ts';
+import { hostRootIn } from '../host-root.ts';
 import { block, combined, setting, value } from '../setting.ts';
 import { integer } from './value-types.ts';
 
@@ -44,6 +45,14 @@ export const checkSettings = {
         }),
       },
     ),
+  }),
+  hostRoot: setting({
+    key: 'host_root',
+    description:
+      "Where the host's `/` is mounted in the agent's container, such as `/host`. Checks then examine the host. Default: the variable `ROLLCALL_HOST_ROOT`.",
+    schema: z.string().regex(/^(?:\/|(?:\/\.?\w[\w.-]*)+\/?)$/, 'must be an absolute path, such as /host'),
+    convert: (_, { tree }) => hostRootIn(tree),
+    reload: 'restart',
   }),
   checkOutputBytesMax: setting({
     key: 'check_output_max_size',

@@ -7,6 +7,7 @@ import { createHash } from 'node:crypto';
 import { uptime } from 'node:os';
 import { resolve } from 'node:path';
 import { readBootId } from '../../../checks/host/host-facts.ts';
+import { prefixOf } from '../../../checks/host/image.ts';
 import { realCheckHost } from '../../../checks/host/real-check-host.ts';
 import { isExpected } from '../../../proto/errors.ts';
 import { tcp } from '../../../proto/rpc/tcp.ts';
@@ -66,7 +67,7 @@ export async function openHost(
   // Change the permissions only after `open`, which refuses a directory that contains somebody else's files.
   const warning = config.dataDir === null ? null : await makeDataDirPrivate(config.dataDir);
   if (warning !== null) logger.warn(warning);
-  const checkHost = openCheckHost(folder, logger);
+  const checkHost = openCheckHost(config, folder, logger);
   const remoteNetwork = realRemoteNetwork(config, tls);
   const host = {
     clock,
@@ -78,7 +79,7 @@ export async function openHost(
     suspendedMs: measureSuspends(clock, () => uptime() * 1_000),
     checkHost,
     ...(disk instanceof FallbackDisk && { directDisk: new RealDisk() }),
-    bootId: await readBootId(),
+    bootId: await readBootId(prefixOf(config.hostRoot)),
     previousKill,
     limits: await findHostLimits(),
     ...(onDiskProblem === undefined ? {} : { onDiskProblem }),
@@ -104,8 +105,12 @@ async function askSystemd({ dataDir }: AgentConfig): Promise<ProcessKill | null>
  * Creates what checks need to run programs and open connections. Child processes are tagged with an id that
  * is derived from the node id, so call this again when the node id changes.
  */
-export function openCheckHost(folder: DataFolder, logger: Logger): AgentHost['checkHost'] {
-  return realCheckHost(processOwnerId(folder), ({ pid, name }, killed) => {
+export function openCheckHost(
+  { hostRoot }: AgentConfig,
+  folder: DataFolder,
+  logger: Logger,
+): AgentHost['checkHost'] {
+  return realCheckHost(processOwnerId(folder), hostRoot, ({ pid, name }, killed) => {
     const text = killed
       ? 'killed process left behind by a script check'
       : 'cannot kill process left behind by a script check';

@@ -77,7 +77,7 @@ export async function runAgent(
       else run = { ...run, config: end };
       // The agent starts again inside the same process. Clear `previousKill`, because the run that has just
       // ended was not killed by a signal.
-      const host = { ...run.host, checkHost: openCheckHost(folder, logger), previousKill: null };
+      const host = { ...run.host, checkHost: openCheckHost(run.config, folder, logger), previousKill: null };
       end = await runOnce({ ...run, host });
     }
     exitCode = end;

@@ -1,6 +1,7 @@
 /**
  * `rollcall doctor`. A running agent examines itself, because only its process has its user, limits and keys.
  */
+import { isInImage } from '../../../checks/host/image.ts';
 import { messageOf } from '../../../proto/errors.ts';
 import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
 import {
@@ -26,6 +27,7 @@ import {
 } from './cluster.ts';
 import { examineDns, type JoinAddress, resolveJoinAddresses } from './dns.ts';
 import { askWithFiles, examineAdmission, examineCopy } from './enrollment.ts';
+import { examineHostRoot } from './host-root.ts';
 import { examineNetwork } from './network.ts';
 import { examinePorts } from './ports.ts';
 import { examineReachability } from './reachability.ts';
@@ -69,6 +71,7 @@ export async function diagnose(
     certificates: examineCertificates(config, read),
     heartbeat: examineHeartbeat(config, agent),
     rights: examineRights(config),
+    ...((config.hostRoot !== null || isInImage()) && { host: examineHostRoot(config) }),
     disk: examineDisk(config),
     descriptors: examineDescriptors(config),
   };

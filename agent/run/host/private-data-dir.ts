@@ -45,10 +45,16 @@ export async function makeDataDirPrivate(dataDir: string): Promise<string | null
   await attempt(dataDir, async () => {
     // Resolve the path first, because the configured data directory may itself be a symbolic link.
     const top = await realpath(dataDir);
-    await attempt(dataDir, async () => setMode(top, await lstat(top), 0o700));
+    const stats = await lstat(top);
+    if (!isGivenToGroup(stats)) await attempt(dataDir, () => setMode(top, stats, 0o700));
     await visitFolder(top, true);
   });
   return warning;
+}
+
+/** Whether another user owns the folder and lets only the agent's group in, as with a container's volume. */
+function isGivenToGroup({ uid, gid, mode }: Stats): boolean {
+  return uid !== process.getuid?.() && gid === process.getgid?.() && (mode & 0o777) === 0o770;
 }
 
 /**

@@ -21,7 +21,7 @@ interface Proc {
   readonly files: ProcFiles;
 }
 
-/** Returns the functions that list, find and kill processes. Only tests pass `proc`. */
+/** Returns the functions that list, find and kill processes. Only `list` works with a foreign `proc`. */
 export function hostProcesses(proc: Proc = { root: '/proc', files: new ProcFiles() }): HostProcesses {
   let listed: readonly RunningProcess[] = [];
   const list = sharePending(async () => {
