@@ -81,6 +81,10 @@ install_oauth2_proxy() {
     micromamba create --yes --quiet --prefix "$PWD/.rollcall/oauth2-proxy" --channel conda-forge oauth2-proxy=7.15.1
 }
 
+install_kubernetes() {
+  install_debian e2fsprogs && test/kubernetes/install
+}
+
 # Debian 12 has only Compose 1, which replaces containers in another order.
 install_compose() {
   PATH=$PWD/.rollcall/compose/bin:$PATH

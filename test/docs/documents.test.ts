@@ -50,7 +50,7 @@ test('the index links to every document', () => {
 });
 
 test('each guide and tutorial with commands is named by a test that follows documents', () => {
-  const code = ['test/e2e', 'test/hosts', 'test/network']
+  const code = ['test/e2e', 'test/hosts', 'test/kubernetes', 'test/network']
     .flatMap((tests) =>
       readdirSync(root + tests, { recursive: true, encoding: 'utf8' }).map((name) => `${tests}/${name}`),
     )
