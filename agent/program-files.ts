@@ -19,6 +19,8 @@ export const programFiles = {
   servedFolder: built,
   /** The program of the child process that reads the configuration. */
   configLoader: join(built, 'programs/config-loader.js'),
+  /** The program of the child process for `rollcall agent --init` and `--enroll-token-file`. */
+  selfSetup: join(built, 'programs/self-setup.js'),
   /** The program of the gossip thread. */
   gossipWorker: join(built, 'programs/gossip-worker.cjs'),
 };

@@ -102,6 +102,11 @@ export interface PlanRequest {
    * enrolled, and keeps its role and its servers.
    */
   readonly flags: AgentFlags;
+  /**
+   * The `--config` paths of an agent that sets itself up. Such an agent gets its flags at every start, so
+   * only those that identify the host are saved.
+   */
+  readonly agentPaths?: readonly string[];
   /** Default: no change. */
   readonly profile?: ProfileChange;
   /**
@@ -121,7 +126,7 @@ export interface PlanRequest {
  * agent would not start with these flags and the other files in the folder.
  */
 export async function planEnrollment(request: PlanRequest): Promise<EnrollmentPlan> {
-  const { own, others, paths } = await readFolder(request.configDir);
+  const { own, others, paths } = await readFolder(request.configDir, request.agentPaths);
   if (own === undefined && request.flags.server === undefined) {
     throw new ExpectedError(
       'BAD_REQUEST',
@@ -136,7 +141,9 @@ export async function planEnrollment(request: PlanRequest): Promise<EnrollmentPl
   const servers = request.flags.server === undefined ? listIn(before, 'retry_join') : request.servers;
   if (flags.dataDir !== undefined) flags.dataDir = resolve(flags.dataDir);
   else if (valueAt(others, ['data_dir']) === undefined) flags.dataDir = defaultDataDir;
-  requireAgreement(others, flags, own === undefined);
+  const { server, datacenter } = flags;
+  const savedFlags = request.agentPaths ? { server, datacenter, dataDir: flags.dataDir } : flags;
+  requireAgreement(others, savedFlags, own === undefined);
   const ownTtl = own && valueAt(own, ttlPath);
   const ttl = request.certificateTtl ?? (ownTtl && String(toPlain(ownTtl)));
   const changed = request.profile ? withProfile(before ?? {}, request.profile, others) : { ...before };
@@ -147,7 +154,7 @@ export async function planEnrollment(request: PlanRequest): Promise<EnrollmentPl
   const dataDir = config.dataDir!;
   // Always write the node name. The certificate and the tokens are issued for that name, so it must not
   // change with the host name.
-  const ofFlags = toPlain(flagLayer({ ...flags, node: config.nodeName })) as Settings;
+  const ofFlags = toPlain(flagLayer({ ...savedFlags, node: config.nodeName })) as Settings;
   return {
     config: { ...config, dataDir },
     certificateTtlMs: toMs(String(plainAt(loaded.tree, ttlPath))),
@@ -172,7 +179,7 @@ export async function planEnrollment(request: PlanRequest): Promise<EnrollmentPl
   };
 }
 
-async function readFolder(folder: string) {
+async function readFolder(folder: string, morePaths: readonly string[] = []) {
   const problems = new Problems();
   const exists = await readdir(folder).then(
     () => true,
@@ -184,7 +191,7 @@ async function readFolder(folder: string) {
       );
     },
   );
-  const files = exists ? await readConfigFiles([folder], problems) : [];
+  const files = await readConfigFiles([...(exists ? [folder] : []), ...morePaths], problems);
   const trees = files.map((file) => ({ path: file.path, tree: readTree(file, problems) }));
   if (problems.failed) throw errorOf(problems.sorted([]));
   const ownPath = join(folder, enrollmentFileName);

@@ -1,6 +1,6 @@
 /** The files of an enrolled host in its data directory and in its configuration directory. */
 import { join } from 'node:path';
-import { enrollmentFolder } from '../../proto/enrollment/folder.ts';
+import { enrollmentFolder, ownConfigFolder } from '../../proto/enrollment/folder.ts';
 import type { Role } from '../../proto/enrollment/join-token.ts';
 
 /**
@@ -14,6 +14,11 @@ export const adminTokenNames: Readonly<Record<Role, string>> = {
   remote: 'admin.token',
 };
 export const recoveryTokenName = 'recovery.token';
+
+/** Returns the folder in which an agent that has set itself up keeps the files named above. */
+export function ownConfigDir(dataDir: string): string {
+  return join(dataDir, ownConfigFolder);
+}
 
 export type EnrollmentFiles = ReturnType<typeof filesIn>;
 
@@ -44,6 +49,8 @@ export function filesIn(directory: string) {
     servers: join(directory, 'servers'),
     /** Written by `rollcall restore`: the client agents that the server invites; see `invitations.ts`. */
     invitations: join(directory, 'invitations.json'),
+    /** The host name with which an agent has begun to set itself up. Exists only until it has finished. */
+    hostName: join(directory, 'host-name'),
     /** Written by `rollcall init`, so only the first server has it. */
     init: join(directory, 'init.json'),
   };

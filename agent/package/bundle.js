@@ -54,7 +54,10 @@ for (const folder of ['chunks', 'programs'])
 const bundles = await Promise.all([
   build({
     ...options,
-    entryPoints: { 'cli/main': 'agent/cli/main.ts' },
+    entryPoints: {
+      'cli/main': 'agent/cli/main.ts',
+      'programs/self-setup': 'agent/cli/self-setup/child-main.ts',
+    },
     splitting: true,
     chunkNames: 'chunks/[name]-[hash]',
   }),

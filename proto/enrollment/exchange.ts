@@ -89,9 +89,15 @@ export interface RemoteGrant {
 export type Refusal =
   /**
    * The server refused the request. `isEnrolled` is true if the host's key is already enrolled under this
-   * node name, and only the join token is unusable.
+   * node name, and only the join token is unusable. `isTemporary` is set if the host may enroll as soon as
+   * the earlier host of its name has stopped or failed.
    */
-  | { readonly outcome: 'refused'; readonly message: string; readonly isEnrolled: boolean }
+  | {
+      readonly outcome: 'refused';
+      readonly message: string;
+      readonly isEnrolled: boolean;
+      readonly isTemporary?: true;
+    }
   /**
    * The join token is valid, but the host's key is already enrolled under another name, `node`. Usually the
    * host is a clone of that node.
@@ -102,8 +108,11 @@ export type Refusal =
    * clone of the other.
    */
   | { readonly outcome: 'runsElsewhere'; readonly address: string }
-  /** The join token is valid, but the host's key belongs to a node that was removed. */
-  | { readonly outcome: 'keyRevoked' };
+  /**
+   * The join token is valid, but the host's key belongs to a node that was removed. `mayReturn` is set if its
+   * agent may enroll with a new key without an operator.
+   */
+  | { readonly outcome: 'keyRevoked'; readonly mayReturn?: true };
 
 /**
  * The server's answer to an enrollment request. After `unavailable`, the host may or may not be enrolled, and

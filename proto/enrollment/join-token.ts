@@ -34,6 +34,9 @@ export interface JoinToken {
   readonly servers: readonly string[];
 }
 
+/** The expiry of a token with `--ttl never`. It stays in the year 9999 when a step of the clock moves it. */
+export const neverWallMs = Date.UTC(9999, 6);
+
 const fingerprintBytes = 32;
 const secretBytes = 16;
 const checksumBytes = 4;

@@ -115,7 +115,7 @@ export async function collectFiles(
     const isOwn = ownTokens.includes(path) || isInside(path, enrollmentFiles(dataDir).directory);
     if (isOwn || isInside(path, credentialsFolder) || (packagedPath.test(path) && !isInside(path, configDir)))
       return;
-    if (isInside(path, dataDir))
+    if (isInside(path, dataDir) && !(isInside(configDir, dataDir) && isInside(path, configDir)))
       leftOut.push(`${path}: it is in the data directory; move it to ${configDir}`);
     else await add(path).catch((error: unknown) => leftOut.push(`${path}: ${messageOf(error)}`));
   };

@@ -1,11 +1,12 @@
 /** `rollcall agent` */
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { LoadRequest } from '../../config/load.ts';
 import { loadConfigInChild } from '../../config/load-in-child.ts';
 import { formatProblem } from '../../config/problems.ts';
 import type { AgentFlags } from '../../config/sources/flags.ts';
 import { collect, wholeNumber } from '../common-options.ts';
+import { requireNoOwnConfig, type SetupOptions, setUpInChild } from '../self-setup/in-child.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
 interface Options extends AgentFlags {
@@ -13,16 +14,35 @@ interface Options extends AgentFlags {
 }
 
 export function command(io: Io): Command {
-  return withAgentFlags(new Command()).action(async (options: Options) => {
-    const request = requestOf(options);
-    // The agent's code is loaded while a child process reads the configuration.
-    const [config, { runAgent }] = await Promise.all([
-      loadOrExit(request, io),
-      import('../../run/daemon/run-agent.ts'),
-    ]);
-    const { exitCode, reason } = await runAgent(config, () => loadConfigInChild(request));
-    if (exitCode !== 0) throw new Exit(exitCode, reason);
-  });
+  return withAgentFlags(new Command())
+    .addOption(
+      new Option(
+        '--init',
+        'at the first start, create a secure cluster; all its files stay in the data directory',
+      ).conflicts(['dev', 'enrollTokenFile']),
+    )
+    .addOption(
+      new Option(
+        '--enroll-token-file <file>',
+        'at the first start, enroll with the join token in this file; all files stay in the data directory',
+      ).conflicts('dev'),
+    )
+    .action(async ({ init, enrollTokenFile, ...options }: Options & SetupOptions) => {
+      const setup = { request: requestOf(options), enrollTokenFile };
+      const hasTokenFile = enrollTokenFile !== undefined;
+      const request = init || hasTokenFile ? await setUpInChild(setup) : setup.request;
+      // The agent's code is loaded while a child process reads the configuration.
+      const [config, { runAgent }] = await Promise.all([
+        loadOrExit(request, io),
+        import('../../run/daemon/run-agent.ts'),
+      ]);
+      requireNoOwnConfig(config);
+      // A removed server needs an operator, because its copy of the cluster's data is outdated.
+      const enrollAgain =
+        hasTokenFile && !config.server ? () => setUpInChild({ ...setup, isRemoved: true }) : undefined;
+      const { exitCode, reason } = await runAgent(config, () => loadConfigInChild(request), enrollAgain);
+      if (exitCode !== 0) throw new Exit(exitCode, reason);
+    });
 }
 
 /** Adds the options of `rollcall agent` to a command. `rollcall config explain` uses them too. */

@@ -20,6 +20,7 @@ import { findCluster } from '../enrollment/ask-servers.ts';
 import {
   type Attempt,
   type Enrollment,
+  NotYet,
   obtainGrant,
   requireSameCluster,
   storeCertificate,
@@ -99,16 +100,19 @@ export function command(io: Io): Command {
         return changeProfile(configDir, profile, io);
       }
       const token = parseJoinToken(text);
-      const isRemote = token.role === 'remote';
-      if (proxy !== undefined && !isRemote)
+      if (proxy !== undefined && token.role !== 'remote')
         throw new Exit(exitUsage, '--proxy needs a token from `rollcall join-token create --role remote`');
       const request = { configDir, host: await hostForFiles([configDir], io), profile };
-      const flags = { ...hostFlags, server: token.role === 'server' };
-      await (isRemote ? enrollRemote : enrollMember)(
-        { token, request: { ...request, flags }, proxy, waitMs },
-        io,
-      );
+      await enrollHost({ token, request: { ...request, flags: hostFlags }, proxy, waitMs }, io);
     });
+}
+
+/** Enrolls this host with the role of the token. Rejects with `NotYet` if a later attempt may succeed. */
+export function enrollHost(enrollment: Enrollment, io: Io): Promise<void> {
+  const { token, request } = enrollment;
+  const flags = { ...request.flags, server: token.role === 'server' };
+  const enrollAs = token.role === 'remote' ? enrollRemote : enrollMember;
+  return enrollAs({ ...enrollment, request: { ...request, flags } }, io);
 }
 
 /** Enrolls a client agent or a server. */
@@ -122,7 +126,7 @@ async function enrollMember({ token, request, waitMs }: Enrollment, io: Io): Pro
   const files = await HostFiles.open(configDir, plan.config.dataDir);
   const clusterId = await files.clusterId();
   await requireSameCluster(files, token);
-  const attempt = { token, cluster, plan, files, clusterId, waitMs };
+  const attempt = { token, request, cluster, plan, files, clusterId, waitMs };
   const outcome = await io.progress('Enrolling this host', () => files.locked(() => enroll(attempt)));
   const access = await finishProfile(configDir, plan, request.profile, io);
   const needsRestart = outcome.needsRestart || access.hasChanged;
@@ -184,8 +188,7 @@ function explainNoServer(error: unknown): never {
   if (!isExpected(error, 'NO_SERVERS')) throw error;
   const advice =
     'start the service there and open that port for this host, or run `rollcall join-token create` on a running server for a token with the addresses of the current servers. If this host is behind NAT or a proxy, use a token from `rollcall join-token create --role remote`';
-  throw new Exit(
-    exitFailed,
+  throw new NotYet(
     `cannot connect to a server of the join token (${stripControlChars(error.message)}): ${advice}`,
   );
 }
@@ -270,7 +273,7 @@ async function storeServers(
  * Tests whether other hosts can reach this host. Returns a warning if they cannot or if the test was not
  * possible, and otherwise ''.
  */
-async function testReachability({ plan, files }: Attempt, outcome: Outcome): Promise<string> {
+async function testReachability({ request, plan, files }: Attempt, outcome: Outcome): Promise<string> {
   if (outcome.servers.length === 0) return '';
   const { paths } = files;
   const isAgentRunning = (await lockOwner(files.dataDir)) !== null;
@@ -280,7 +283,8 @@ async function testReachability({ plan, files }: Attempt, outcome: Outcome): Pro
   // occupies the ports, and may use a different gossip key or address than the server would test.
   if (isAgentRunning && (outcome.needsRestart || outcome.member === null)) return later;
   // Load the configuration again, because `plan.config` was built without the certificate files.
-  const { config } = await loadConfig({ paths: [files.configDir], flags: {} });
+  const { agentPaths = [], flags } = request;
+  const { config } = await loadConfig({ paths: [files.configDir, ...agentPaths], flags });
   const { Status, Message, Advice } = await examineReachability({
     config: config ?? plan.config,
     keys: outcome.gossipKeys.map(keyFromBase64),

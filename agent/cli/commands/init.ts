@@ -8,7 +8,7 @@ import { fingerprintOf, formatJoinToken, makeJoinSecret } from '../../../proto/e
 import { hostRandom } from '../../../proto/runtime/host-random.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import { addressToSave, savedAddressPath } from '../../config/address/saved-address.ts';
-import { type EnrollmentPlan, planEnrollment } from '../../config/enrollment-file.ts';
+import { type EnrollmentPlan, type PlanRequest, planEnrollment } from '../../config/enrollment-file.ts';
 import { createCa } from '../../link/enrollment/x509.ts';
 import {
   type InitFile,
@@ -58,24 +58,30 @@ export function command(io: Io): Command {
     )
     .action(async ({ config: configDir, format, certificateTtl, meta, allow, ...flags }: Options) => {
       const profile = profileOf({ meta, allow });
-      const plan = await planEnrollment({
+      const { plan, files, init } = await createCluster({
         configDir,
         host: await hostForFiles([configDir], io),
-        flags: { ...flags, server: true },
+        flags,
         profile,
         certificateTtl,
       });
-      if (plan.config.ports.server === 0)
-        throw new Exit(exitUsage, 'a join token needs a fixed port: set --server-port');
-      const files = await HostFiles.open(configDir, plan.config.dataDir);
-      await requireFirstServer(files, plan);
-      const init = await files.locked(() => writeFiles(files, plan, certificateTtl));
       const access = await finishProfile(configDir, plan, profile, io);
       files.hasChanged ||= access.hasChanged;
       await printResult(files, plan, init, format, io);
       for (const text of access.paragraphs)
         await (format === 'json' ? io.printError(text) : io.print(`\n${text}`));
     });
+}
+
+/** Writes the files of the first server, or completes those of an earlier run. */
+export async function createCluster(request: PlanRequest) {
+  const plan = await planEnrollment({ ...request, flags: { ...request.flags, server: true } });
+  if (plan.config.ports.server === 0)
+    throw new Exit(exitUsage, 'a join token needs a fixed port: set --server-port');
+  const files = await HostFiles.open(request.configDir, plan.config.dataDir);
+  await requireFirstServer(files, plan);
+  const init = await files.locked(() => writeFiles(files, plan, request.certificateTtl));
+  return { plan, files, init };
 }
 
 /**

@@ -70,7 +70,7 @@ export function command(io: Io): Command {
       '--replace',
       'for the role remote: let a rebuilt host take the name of a host of the same site that is not running',
     )
-    .option('--ttl <time>', 'time until it expires, such as 30m or 7d', inHours, '24h')
+    .option('--ttl <time>', 'time until it expires, such as 30m or 7d, or never', inHours, '24h')
     .option('--uses <number>', 'number of hosts that can use it (default: any number)', wholeNumber)
     .option(
       '--service <name>',
@@ -112,7 +112,7 @@ async function create(options: CreateOptions, io: Io): Promise<void> {
     service === undefined ? byDefault : ` Its hosts may register these services: ${service.join(' ')}.`;
   const replaces = options.replace ? ' They may replace such hosts that are not running.' : '';
   await io.printError(
-    `Token ${created.ID} is for ${hosts}${namedText(node)} until ${timeOf(created.Expires)}.${replaces}${limit} On each host, run: rollcall enroll TOKEN\n`,
+    `Token ${created.ID} is for ${hosts}${namedText(node)} until ${ttl === 'never' ? 'you revoke it' : timeOf(created.Expires)}.${replaces}${limit} On each host, run: rollcall enroll TOKEN\n`,
   );
 }
 
@@ -180,11 +180,12 @@ function namesText(names: readonly string[], count: number): string {
  * Converts days to hours (`7d` to `168h`), because the API uses Go's durations, which have no unit for days.
  */
 function inHours(text: string): string {
+  if (text === 'never') return text;
   const converted = text.replace(/^(\d{1,6})d$/, (_, days) => `${days * 24}h`);
   durationMs(converted);
   return converted;
 }
 
 function timeOf(iso: string): string {
-  return `${iso.slice(0, 19)}Z`;
+  return iso.startsWith('9999-') ? 'never' : `${iso.slice(0, 19)}Z`;
 }

@@ -25,11 +25,19 @@ export interface Enrollment {
 
 export interface Attempt {
   readonly token: JoinToken;
+  readonly request: PlanRequest;
   readonly cluster: Cluster;
   readonly plan: EnrollmentPlan;
   readonly files: HostFiles;
   readonly clusterId: string;
   readonly waitMs: number;
+}
+
+/** An enrollment has failed for a reason that can end without any change on this host. */
+export class NotYet extends Exit {
+  constructor(message: string) {
+    super(exitFailed, message);
+  }
 }
 
 export async function requireSameCluster(files: HostFiles, { caFingerprint }: JoinToken): Promise<void> {
@@ -48,6 +56,11 @@ export async function obtainGrant(attempt: Attempt) {
   const { cluster, plan, files } = attempt;
   let answer = await ask(attempt);
   if (answer.outcome === 'keyRevoked') {
+    // Only a person may undo a revocation, and not an agent that still has its join token.
+    if (attempt.request.agentPaths !== undefined && !answer.mayReturn) {
+      const text = `${plan.config.nodeName} was revoked or replaced, so it does not enroll again by itself: to add it again, empty ${files.dataDir} and start the agent`;
+      throw new Exit(exitFailed, text);
+    }
     await files.forgetSecrets();
     answer = await ask(attempt);
   }
@@ -65,7 +78,9 @@ export async function obtainGrant(attempt: Attempt) {
     return { outcome: 'notNeeded', note } as const;
   }
   if (!isEnrolled) await files.undo();
-  throw new Exit(exitFailed, reason);
+  throw answer.outcome === 'refused' && answer.isTemporary
+    ? new NotYet(reason)
+    : new Exit(exitFailed, reason);
 }
 
 function reasonOf(refusal: Refusal, { token: { role }, plan, files }: Attempt): string {
@@ -94,7 +109,7 @@ async function ask({ token, cluster, plan, files, clusterId, waitMs }: Attempt) 
   return requestEnrollment(cluster, own, request, waitMs).catch((error: unknown) => {
     if (!isExpected(error, 'NO_SERVERS')) throw error;
     const text = `no server has confirmed the enrollment (${stripControlChars(error.message)}): run the same command again`;
-    throw new Exit(exitFailed, text);
+    throw new NotYet(text);
   });
 }
 

@@ -9,11 +9,12 @@ import { RemoteDialer } from '../../../proto/remote/dialer.ts';
 import { remoteIn, servicesIn } from '../../../proto/rpc/tls.ts';
 import { noService } from '../../../proto/text/service-pattern.ts';
 import { type EnrollmentPlan, gossipFlags, planEnrollment } from '../../config/enrollment-file.ts';
-import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
+import { type Io, stripControlChars } from '../terminal.ts';
 import { findRemoteCluster } from './ask-servers.ts';
 import {
   type Attempt,
   type Enrollment,
+  NotYet,
   obtainGrant,
   requireSameCluster,
   storeCertificate,
@@ -40,7 +41,7 @@ export async function enrollRemote(
   const cluster = await io
     .progress('Looking for a server', () => findRemoteCluster(token, new RemoteDialer(proxy), waitMs))
     .catch(explainNoServer);
-  const attempt = { token, cluster, plan, files, clusterId, waitMs };
+  const attempt = { token, request, cluster, plan, files, clusterId, waitMs };
   const note = await io.progress('Enrolling this host', () =>
     files.locked(() => enroll(attempt, planWith, configured === null ? proxy : null)),
   );
@@ -108,5 +109,5 @@ The gossip key was deleted here, but this host has known it. To make that key us
 
 /** The error of each URL already says which step has failed, who has answered, and what to change. */
 function explainNoServer(error: unknown): never {
-  throw isExpected(error, 'NO_SERVERS') ? new Exit(exitFailed, stripControlChars(error.message)) : error;
+  throw isExpected(error, 'NO_SERVERS') ? new NotYet(stripControlChars(error.message)) : error;
 }

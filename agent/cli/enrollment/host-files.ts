@@ -23,6 +23,7 @@ import {
   type EnrollmentFiles,
   enrollmentFileName,
   enrollmentFiles,
+  ownConfigDir,
   recoveryTokenName,
 } from '../../config/enrollment-paths.ts';
 import { existingFolder } from '../../run/doctor/rights.ts';
@@ -64,12 +65,15 @@ export class HostFiles {
    * with an `ExpectedError` if a directory cannot be used.
    */
   static async open(configDir: string, dataDir: string): Promise<HostFiles> {
-    if (isInside(configDir, dataDir)) {
+    if (isInside(configDir, dataDir) && configDir !== ownConfigDir(dataDir)) {
       throw new ExpectedError('BAD_REQUEST', '--config must be a directory outside of --data-dir');
     }
+    const advice = isInside(configDir, dataDir)
+      ? `${dataDir} must be a writable directory or volume of user ${process.geteuid?.()}`
+      : 'use sudo, or choose directories with --config and --data-dir';
     for (const folder of [configDir, dataDir]) {
       await access(await existingFolder(folder), constants.W_OK).catch(({ code }: NodeJS.ErrnoException) => {
-        const text = `cannot write ${folder} (${code}): use sudo, or choose directories with --config and --data-dir`;
+        const text = `cannot write ${folder} (${code}): ${advice}`;
         throw new ExpectedError('CANNOT_WRITE', text);
       });
     }

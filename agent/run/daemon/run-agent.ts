@@ -45,11 +45,13 @@ const lingerMsMax = 3_000;
 
 /**
  * Resolves with the exit code, and with a one-line reason if the agent cannot start or has to stop. After a
- * normal stop the reason is ''. Rejects only because of a bug.
+ * normal stop the reason is ''. `enrollAgain` is called when the servers no longer know this host, and the
+ * agent then starts with the new keys. Rejects only with the error of that call, or because of a bug.
  */
 export async function runAgent(
   config: AgentConfig,
   reload: () => Promise<LoadedConfig>,
+  enrollAgain?: () => Promise<unknown>,
 ): Promise<{ reason: string; exitCode: number }> {
   const logger = makeLogger(config);
   const manager = serviceManager(logger);
@@ -69,11 +71,28 @@ export async function runAgent(
     folder = opened.folder;
     // Version 1.1.0 kept a copy of the configuration in this file.
     if (config.dataDir !== null) await rm(`${config.dataDir}/.config-cache`, { force: true }).catch(() => {});
-    let run: Run = { ...opened, config, reload, logger, tls, certificate, manager, signals, uncaught };
+    const endsIfRemoved = enrollAgain !== undefined;
+    let run: Run = {
+      ...opened,
+      endsIfRemoved,
+      config,
+      reload,
+      logger,
+      tls,
+      certificate,
+      manager,
+      signals,
+      uncaught,
+    };
     let end = await runOnce(run);
     while (typeof end !== 'number') {
       if (isExpected(end, 'NODE_ID_IN_USE')) await takeNewNodeId(folder, config, end, logger);
-      else if (end instanceof Error) return failWith(end);
+      else if (enrollAgain && isExpected(end, 'NODE_REMOVED')) {
+        signals.close();
+        await enrollAgain();
+        run = { ...run, config: configOrThrow(await reload(), logger) };
+        await tls.use(run.config);
+      } else if (end instanceof Error) return failWith(end);
       else run = { ...run, config: end };
       // The agent starts again inside the same process. Clear `previousKill`, because the run that has just
       // ended was not killed by a signal.
@@ -131,6 +150,7 @@ interface Run {
   readonly manager: ServiceManager;
   readonly signals: Signals;
   readonly uncaught: UncaughtErrors;
+  readonly endsIfRemoved: boolean;
 }
 
 /**
@@ -149,6 +169,7 @@ async function runOnce({
   manager,
   signals,
   uncaught,
+  endsIfRemoved,
 }: Run): Promise<Error | AgentConfig | number> {
   let normalExitCode = 0;
   let current = config;
@@ -169,6 +190,7 @@ async function runOnce({
       startServer: config.server ? (await import('./start-server.ts')).startServer : null,
       keys: config.encrypt === null ? [] : [config.encrypt],
       certificate,
+      endsIfRemoved,
       readConfig: async () => {
         const loaded = configOrThrow(await reload(), logger);
         await tls.use(loaded);
@@ -207,8 +229,11 @@ async function runOnce({
     if ((await Promise.race([ended, agent.ready().then(() => 'ready')])) === 'ready') manager.ready();
     const failure = await ended;
     uncaught.end = null;
-    // With a new node id or a new address the agent starts again in this process.
-    const startsAgain = newAddress !== null || isExpected(failure, 'NODE_ID_IN_USE');
+    // With a new node id, address or enrollment, the agent starts again in this process.
+    const startsAgain =
+      newAddress !== null ||
+      isExpected(failure, 'NODE_ID_IN_USE') ||
+      (endsIfRemoved && isExpected(failure, 'NODE_REMOVED'));
     if (!startsAgain) manager.stopping();
     const exitCode = startsAgain ? exitFailed : failure === null ? normalExitCode : exitCodeOf(failure);
     const followingEnded = stopFollowing();
@@ -223,7 +248,7 @@ async function runOnce({
     removeSignalHandlers();
     return failure ?? (newAddress === null ? normalExitCode : withAddress(current, newAddress));
   } catch (error) {
-    if (isExpected(error, 'NODE_ID_IN_USE')) return error;
+    if (isExpected(error, 'NODE_ID_IN_USE') || isExpected(error, 'NODE_REMOVED')) return error;
     throw error;
   }
 }

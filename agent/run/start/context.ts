@@ -77,6 +77,8 @@ export interface AgentHost {
 }
 
 export interface AgentOptions {
+  /** Whether a remote agent ends with NODE_REMOVED if the servers no longer know it. Default: false. */
+  readonly endsIfRemoved?: boolean;
   readonly config: AgentConfig;
   readonly host: AgentHost;
   readonly folder: DataFolder;

@@ -33,6 +33,8 @@ export function readmission(
       const { outcome } = await askToReadmit(enrollmentDialer, url, own, signal, clock);
       if (outcome === 'enrolled') return;
       if (outcome === 'unavailable') throw refusal;
+      if (context.endsIfRemoved && (outcome === 'removed' || outcome === 'notEnrolled'))
+        context.onEnd(new ExpectedError('NODE_REMOVED'));
       nextMs = clock.nowMs() + intervalMs;
       advice = `; ${explainRefusal(outcome, setupOf(config)).advice}`;
     }

@@ -6,13 +6,14 @@
  *   journal/  local/                    on every agent
  *   raft/  events/  snapshots/          on servers
  *   enrollment/                         after `rollcall init` or `rollcall enroll`
+ *   config/                             after `rollcall agent --init` or `--enroll-token-file`
  *
  * The node id is created with the directory, so an agent with an emptied directory is a new node. When a
  * directory was copied and both agents run, the copy gets a new id (`takeNewId`).
  */
 
 import { isRecord } from '../../encoding/type-guards.ts';
-import { enrollmentFolder } from '../../enrollment/folder.ts';
+import { enrollmentFolder, ownConfigFolder } from '../../enrollment/folder.ts';
 import { ExpectedError, messageOf } from '../../errors.ts';
 import { isUuid, makeUuid } from '../../text/uuid.ts';
 import { commandLevels, earlyFormatAdvice, programVersion } from '../../version.ts';
@@ -259,7 +260,9 @@ async function requireUnused(disk: Disk, folder: string): Promise<void> {
     const text = `${folder} holds ${ours.join(', ')} but no meta.json: restore it from a backup, or choose an empty data_dir`;
     throw new ExpectedError('DISK_DAMAGED', text);
   }
-  const strange = names.filter((name) => !ignoredNames.test(name) && name !== enrollmentFolder);
+  const strange = names.filter(
+    (name) => !ignoredNames.test(name) && ![enrollmentFolder, ownConfigFolder].includes(name),
+  );
   if (strange.length > 0) {
     const text = `${folder} is not empty and not a data directory of rollcall (${strange.slice(0, 3).join(', ')}): choose an empty data_dir`;
     throw new ExpectedError('DISK_FOREIGN', text);

@@ -17,7 +17,7 @@ export const joinToken = z.object({
   State: z.enum(['valid', 'expired', 'used', 'revoked']),
   Uses: count,
   MaxUses: count.nullable().describe('Null: any number of hosts.'),
-  Expires: text,
+  Expires: text.describe('In the year 9999 if the token never expires.'),
   Description: text,
   Services: listedPatterns,
   Hosts: z

@@ -180,8 +180,13 @@ export const enrollmentRpc = {
   'joinToken.createRemote': call(
     newJoinToken.omit({ role: true, ...joinTokenLimits }),
   ).returns<CreatedJoinToken>(),
-  /** Creates a join token of any role with one of `joinTokenLimits`, which a server of 1.1 would ignore. */
-  'joinToken.createLimited': call(newJoinToken).returns<CreatedJoinToken>(),
+  /**
+   * Creates a join token of any role with one of `joinTokenLimits`, which a server of 1.1 would ignore, or
+   * one that never expires (`ttlMs: null`).
+   */
+  'joinToken.createLimited': call(
+    newJoinToken.extend({ ttlMs: newJoinToken.shape.ttlMs.nullable() }),
+  ).returns<CreatedJoinToken>(),
   /** Returns the `remote.advertise_url` of the server that is asked, or null if it has none. */
   'server.remoteUrl': call(z.object({})).returns<{ url: string | null }>(),
   /**

@@ -9,11 +9,13 @@ import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
 import { duration } from '../../../../proto/schema/definitions/duration.ts';
 import { joinTokenMsMax, nodePatterns, siteName } from '../../../../proto/schema/rpc/enrollment.ts';
 
+const ttlRule = 'must be between 1s and 8784h (366 days), or never';
+
 export const joinTokenBody = z.strictObject({
   role: z.enum(roles),
-  ttl: duration.refine(
-    (ms) => ms >= 1_000 && ms <= joinTokenMsMax,
-    'must be between 1s and 8784h (366 days)',
+  ttl: z.union(
+    [z.literal('never'), duration.refine((ms) => ms >= 1_000 && ms <= joinTokenMsMax, ttlRule)],
+    ttlRule,
   ),
   max_uses: z.int().min(1, 'must be at least 1; leave it out for any number of hosts').optional(),
   description: text.max(256).default(''),

@@ -37,27 +37,28 @@ async function create(
   if (site !== undefined && role !== 'remote')
     throw new ExpectedError('BAD_REQUEST', 'only remote hosts belong to a site: use the role remote');
   const secret = makeJoinSecret(random);
+  const ttlMs = ttl === 'never' ? null : Math.round(ttl);
   const draft = {
     secretHash: hashSecret(secret),
     description,
-    ttlMs: Math.round(ttl),
     usesMax: max_uses ?? null,
     ...(services && { services }),
     ...(site && { site }),
   };
   const send = () => {
-    if (nodes !== undefined || replace)
+    if (nodes !== undefined || replace || ttlMs === null)
       return rpc
         .call('joinToken.createLimited', {
           ...draft,
+          ttlMs,
           role,
           ...(nodes && { nodes }),
           ...(replace && { mayReplace: true }),
         })
-        .catch(explainOldServer('a join token with --node or --replace'));
+        .catch(explainOldServer('a join token with --node, --replace or --ttl never'));
     return role === 'remote'
-      ? rpc.call('joinToken.createRemote', draft).catch(explainOldServer('the role remote'))
-      : rpc.call('joinToken.create', { ...draft, role });
+      ? rpc.call('joinToken.createRemote', { ...draft, ttlMs }).catch(explainOldServer('the role remote'))
+      : rpc.call('joinToken.create', { ...draft, ttlMs, role });
   };
   const { token, ...cluster } = await send();
   return json({ ...token, Token: formatJoinToken({ role, secret, ...cluster }) });

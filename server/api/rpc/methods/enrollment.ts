@@ -1,7 +1,7 @@
 /** Join tokens, enrollment and the renewal of certificates. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { fingerprintOf, joinTokenId } from '../../../../proto/enrollment/join-token.ts';
+import { fingerprintOf, joinTokenId, neverWallMs } from '../../../../proto/enrollment/join-token.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { isFormerCluster, sameCluster } from '../../../../proto/rpc/handshake/handshake.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
@@ -22,6 +22,7 @@ import {
   joinTokenState,
   mayReadmit,
   mayReadmitRemote,
+  mayReturn,
   refusalOf,
   rejoinRefusalOf,
   remoteRefusalOf,
@@ -133,7 +134,8 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
           'the data directory of this host belongs to another cluster: empty it, or choose another --data-dir';
         throw new ExpectedError('BAD_REQUEST', text);
       }
-      if (refusal !== null) return { refusal };
+      if (refusal !== null)
+        return { refusal: mayReturn(state, host.node) ? { ...refusal, mayReturn: true as const } : refusal };
       const isKnown = Object.values(host.secretHashes).every((hash) => state.acl.accessors.has(hash));
       const isSame =
         isKnown && isDeepStrictEqual(state.enrolledNodes.get(host.node)?.secretHashes, host.secretHashes);
@@ -218,13 +220,20 @@ async function createToken(
   const caFingerprint = fingerprintOf(authorityOf(context).ca);
   if (fsm.state.level < levelOf(kind)) {
     const feature =
-      kind === 'joinToken.createRemote' ? 'the role remote' : 'a join token with --node or --replace';
+      kind === 'joinToken.createRemote'
+        ? 'the role remote'
+        : 'a join token with --node, --replace or --ttl never';
     throw new ExpectedError('BAD_REQUEST', notFinalizedText(feature));
   }
   if (draft.role === 'server' && draft.services !== undefined)
     throw new ExpectedError(
       'BAD_REQUEST',
       'the services of a server cannot be limited, because a server has all rights',
+    );
+  if (draft.role === 'server' && ttlMs === null)
+    throw new ExpectedError(
+      'BAD_REQUEST',
+      'a join token for servers must expire, because it gives all rights',
     );
   if (draft.role !== 'remote' && draft.site !== undefined)
     throw new ExpectedError('BAD_REQUEST', 'only remote hosts belong to a site: use the role remote');
@@ -239,7 +248,7 @@ async function createToken(
       ? await remoteUrlsFor(draft.site, request)
       : [context.id, ...context.otherServers()].flatMap((id) => addresses[id] || []);
   const nowWallMs = context.clock.wallMs();
-  const token = { ...draft, expiresWallMs: nowWallMs + ttlMs };
+  const token = { ...draft, expiresWallMs: ttlMs === null ? neverWallMs : nowWallMs + ttlMs };
   await raftNode.propose({ kind, v: 1, token });
   return { token: listedNew(token, nowWallMs), caFingerprint, servers: servers.slice(0, addressesMax) };
 }

@@ -23,7 +23,7 @@ export function nameProblem(state: State, node: string, token: JoinTokenRow, lev
   const { enrolledNodes, catalog } = state;
   const earlier = enrolledNodes.get(node);
   if (earlier !== undefined && isMeantToReplace(token, earlier))
-    return catalog.node(node)?.state === 'alive'
+    return mustWaitToReplace(state, node, token)
       ? `the host ${node} is running, so it cannot be replaced: try again when it has been shut down or has failed, or choose another name with --node`
       : null;
   const lowerName = node.toLowerCase();
@@ -44,6 +44,14 @@ export function nameProblem(state: State, node: string, token: JoinTokenRow, lev
     enrolledNodes.size < enrolledNodesMax(state) ||
     [...enrolledNodes.values()].some((row) => mayEvict(token, row, level));
   return hasRoom ? null : `the cluster has ${enrolledNodesMax(state)} enrolled nodes, which is the limit`;
+}
+
+/** Whether `token` may replace the enrolled host named `node`, but that host still counts as running. */
+export function mustWaitToReplace(state: State, node: string, token: JoinTokenRow): boolean {
+  const earlier = state.enrolledNodes.get(node);
+  return (
+    earlier !== undefined && isMeantToReplace(token, earlier) && state.catalog.node(node)?.state === 'alive'
+  );
 }
 
 /** Whether a full cluster may remove the host of `row` to make room for a host with `token`. */

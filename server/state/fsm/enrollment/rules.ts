@@ -14,9 +14,9 @@ import { siteNamed } from '../catalog/host-fields.ts';
 import type { CoreState } from '../core-state.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { enrolledNodesMax } from '../shared-limits.ts';
-import { nameProblem, protectedNamesLevel } from './host-names.ts';
+import { mustWaitToReplace, nameProblem, protectedNamesLevel } from './host-names.ts';
 import { siteProblem } from './site-names.ts';
-import { type EnrollmentState, revokedKeysMax } from './state.ts';
+import { type EnrollmentState, lockedOut, revokedKeysMax } from './state.ts';
 
 type State = Readonly<CoreState & EnrollmentState & ProblemsState & { acl: AclState }>;
 
@@ -106,9 +106,20 @@ export function refusalOf(
     (isSameHost ? roleProblem(row, host) : nameProblem(state, host.node, token!, level)) ??
     siteProblem(state, token?.site, host.node) ??
     (isRevoked ? null : secretProblem(state, host));
-  if (message !== null) return { outcome: 'refused', message, isEnrolled: false };
+  if (message !== null) {
+    const isTemporary = !isSameHost && !isRevoked && mustWaitToReplace(state, host.node, token!);
+    return { outcome: 'refused', message, isEnrolled: false, ...(isTemporary && { isTemporary }) };
+  }
   // Check for a revoked key last, because that response makes the host delete its secrets.
   return isRevoked ? { outcome: 'keyRevoked' } : null;
+}
+
+/**
+ * Whether the agent of a removed host may enroll again by itself: nobody has locked the host out, and no other
+ * host has taken its name. Below `protectedNamesLevel`, the servers do not record how a host was removed.
+ */
+export function mayReturn({ level, revokedNames, enrolledNodes }: State, node: string): boolean {
+  return level >= protectedNamesLevel && revokedNames.get(node) !== lockedOut && !enrolledNodes.has(node);
 }
 
 /**

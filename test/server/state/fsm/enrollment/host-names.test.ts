@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { JoinTokenDraft } from '../../../../../proto/schema/rpc/enrollment.ts';
 import { mayEvict } from '../../../../../server/state/fsm/enrollment/host-names.ts';
-import { refusalOf } from '../../../../../server/state/fsm/enrollment/rules.ts';
+import { mayReturn, refusalOf } from '../../../../../server/state/fsm/enrollment/rules.ts';
 import { applicant, hostOf, joinTokenOf, tokenFields } from '../../../api/enrollment/fixtures.ts';
 import { FsmHarness, identityOf, startMs } from '../../../fsm-harness.ts';
 
@@ -95,4 +95,27 @@ test('at command level 2 the leader refuses a known name, but an entry of releas
   const refusal = refusalOf(cluster.fsm.state, applicant('web-1', 'remote', 'remote', 'key'), startMs);
   expect(refusal).toMatchObject({ message: expect.stringContaining('web-1 is taken') });
   expect(cluster.enroll('web-1', 'remote')).toBe(true);
+});
+
+test('only a host that may replace a running host is told to wait', () => {
+  const cluster = new Cluster();
+  cluster.startAgent('till-1');
+  const ask = (secret: string) =>
+    refusalOf(cluster.fsm.state, applicant('till-1', secret, 'remote', 'key'), startMs);
+  expect(ask('replace lisbon')).toHaveProperty('isTemporary', true);
+  expect(ask('lisbon')).not.toHaveProperty('isTemporary');
+});
+
+test.each([
+  [3, ['laptop-1']],
+  [2, []],
+])('at command level %i, these removed hosts may enroll again by themselves: %j', (level, returning) => {
+  const cluster = new Cluster();
+  cluster.enroll('till-1', 'replace lisbon');
+  Object.assign(cluster.fsm.state, { level });
+  for (const node of ['laptop-1', 'laptop-2'])
+    cluster.commit({ kind: 'node.retire', v: 1, node, isLeaving: false });
+  for (const node of ['laptop-2', 'porto-1'])
+    cluster.commit({ kind: 'node.retire', v: 1, node, isLeaving: false, evenIfAlive: true });
+  expect(Object.keys(hosts).filter((node) => mayReturn(cluster.fsm.state, node))).toEqual(returning);
 });
