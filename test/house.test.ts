@@ -45,7 +45,7 @@ const orders = {
 /** Packages that only one folder may import. */
 const folderOf: Readonly<Record<string, RegExp>> = {
   msgpackr: /^proto\/encoding\/codec\.ts$/,
-  yaml: /^agent\/config\//,
+  yaml: /^agent\/config\/|^checks\/kubernetes\/kubeconfig\.ts$/,
   'age-encryption': /^agent\/cli\/backup\//,
   commander: /^agent\/cli\//,
   'terminal-kit': /^agent\/cli\/top\//,

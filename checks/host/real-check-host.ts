@@ -6,6 +6,8 @@
 import { NetworkError } from '../../proto/runtime/check-host.ts';
 import { hostClock } from '../../proto/runtime/host-clock.ts';
 import { hostRandom } from '../../proto/runtime/host-random.ts';
+import { lazyImport } from '../../proto/runtime/lazy-import.ts';
+import type { LightAbortSignal } from '../../proto/runtime/tasks/light-abort.ts';
 import { Sandbox, type SandboxOptions } from '../script/sandbox.ts';
 import type { AddressFilter, CheckHost } from '../types/index.ts';
 import { hostLookup, type Lookup } from './dns/lookup.ts';
@@ -22,6 +24,7 @@ import { hostProcesses } from './process/processes.ts';
 import { hostSpawner } from './process/spawner.ts';
 
 const dockerSocket = '/var/run/docker.sock';
+const loadKubernetesApi = lazyImport(() => import('../kubernetes/api.ts'));
 
 /**
  * Creates the parts of `CheckHost` that access this host. `owner` is a string that identifies this agent
@@ -73,6 +76,8 @@ function networkClients(lookup: Lookup, proxyFor: ProxyFor) {
     http2: hostHttp2(lookup),
     dialer: hostDialer(lookup),
     resolver: hostResolver(undefined, lookup),
+    openKubernetes: async (kubeconfigFile: string, signal: LightAbortSignal) =>
+      (await loadKubernetesApi()).openApi(kubeconfigFile, signal, { lookup, proxyFor }),
     addressesOf: async (host: string, limits: Deadline) => {
       const timedOut = () => new NetworkError('ETIMEDOUT', `lookup ${host}: i/o timeout`);
       const found = await withinDeadline(limits, timedOut, (signal) => lookup(host, signal, 0));

@@ -50,6 +50,7 @@ const runner = new CheckRunner({
     aliases: { checksOf: async () => [] },
     leaderClock: { measure: async () => ({ offsetMs: 0, certainMs: 0 }) },
     dockerSocket: '/var/run/docker.sock',
+    openKubernetes: () => Promise.reject(new Error('there is no cluster')),
     restrictedTo: () => ({}),
   }),
   onChange: () => {},

@@ -64,8 +64,8 @@ export async function readPems(settings: TlsSettings, read: PemReader): Promise<
   // OpenSSL accepts a file without certificates, and would then report every server as not trusted.
   if (!caPem && caFile !== '' && !trusted[0].includes('CERTIFICATE-----'))
     throw new Error(`${caFile} contains no certificate in PEM format`);
-  const cert = certFile === '' ? undefined : await read.named(certFile);
-  const key = certFile === '' ? undefined : await read.named(keyFile || certFile);
+  const cert = settings.certPem ?? (certFile === '' ? undefined : await read.named(certFile));
+  const key = settings.keyPem ?? (cert === undefined || keyFile === '' ? cert : await read.named(keyFile));
   return [...trusted, cert, key];
 }
 

@@ -23,6 +23,7 @@ const types = checkTypes({
   aliases: { checksOf: async () => [] },
   leaderClock: { measure: async () => ({ offsetMs: 0, certainMs: 0 }) },
   dockerSocket: '/var/run/docker.sock',
+  openKubernetes: () => Promise.reject(new Error('there is no cluster')),
   restrictedTo: () => ({}),
 });
 
