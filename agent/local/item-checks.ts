@@ -4,12 +4,15 @@
  * finds that nginx has failed, the check `units:nginx.service` is added. That check is removed again when
  * nginx passes, so healthy items take no room in the catalog.
  */
+
 import { createHash } from 'node:crypto';
 import type { RunReport } from '../../checks/reports.ts';
 import type { CheckRunner } from '../../checks/runner.ts';
 import type { ItemResult } from '../../checks/types/check-type.ts';
 import { failingItemsMax } from '../../checks/types/items.ts';
+import { dependenciesOf } from '../../proto/schema/check-labels.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
+import { failedNodesOf, itemDependencies, type KubernetesNode } from '../../proto/schema/kubernetes-nodes.ts';
 import { checkIdLengthMax, cutToLength } from '../../proto/schema/limits.ts';
 import type { LocalState } from './local-state.ts';
 
@@ -69,7 +72,8 @@ export class ItemChecks {
       const serviceId = running?.serviceId ?? row?.serviceId;
       if ('pattern' in parent.spec && type === parent.spec.type && serviceId === parent.serviceId) {
         const startPeriodMs = running ? running.startPeriodMs : row?.definition.StartPeriodMs;
-        const definition = itemDefinition(parent, id, startPeriodMs);
+        const failedNodes = failedNodesOf(running?.dependsOn ?? dependenciesOf(row));
+        const definition = itemDefinition(parent, id, startPeriodMs, failedNodes);
         if (row !== undefined) putRow(definition);
         runner.put(definition);
       } else this.#remove(parent.id, id);
@@ -108,16 +112,28 @@ export class ItemChecks {
     this.#listed.add(parent.id);
     for (const id of added.slice(0, room)) {
       this.#add(parent.id, id);
-      runner.put(itemDefinition(parent, id, startPeriodMs));
+      runner.put(itemDefinition(parent, id, startPeriodMs, found.get(id)!.failedNodes));
       // Begin as passing, so that `failures_before_critical` applies to the first failure too.
       runner.setStatus(id, 'passing', '', 'check');
     }
 
     for (const id of this.#idsOf.get(parent.id) ?? []) {
+      this.#updateFailedNodes(parent, id, found.get(id)!);
       runner.recordRun(id, { ...report, result: found.get(id)! });
       const view = runner.view(id);
       if (view?.status === 'passing' && view.result === 'passing') this.#remove(parent.id, id);
     }
+  }
+
+  /** The cause of a failure can change while its status stays the same. */
+  #updateFailedNodes(parent: CheckDefinition, id: string, { status, failedNodes }: ItemResult): void {
+    const { state, runner, putRow } = this.#ports;
+    const before = runner.view(id)?.definition;
+    if (before === undefined || status === 'passing') return;
+    const definition = itemDefinition(parent, id, before.startPeriodMs, failedNodes);
+    if (JSON.stringify(definition.dependsOn) === JSON.stringify(before.dependsOn)) return;
+    if (state.check(id) !== undefined) putRow(definition);
+    runner.put(definition);
   }
 
   /** Finds the result of the item check `id` among the items that a run of the check `parentId` returned. */
@@ -161,13 +177,16 @@ function itemDefinition(
   { startPeriodMs: _ofParent, ...parent }: CheckDefinition,
   id: string,
   startPeriodMs: number | undefined,
+  failedNodes: readonly KubernetesNode[] = [],
 ): CheckDefinition {
+  const name = id.slice(parent.id.length + 1);
   return {
     ...parent,
     id,
-    name: cutToLength(`${parent.name}: ${id.slice(parent.id.length + 1)}`, checkIdLengthMax),
+    name: cutToLength(`${parent.name}: ${name}`, checkIdLengthMax),
     initialStatus: null,
     itemOf: parent.id,
+    ...(failedNodes.length > 0 && { dependsOn: itemDependencies(parent, { name, failedNodes }) }),
     ...(startPeriodMs !== undefined && { startPeriodMs }),
   };
 }

@@ -2,9 +2,11 @@
  * The interface between the check runner and a check type such as `http` or `script`: the check type runs a
  * check once and returns a result.
  */
+
 import type { CheckMemory } from '../../proto/runtime/check-host.ts';
 import type { LightAbortSignal } from '../../proto/runtime/tasks/light-abort.ts';
 import type { CheckSpec, CheckTypeName } from '../../proto/schema/definitions.ts';
+import type { KubernetesNode } from '../../proto/schema/kubernetes-nodes.ts';
 import type { Redact } from '../../proto/text/redact.ts';
 import type { RunClass } from '../concurrency-limiter.ts';
 import type { Metric } from '../perfdata.ts';
@@ -57,6 +59,8 @@ export interface CheckResult {
 export interface ItemResult extends Omit<CheckResult, 'items'> {
   /** Identifies the item within its check, also after a restart. Examples: `/var`, `nginx.service`. */
   readonly name: string;
+  /** The Nodes of Kubernetes whose failure explains the whole problem, and is notified in its place. */
+  readonly failedNodes?: readonly KubernetesNode[];
 }
 
 export interface RunContext {

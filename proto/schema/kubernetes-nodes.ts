@@ -1,0 +1,54 @@
+/**
+ * Connects a host with its Node in Kubernetes. The agent describes the Node in the metadata of its host, and
+ * an item of the check `kubernetes` names the Node in its `depends_on`. Both use the UID of the Node, because
+ * an unrelated host can have the same name.
+ */
+import type { Dependency } from './check-labels.ts';
+import { dependenciesMax } from './limits.ts';
+
+export interface KubernetesNode {
+  readonly name: string;
+  readonly uid: string;
+}
+
+export type NodePhase = 'active' | 'cordoned' | 'removing';
+
+/** The node metadata that an agent with `kubernetes_node` adds. */
+export const nodeUidKey = 'kubernetes_uid';
+export const nodePhaseKey = 'kubernetes_phase';
+
+const uidPrefix = '_kubernetes_node:';
+
+/** Returns the dependency on the host that runs this Node. No check with that id exists. */
+export function hostDependency({ name, uid }: KubernetesNode): Dependency {
+  return { node: name, service: '', check: uidPrefix + uid };
+}
+
+export function isHostDependency({ check }: Dependency): boolean {
+  return check.startsWith(uidPrefix);
+}
+
+/** Whether this is the id of the item for the Node `name`. */
+export function isNodeItem(checkId: string, name: string): boolean {
+  return checkId.endsWith(`:node/${name}`);
+}
+
+/** Returns what an item depends on: what its check depends on, and the host and item of each failed Node. */
+export function itemDependencies(
+  parent: { readonly id: string; readonly dependsOn?: readonly Dependency[] },
+  item: { readonly name: string; readonly failedNodes?: readonly KubernetesNode[] },
+): Dependency[] {
+  const own = (item.failedNodes ?? []).flatMap((node) => {
+    const name = `node/${node.name}`;
+    const onItem = { node: '', service: '', check: `${parent.id}:${name}` };
+    return item.name === name ? [hostDependency(node)] : [hostDependency(node), onItem];
+  });
+  return [...(parent.dependsOn ?? []), ...own].slice(0, dependenciesMax);
+}
+
+/** Returns the `failedNodes` from which `itemDependencies` has made these dependencies. */
+export function failedNodesOf(dependencies: readonly Dependency[]): KubernetesNode[] {
+  return dependencies
+    .filter(isHostDependency)
+    .map(({ node, check }) => ({ name: node, uid: check.slice(uidPrefix.length) }));
+}
