@@ -43,9 +43,17 @@ function startRemote(host: EnrolledHost, text: string | null = token) {
   return start(host, [...tokenOption(host, text), ...flags], settings);
 }
 
-function expectAlive(host: EnrolledHost) {
+async function expectAlive(host: EnrolledHost) {
+ await expect.poll(host.log, patiently).toContain(`agent ${host.name} started`);
   const state = async () => `${await server.runInProcess('members')}\n${host.log()}`;
   return expect.poll(state, patiently).toMatch(new RegExp(`^${host.name} .* alive `, 'm'));
+}
+
+async function stop(host: EnrolledHost): Promise<void> {
+  const leaves = async () => (await server.runInProcess('events', '--node', host.name)).split('node.left').length;
+  const before = await leaves();
+  await host.agent!.stop();
+  await expect.poll(leaves, patiently).toBe(before + 1);
 }
 
 test('--init creates a cluster in the data directory, and logs where the token is', async () => {
@@ -78,7 +86,7 @@ test('later starts keep the key: without a token, with a foreign one, and after 
   const key = node.read('data/enrollment/key.pem');
   const foreign = formatJoinToken({ ...parseJoinToken(token), caFingerprint: '0'.repeat(64) });
   for (const text of [null, foreign, token]) {
-    await node.agent!.stop();
+    await stop(node);
     if (text === token) rmSync(`${node.home}/data/config/enrollment.yaml`);
     startRemote(node, text);
     await expectAlive(node);
@@ -90,9 +98,9 @@ test('later starts keep the key: without a token, with a foreign one, and after 
 test('a rebuilt host waits for its name, and the replaced host does not take it back', async () => {
   startRemote(rebuilt);
   await expect.poll(rebuilt.log, patiently).toMatch(/keeps trying: .* is running/);
-  await node.agent!.stop();
+  await stop(node);
   await expectAlive(rebuilt);
-  await rebuilt.agent!.stop();
+  await stop(rebuilt);
   expect(await startRemote(node).ended).toBe(1);
   expect(node.log()).toContain('revoked or replaced');
 });
@@ -117,8 +125,7 @@ test('a client agent stops for a revoked token, enrolls with a new one, and retu
   startWeb(valid);
   const checks = () => web.runInProcess('checks', '--node', 'web-1');
   await expect.poll(checks, patiently).toContain('passing');
-  await web.agent!.stop();
-  await expect.poll(() => server.runInProcess('events', '--node', 'web-1'), patiently).toContain('node.left');
+  await stop(web);
   await server.runInProcess('force-leave', 'web-1');
   startWeb(valid);
   await expect.poll(web.log, patiently).toMatch(/tries to enroll again.*agent web-1 started/s);

@@ -1,0 +1,6 @@
+# The server reads all .yaml files of this folder. After a change, run `docker compose restart`.
+log_level: info
+
+# Kubernetes nodes and hosts behind NAT connect to the remote port. Use a name or address at which they reach this host.
+# ports: {remote: 8443}
+# remote: {advertise_url: "https://rollcall.example.com:8443"}
