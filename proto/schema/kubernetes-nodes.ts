@@ -4,7 +4,6 @@
  * an unrelated host can have the same name.
  */
 import type { Dependency } from './check-labels.ts';
-import { dependenciesMax } from './limits.ts';
 
 export interface KubernetesNode {
   readonly name: string;
@@ -14,9 +13,12 @@ export interface KubernetesNode {
 export type NodePhase = 'active' | 'cordoned' | 'removing';
 
 /** The node metadata that an agent with `kubernetes_node` adds. */
+export const nodeNameKey = 'kubernetes_node';
 export const nodeUidKey = 'kubernetes_uid';
 export const nodePhaseKey = 'kubernetes_phase';
 
+/** One failed Node is enough to hold an item back, and the dependencies of a check have a limit. */
+const failedNodesMax = 20;
 const uidPrefix = '_kubernetes_node:';
 
 /** Returns the dependency on the host that runs this Node. No check with that id exists. */
@@ -38,12 +40,12 @@ export function itemDependencies(
   parent: { readonly id: string; readonly dependsOn?: readonly Dependency[] },
   item: { readonly name: string; readonly failedNodes?: readonly KubernetesNode[] },
 ): Dependency[] {
-  const own = (item.failedNodes ?? []).flatMap((node) => {
+  const own = (item.failedNodes ?? []).slice(0, failedNodesMax).flatMap((node) => {
     const name = `node/${node.name}`;
     const onItem = { node: '', service: '', check: `${parent.id}:${name}` };
     return item.name === name ? [hostDependency(node)] : [hostDependency(node), onItem];
   });
-  return [...(parent.dependsOn ?? []), ...own].slice(0, dependenciesMax);
+  return [...(parent.dependsOn ?? []), ...own];
 }
 
 /** Returns the `failedNodes` from which `itemDependencies` has made these dependencies. */
