@@ -26,6 +26,7 @@ import { findUnknownNames, startNameSearch } from './start/unknown-names.ts';
 /** An agent needs only one of these two, and saves the memory of the other. */
 export const loadGossipCluster = lazyImport(() => import('./start/gossip-cluster.ts'));
 export const loadRemoteCluster = lazyImport(() => import('./start/remote-cluster.ts'));
+export const loadKubernetesNode = lazyImport(() => import('./start/kubernetes-node.ts'));
 
 export interface Agent {
   /**
@@ -93,6 +94,8 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
   const cluster = await startCluster(context, local);
   const connection: ServerConnection = useServers(context, local, cluster);
   const parts = { ...local, ...connection };
+  if (config.kubernetesNode !== null)
+    (await loadKubernetesNode()).followKubernetesNode(context, local, connection, config.kubernetesNode);
 
   const watches = new Watches({
     secrets: context.secrets.current,

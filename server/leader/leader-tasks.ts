@@ -3,6 +3,7 @@
  * and stop when leadership is lost (`revokeLeadership`).
  */
 
+import { forgetRemovedNodes } from './removed-nodes.ts';
 import { setMaxListeners } from 'node:events';
 import type { DefaultPolicy } from '../../proto/acl/authorizer.ts';
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
@@ -101,6 +102,7 @@ const tasks: readonly LeaderTask[] = [
   monitorOutages,
   expireProblems,
   expireMaintenance,
+  forgetRemovedNodes,
   createInitialToken,
   writeInitialEnrollment,
 ];

@@ -2,6 +2,7 @@
  * Says what a problem is notified in place of. Routes and the filters of subscribers both ask here, so that
  * whoever selects a small thing hears of the larger problem that holds it back.
  */
+import { dependencyOnHost, hostOfNodeItem, runsNode } from '../state/fsm/problems/kubernetes-nodes.ts';
 import { groupBy } from '../../proto/runtime/group-by.ts';
 import { isReservedCheckId, isReservedServiceId } from '../../proto/schema/built-in-checks.ts';
 import { isRemoteHost, isSite } from '../../proto/schema/catalog.ts';
@@ -102,6 +103,7 @@ function* dependentsOf(
 ): Generator<[node: string, check: string]> {
   const { catalog } = state;
   const { node, check } = failure;
+  yield* kubernetesDependents(state, failure);
   const [nodeRow, row] = [catalog.node(node), catalog.check(node, check)];
   if (nodeRow === undefined || (nodeRow.state === 'left' && nodeRow.failedWith === undefined)) return;
   const parents: Array<Partial<Dependency>> = check === '' ? [] : [{ node, check }];
@@ -128,6 +130,14 @@ function* dependentsOf(
         if (!isReservedCheckId(each.id)) yield [name, each.id];
     }
   }
+}
+
+/** For a host, returns the items that name its Node. For the item of a Node, returns its stopped host. */
+function kubernetesDependents(state: Readonly<State>, failure: Failure): Iterable<[string, string]> {
+  const onHost = failure.check === '' && dependencyOnHost(state, failure.node);
+  if (onHost) return state.catalog.lookups.dependents.of(onHost);
+  const host = hostOfNodeItem(state, failure);
+  return host && runsNode(state, host) && state.absentNodes.has(host.node) ? [[host.node, '']] : [];
 }
 
 const jobsByState = new WeakMap<object, { index: number; jobs: Map<string | undefined, string[]> }>();

@@ -35,6 +35,18 @@ export const nodeSettings = {
     convert: (meta) => meta ?? {},
     reload: 'restart',
   }),
+  kubernetesNode: setting({
+    key: 'kubernetes_node',
+    description:
+      'For a remote agent in a pod: the name of its Node. Nobody is notified when Kubernetes removes that Node.',
+    schema: text((value) =>
+      /^[a-z0-9][a-z0-9.-]{0,252}$/.test(value)
+        ? ''
+        : 'must be the name of a Node, as `kubectl get nodes` shows it',
+    ),
+    convert: (name) => name ?? null,
+    reload: 'restart',
+  }),
   datacenter: setting({
     key: 'datacenter',
     description: 'Name of the datacenter. All agents of a cluster must have the same name here.',

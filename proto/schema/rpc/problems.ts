@@ -232,6 +232,17 @@ export const problemsRpc = {
    * method. `isRetired` is false if the service has no such instances.
    */
   'service.retire': call(z.object({ name: z.string().max(512) })).returns<{ isRetired: boolean }>(),
+  /**
+   * Returns the names of the Kubernetes Nodes that this agent should look up, because their hosts are gone.
+   * The agent then calls again with those that are `deleted`, and the servers forget their hosts.
+   */
+  'node.kubernetesDeleted': call(
+    z.object({
+      node: z.string().max(512),
+      nodeId: z.string(),
+      deleted: z.array(z.string().max(512)).max(100),
+    }),
+  ).returns<{ names: string[] }>(),
   /** Announces that the agent is about to leave the cluster permanently, for `rollcall leave`. */
   'node.leaving': call(z.object({ node: z.string().max(512), nodeId: z.string() })).returns<Nothing>(),
 };

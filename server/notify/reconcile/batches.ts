@@ -3,6 +3,7 @@
  * decides how long a batch waits for further problems. Times are cluster time in milliseconds.
  */
 
+import { collectKubernetesNodes, isAboutKubernetesNode } from './kubernetes-nodes.ts';
 import { groupBy } from '../../../proto/runtime/group-by.ts';
 import type { Incident } from '../../state/fsm/tables/notify.ts';
 import { alertBytesMax } from '../alert-list.ts';
@@ -56,9 +57,11 @@ export function* batchesOf(pass: Pass, receiver: ReceiverInput, queue: NewsQueue
   if (receiver.ungrouped) return ready;
   const byReturn = groupBy(fresh, (batch) => hasReturned(pass, batch));
   const returned = collectReturned(pass, byReturn.get(true) ?? []);
-  const mass = limitMassFailures(pass, queue, combined, byReturn.get(false) ?? []);
+  const byKubernetes = groupBy(byReturn.get(false) ?? [], (batch) => isAboutKubernetesNode(pass, batch));
+  const nodes = collectKubernetesNodes(pass, combined, byKubernetes.get(true) ?? []);
+  const mass = limitMassFailures(pass, queue, combined, byKubernetes.get(false) ?? []);
   const outages = hasNews ? [] : newOutages(pass, receiver).map((scope) => combine(combined, [], scope));
-  const due = [...updates, ...mass.due, ...returned, ...outages];
+  const due = [...updates, ...mass.due, ...nodes, ...returned, ...outages];
   // Every update of an incident includes the failures that wait to join it. Otherwise the update would report
   // too few failures, and would restart their wait.
   const updated = new Set(due.map(incidentKeyOf));

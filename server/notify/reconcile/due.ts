@@ -3,6 +3,7 @@
  * and that the receiver has not been told about yet. The code calls such a problem "due".
  */
 
+import { dependencyOnHost, hostDependenciesOf } from '../../state/fsm/problems/kubernetes-nodes.ts';
 import { afterParentMs } from '../../../proto/schema/constants.ts';
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
@@ -84,17 +85,34 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
   // Only a link can have been the parent of a failed host without `depends_on`. Such a host has already had
   // its `remote.failed_after` to return.
   const hasWaited = problem.status === 'failed' && !hasParent(pass.input.state.catalog, problem);
-  const graceMs = earlier === 'parent' && !hasWaited ? afterParentMs : 0;
+  const graceMs = earlier === 'parent' && !hasWaited ? recoveryMs(pass, problem) : 0;
+  // The wait gets shorter if a workload turns out to have a fault of its own.
+  const releasedBefore =
+    before?.releasedClusterMs == null
+      ? null
+      : Math.min(before.releasedClusterMs, pass.now.clusterMs + recoveryMs(pass, problem));
   return {
     severity: isOpen ? problem.severity : null,
     suppressedBy,
     isAcknowledged,
-    releasedClusterMs: isReleased ? pass.now.clusterMs + graceMs : (before?.releasedClusterMs ?? null),
+    releasedClusterMs: isReleased ? pass.now.clusterMs + graceMs : releasedBefore,
     parent: suppressedBy === 'unconfirmed' ? '' : (suppression?.parent?.name ?? before?.parent ?? ''),
     due: [],
     announced: before?.announced ?? null,
     ended: isOpen ? null : withRoutedMeta(pass, problem),
   };
+}
+
+/** After a Kubernetes node has returned, its pods need time to start, including that of the agent. */
+const afterKubernetesNodeMs = 5 * 60_000;
+
+/** Returns the time that a problem gets to end after its parent has recovered. */
+function recoveryMs({ input: { state } }: Pass, problem: Problem): number {
+  const needsPods =
+    problem.status === 'missing'
+      ? dependencyOnHost(state, problem.node) !== undefined
+      : hostDependenciesOf(state, problem).length > 0;
+  return needsPods ? afterKubernetesNodeMs : afterParentMs;
 }
 
 /**

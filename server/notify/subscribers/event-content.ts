@@ -1,5 +1,6 @@
 /** Builds the fields of the events that tell subscribers of a problem. */
 
+import { isHostDependency } from '../../../proto/schema/kubernetes-nodes.ts';
 import type { Dependency } from '../../../proto/schema/check-labels.ts';
 import type { ProblemEvidence } from '../../../proto/schema/event.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
@@ -70,7 +71,9 @@ export function suppressedText({ node }: Problem, { kind, reason, dependency }: 
 
 function dependencyText({ node, service, check }: Dependency, ownNode: string): string {
   if (service !== '') return node === '' ? `service ${service}` : `service ${service} on ${node}`;
-  return check === '' ? `node ${node}` : `check ${check} on ${node || ownNode}`;
+  return check === '' || isHostDependency({ node, service, check })
+    ? `node ${node}`
+    : `check ${check} on ${node || ownNode}`;
 }
 
 /** Maximum number of characters that an event takes from the output of a check. */

@@ -3,6 +3,7 @@
  * event log, and a receiver that was told about a failure is still told about its end.
  */
 
+import { itemInPlaceOf } from '../../state/fsm/problems/kubernetes-nodes.ts';
 import { isSite } from '../../../proto/schema/catalog.ts';
 import { type Dependency, labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
@@ -169,8 +170,26 @@ export function suppressedBy(
   return (
     plannedOf(state, subject, nowWallMs) ??
     linkOf(state, subject, nowWallMs, inputs) ??
-    dependencyOf(state, subject, nowWallMs, failingMs, inputs)
+    dependencyOf(state, subject, nowWallMs, failingMs, inputs) ??
+    nodeItemOf(state, subject, nowWallMs, inputs)
   );
+}
+
+/** Holds a missing host back if the check `kubernetes` has already reported its Node. */
+function nodeItemOf(
+  state: Readonly<State>,
+  host: Named,
+  nowWallMs: number,
+  inputs?: Inputs,
+): Suppression | null {
+  const item = host.check === '' && itemInPlaceOf(state, host.node);
+  if (!item) return null;
+  const { node, check } = item.subject;
+  inputs?.nodes.add(node);
+  // Any host can register such an item, and must not hide another host with one that is never notified.
+  if (suppressedBy(state, namedOf(item.subject), nowWallMs, inputs) !== null) return null;
+  const parent = { name: `check ${check} on ${node}`, node, check, isSilenced: false };
+  return { kind: 'parent', reason: 'its Kubernetes Node is already reported as not ready', parent };
 }
 
 const serversLinkName = "the servers' link to the remote agents";

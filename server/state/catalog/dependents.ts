@@ -1,4 +1,5 @@
 /** A secondary index of the catalog that reads `depends_on` backwards, from a parent to what depends on it. */
+import { isHostDependency } from '../../../proto/schema/kubernetes-nodes.ts';
 import type { CheckRow, NodeRow } from '../../../proto/schema/catalog.ts';
 import { type Dependency, dependenciesOf } from '../../../proto/schema/check-labels.ts';
 import { ValueIndex } from './value-index.ts';
@@ -31,6 +32,7 @@ export class Dependents {
       dependenciesOf(row).flatMap((parent) => {
         if (parent.service !== '')
           return [keyOf({ ...parent, check: '' }), keyOf({ node: parent.node, service: anyService })];
+        if (isHostDependency(parent)) return keyOf(parent);
         // A check is also down while its node is.
         return parent.node === ''
           ? keyOf({ ...parent, node })

@@ -1,5 +1,6 @@
 /** Says how much later than a failure the servers may notice that a parent in its `depends_on` has failed. */
 
+import { isHostDependency } from '../../../proto/schema/kubernetes-nodes.ts';
 import { isRemoteHost, type RemoteRow } from '../../../proto/schema/catalog.ts';
 import { isExpectedToAnswer } from '../catalog/site-counts.ts';
 import { dependenciesOfFailure, type Failure, hasParent } from '../fsm/problems/dependencies.ts';
@@ -30,9 +31,13 @@ export function isParentInDoubt(state: Readonly<State>, failure: Failure): boole
 const hostsMax = 100;
 
 /** Returns the remote hosts whose silence would make a parent fail. */
-function remoteParents({ catalog }: Readonly<State>, failure: Failure): RemoteRow[] {
+function remoteParents({ catalog, remoteSilentMs }: Readonly<State>, failure: Failure): RemoteRow[] {
   const ownSite = catalog.node(failure.node)?.remote?.site;
-  const names = dependenciesOfFailure(catalog, failure).flatMap(({ node, service }) => {
+  // A host that is heard is not the reason why its Kubernetes Node has failed.
+  const parents = dependenciesOfFailure(catalog, failure).filter(
+    (each) => !isHostDependency(each) || remoteSilentMs.has(each.node),
+  );
+  const names = parents.flatMap(({ node, service }) => {
     if (node !== '' || service === '') return node;
     const hosts: string[] = [];
     for (const name of catalog.lookups.serviceName.nodes(service).keys())

@@ -284,6 +284,7 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
   ],
   'node.left': [exit('node.left')],
   'node.reap': [exit('node.reap')],
+  'node.forget': [exit('node.forget')],
   'node.retire': [
     (w) => request('node.retire', { node: anyNode(w), evenIfAlive: w.random.chance(0.5) }),
     (w) => request('node.leaving', identity(agent(w))),

@@ -72,6 +72,8 @@ export class SystemHost {
   serverPorts: (process: VirtualProcess) => Partial<ServerHostPorts> = () => ({});
   /** Replaces ports of the agent at the next start. */
   hostPorts: (process: VirtualProcess) => Partial<AgentHost> = () => ({});
+  /** Adds ports for the checks at the next start. */
+  checkPorts: (process: VirtualProcess) => Partial<AgentHost['checkHost']> = () => ({});
   /** The certificate that the agent renews, from the next start on. Default: none. */
   certificate: OwnCertificate | undefined;
   /** The logger at the next start. */
@@ -304,11 +306,13 @@ export class SystemHost {
     const isListening = (to: Endpoint) =>
       to.host === this.host.site ? this.#isListening(to.port) : this.#ports.devices.accepts(this, to.host);
     const canTry = (to: Endpoint) => to.host === this.host.site || !this.#ports.devices.unable.has(this);
+    const ports = agentPorts({ ...this.#ports, process, disk, random, isListening, canTry, onApi, onGossip });
     try {
       const agent = await startAgent({
         config: this.#config(),
         host: {
-          ...agentPorts({ ...this.#ports, process, disk, random, isListening, canTry, onApi, onGossip }),
+          ...ports,
+          checkHost: { ...ports.checkHost, ...this.checkPorts(process) },
           ...this.hostPorts(process),
         },
         folder,

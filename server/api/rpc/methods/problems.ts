@@ -3,6 +3,8 @@
  * that is, stop expecting it back.
  */
 
+import { nodeNameKey } from '../../../../proto/schema/kubernetes-nodes.ts';
+import { forgettableHosts } from '../../../leader/removed-nodes.ts';
 import type { Access } from '../../../../proto/acl/access.ts';
 import { canReadService, readableEvent, requireEventRead } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
@@ -92,6 +94,18 @@ export const problemMethods = defineMethods(problemsRpc, {
     handle: async ({ name }, { consensus }) => {
       const { isRetired } = await consensus.raftNode.propose({ kind: 'service.retire', v: 1, name });
       return { isRetired };
+    },
+  },
+  'node.kubernetesDeleted': {
+    access: (identity, { context, caller }) => requireNode(context, caller, identity),
+    ...idempotentWrite,
+    handle: async ({ node, deleted }, request) => {
+      const { fsm, raftNode } = request.consensus;
+      const hosts = forgettableHosts(fsm.state, node, raftNode.clusterMs).slice(0, 100);
+      for (const { name, life, meta } of hosts)
+        if (deleted.includes(meta![nodeNameKey]!))
+          await proposeForNode(request, node, { kind: 'node.forget', v: 1, node: name, life }, 2);
+      return { names: hosts.map(({ meta }) => meta![nodeNameKey]!) };
     },
   },
   'node.leaving': {

@@ -1,5 +1,7 @@
 /** Retires a node: the node leaves the catalog, is no longer expected back, and loses its credentials. */
 
+import { count } from '../table.ts';
+import { deleteNode } from '../catalog/nodes.ts';
 import { z } from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import { applyNodeLeft } from '../catalog/gossip-status.ts';
@@ -86,5 +88,28 @@ export function applyRevokeName(
 ): ApplyResult {
   if (!isUnenrolledName(change.state, node) || change.state.revokedNames.has(node)) return unchanged;
   revokeName(change, node, '');
+  return {};
+}
+
+export const forgetBody = z.object({ node: boundedName, life: count });
+
+/**
+ * Applies the command `node.forget`, which removes a failed or stopped remote host from the catalog and ends
+ * its problems. The host keeps its credentials until its name or place is needed, because the machine of a
+ * deleted Kubernetes Node can join its cluster again.
+ */
+export function applyForget(
+  change: Change<ProblemsState & NodeExitsState> & EnrollmentChange,
+  { node, life }: z.infer<typeof forgetBody>,
+): ApplyResult {
+  const { state, catalog } = change;
+  const row = catalog.node(node);
+  if (row?.remote === undefined || row.life !== life || row.state === 'alive') return unchanged;
+  applyNodeLeft(change, { kind: 'node.left', v: 1, node, life, cause: 'operator' });
+  retireAbsent(change, node, 'leave');
+  deleteNode(change, catalog.node(node)!, 'leave');
+  const enrolled = state.enrolledNodes.get(node);
+  if (enrolled !== undefined) state.enrolledNodes.set(node, { ...enrolled, isReplaceable: true });
+  change.markChanged('catalog');
   return {};
 }

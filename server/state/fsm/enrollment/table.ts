@@ -36,7 +36,14 @@ import type { SilencesState } from '../silences/table.ts';
 import { commandList, defineTable, type RestoreContext } from '../table.ts';
 import { mayEvict } from './host-names.ts';
 import { applyServices, removeForbiddenServices, servicesBody } from './limit-services.ts';
-import { applyRetire, applyRevokeName, retireBody, revokeNameBody } from './retire-node.ts';
+import {
+  applyForget,
+  forgetBody,
+  applyRetire,
+  applyRevokeName,
+  retireBody,
+  revokeNameBody,
+} from './retire-node.ts';
 import {
   type Applicant,
   isRepetition,
@@ -138,6 +145,7 @@ export const enrollmentTable = defineTable({
   },
   commands: {
     'node.retire': { level: 1, version: 1, schema: retireBody, apply: applyRetire },
+    'node.forget': { level: 3, version: 1, schema: forgetBody, apply: applyForget },
     'enrollment.init': { level: 1, version: 1, schema: initBody, apply: applyInit },
     'enrollment.enroll': { level: 1, version: 1, schema: enrollBody, apply: applyEnroll },
     'enrollment.readmit': { level: 1, version: 1, schema: readmitBody, apply: applyReadmit },

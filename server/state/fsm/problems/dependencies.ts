@@ -3,6 +3,8 @@
  * failure is not notified.
  */
 
+import { isHostDependency } from '../../../../proto/schema/kubernetes-nodes.ts';
+import { runsNode, standsForItems } from './kubernetes-nodes.ts';
 import { type CheckRow, isSite } from '../../../../proto/schema/catalog.ts';
 import { affectsDiscovery, type Dependency, dependenciesOf } from '../../../../proto/schema/check-labels.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
@@ -21,7 +23,7 @@ import {
 import type { ProblemsState } from './state.ts';
 
 type DependencyState = Readonly<
-  Pick<CoreState, 'catalog' | 'index' | 'level'> & Pick<ProblemsState, 'absentNodes'> & LinkState
+  Pick<CoreState, 'catalog' | 'index' | 'level'> & Pick<ProblemsState, 'absentNodes' | 'problems'> & LinkState
 >;
 
 /**
@@ -140,7 +142,9 @@ export function stoppedParents(
   const { catalog, absentNodes } = state;
   const isStopped = (name: string) => name !== failure.node && catalog.node(name)?.state === 'left';
   const parents = new Map<string, boolean>();
-  for (const { node, service } of dependenciesOfFailure(catalog, failure)) {
+  for (const dependency of dependenciesOfFailure(catalog, failure)) {
+    if (isHostDependency(dependency) && !runsNode(state, dependency)) continue;
+    const { node, service } = dependency;
     if (isStopped(node)) parents.set(`node ${node}`, absentNodes.get(node)?.isUnconfirmed === true);
     if (service === '' || node !== '') continue;
     const stopped = [...absentNodes].filter(
@@ -209,6 +213,10 @@ function failuresOf(
   const name = node === '' ? ownNode : node;
   inputs?.nodes.add(name);
   if (check === '') return nodeFailures(state, name);
+  if (isHostDependency(dependency)) {
+    if (!runsNode(state, dependency)) return [];
+    return standsForItems(state, name) ? [{ node: name, check: '' }] : nodeFailures(state, name);
+  }
   const row = catalog.check(name, check);
   // The check may be missing from the catalog because its node was shut down. In that case, the state of the
   // node decides.

@@ -205,6 +205,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'GET /v1/notify/status': [readers, forwarded()],
   'GET /v1/notify/explain': [managers, forwarded('node=web-1')],
   'outage.list': [agents, {}],
+  'node.kubernetesDeleted': [ownNode, { ...member, deleted: [] }],
   'node.leaving': [ownNode, member],
   'node.retire': [operators, { node }],
   'service.retire': [operators, { name: 'shop' }],
@@ -614,6 +615,6 @@ test('the token of a remote host changes only its own node', async () => {
       'journal.deliver',
       'liveness.confirmLeave',
     ],
-    ...['liveness.reportGaps', 'node.leaving', 'silence.put', 'targets.report'],
+    ...['liveness.reportGaps', 'node.kubernetesDeleted', 'node.leaving', 'silence.put', 'targets.report'],
   ]);
 });

@@ -1,0 +1,94 @@
+/** A dead Kubernetes node is one message, together with its agent and its workloads. */
+import { expect, test } from 'vitest';
+import { startedKubernetes } from './kubernetes.ts';
+import { minuteMs } from './scenario.ts';
+
+const check = { id: 'k8s', kubernetes: '*', interval: '30s', start_period: '0s' };
+const chart = { checks: [{ ...check, once_per_site: true }] };
+const outside = { file: { checks: [check] } };
+type Scenario = Awaited<ReturnType<typeof startedKubernetes>>;
+
+/** Kubernetes notices that the kubelet of `a` is silent. */
+async function loseKubelet({ api, run }: Scenario): Promise<void> {
+  api.putWorkload('web', 'a', 'ready');
+  await run(50_000);
+  api.putNode('a', { ready: 'Unknown' });
+  api.putWorkload('web', 'a', 'unready');
+}
+
+test.each([
+  ['loses power', 'a'],
+  ['is shut down', 'prod/k8s:node/a'],
+  ['loses only its kubelet', 'prod/k8s:node/a'],
+])('a node that %s is one message and one recovery', async (fault, subject) => {
+  const scenario = await startedKubernetes(['a', 'b'], chart);
+  const { cluster, api, observer, run } = scenario;
+  const host = cluster.host('a');
+  if (fault === 'loses power') host.end('power');
+  if (fault === 'is shut down') host.shutDown();
+  await loseKubelet(scenario);
+  await run(12 * minuteMs);
+  expect(await cluster.catalog()).toMatchObject({
+    'prod/k8s:node/a': 'critical',
+    'prod/k8s:deployment/shop/web': 'critical',
+  });
+  if (fault === 'loses power') host.start();
+  await run(minuteMs);
+  api.putNode('a');
+  await run(90_000);
+  if (fault === 'is shut down') host.start();
+  await run(minuteMs);
+  api.putWorkload('web', 'a', 'ready');
+  await run(6 * minuteMs);
+  console.log(observer.messages.map((m) => m.title + '\n' + m.text).join('\n--\n'));
+  expect(observer.told()).toEqual([`firing ${subject}`, `resolved ${subject}`]);
+});
+
+test('a drained node that stays off is notified once, as a missing host', async () => {
+  const scenario = await startedKubernetes(['a', 'b'], {}, { outside });
+  const { cluster, observer, run } = scenario;
+  cluster.host('a').shutDown();
+  await run(50_000);
+  scenario.api.putNode('a', { ready: 'Unknown', unschedulable: true });
+  await run(18 * minuteMs);
+  expect(await cluster.catalog()).toMatchObject({ 'outside/k8s:node/a': 'critical' });
+  expect(observer.told()).toEqual(['firing a']);
+});
+
+test('a stopped host is not reported as missing after its Node was notified and deleted', async () => {
+  const { cluster, api, observer, run } = await startedKubernetes(['a', 'b'], chart);
+  cluster.host('a').shutDown();
+  api.putNode('a', { ready: 'Unknown' });
+  await run(5 * minuteMs);
+  api.deleteNode('a');
+  await run(7 * minuteMs);
+  expect(observer.told()).toEqual(['firing prod/k8s:node/a', 'resolved prod/k8s:node/a']);
+});
+
+test('nodes without agents are one message, which a failed host with the same name does not hide', async () => {
+  const scenario = await startedKubernetes([], {}, { outside, a: {} });
+  const { cluster, api, observer, run } = scenario;
+  for (const name of ['a', 'b', 'c']) api.putNode(name);
+  cluster.host('a').end('power');
+  await loseKubelet(scenario);
+  await run(25_000);
+  api.putNode('b', { ready: 'Unknown' });
+  await run(8 * minuteMs);
+  console.log(observer.messages.map((m) => m.title + '\n' + m.text).join('\n--\n'));
+  expect(observer.told()).toEqual(['firing a', 'firing outside/k8s:node/a outside/k8s:node/b']);
+});
+
+test.each(['cannot start on another node', 'stays down after the return'])(
+  'a workload that %s is notified',
+  async (fault) => {
+    const scenario = await startedKubernetes(['a', 'b'], chart);
+    const { api, observer, run } = scenario;
+    await loseKubelet(scenario);
+    await run(7 * minuteMs);
+    expect(observer.told()).toEqual(['firing prod/k8s:node/a']);
+    if (fault === 'stays down after the return') api.putNode('a');
+    else api.putWorkload('web', 'b', 'no image');
+    await run(7 * minuteMs);
+    expect(observer.told()).toContain('firing prod/k8s:deployment/shop/web');
+  },
+);
