@@ -38,7 +38,7 @@ export function makeAgentRpcHandlers(
   node: string,
   local: Pick<
     LocalServices,
-    'checks' | 'runner' | 'values' | 'runCheck' | 'setMaintenance' | 'services' | 'saved'
+    'checks' | 'runner' | 'values' | 'runCheck' | 'setMaintenance' | 'services' | 'saved' | 'siteChecks'
   >,
   nodeId: Pick<NodeIdCheck, 'answer'>,
   { token, targetCheck, testChecks, runHistory, gossip, notePauses }: CallbackPorts,
@@ -55,7 +55,8 @@ export function makeAgentRpcHandlers(
       },
       'agent.results': async (params, peer) => {
         checkRequest(node, params.node, peer);
-        return { results: newestResults(local, targetCheck, params) };
+        const siteChecks = local.siteChecks?.map(({ id }) => id);
+        return { results: newestResults(local, targetCheck, params), ...(siteChecks && { siteChecks }) };
       },
       'agent.values': async (params, peer) => {
         checkRequest(node, params.node, peer);

@@ -87,6 +87,8 @@ export class LocalServices {
   #overridden: ReadonlySet<string> = new Set();
   readonly values: ValueHistory;
   readonly agentChecks: AgentChecks;
+  /** The checks with `once_per_site`, which `SiteChecks` runs. Undefined until the configuration is applied. */
+  siteChecks?: readonly CheckDefinition[];
 
   constructor(ports: LocalServicesPorts) {
     this.#ports = ports;
@@ -153,7 +155,8 @@ export class LocalServices {
     const before = this.#registered();
     this.#runApiChecks(settings);
     const { registrations } = this.#ports;
-    const own = settings.checks.filter(({ isDefault }) => !isDefault);
+    this.siteChecks = settings.checks.filter(({ oncePerSite }) => oncePerSite);
+    const own = settings.checks.filter(({ isDefault, oncePerSite }) => !isDefault && !oncePerSite);
     const missing = registrations.missingFrom({ services: settings.services, checks: own });
     for (const id of missing.services) this.deregisterService(id);
     this.#defaults = byId(settings.checks.filter(({ isDefault }) => isDefault));
@@ -300,6 +303,8 @@ export class LocalServices {
    * id.
    */
   registerCheck(definition: CheckDefinition, { hasNodeWrite }: ClientRights = {}): void {
+    if (definition.oncePerSite)
+      throw new ExpectedError('BAD_REQUEST', 'OncePerSite works only in the configuration files of an agent');
     this.#assertIdIsFree(definition);
     this.#putCheck(definition, 'api', hasNodeWrite);
     this.#runSharedChecks();
@@ -463,7 +468,10 @@ export class LocalServices {
 
   #registered(): Registered {
     const { registrations } = this.#ports;
-    return { services: registrations.services(), checks: registrations.checks() };
+    return {
+      services: registrations.services(),
+      checks: [...registrations.checks(), ...(this.siteChecks ?? [])],
+    };
   }
 
   /**

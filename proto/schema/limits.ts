@@ -66,3 +66,16 @@ export const maintenanceMsMax = 366 * 24 * 3_600_000;
  * a URL.
  */
 export const listedNamesMax = 50;
+
+/** The limits of the checks with `once_per_site`. */
+export const siteCheckLimits = {
+  checksPerSiteMax: 8,
+  /** Leaves room for 100 failing items, and for as many that have just recovered. */
+  itemsMax: 256,
+  rowsBytesMax: 1024 * 1024,
+  memoryLengthMax: 256 * 1024,
+  /** How long an agent may run the check after it has sent its last successful renewal. */
+  leaseMs: 35_000,
+  /** How often each agent asks for the lease or renews it. */
+  askMs: 10_000,
+};

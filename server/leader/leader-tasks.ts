@@ -42,6 +42,7 @@ import { RateLimits } from './rate-limits.ts';
 import { trimEvents } from './retention.ts';
 import { type LeaderMonitor, startLeaderMonitor } from './self-monitoring/leader-monitor.ts';
 import { SessionExpiry } from './session-expiry.ts';
+import { SiteLeases } from './site-checks/leases.ts';
 import { TargetMonitor } from './targets/monitor.ts';
 
 export interface LeaderTasksLimits {
@@ -134,6 +135,8 @@ export class LeaderTasks {
    */
   targets: TargetMonitor | null = null;
   sessions: SessionExpiry | null = null;
+  /** Null while `targets` is. */
+  siteLeases: SiteLeases | null = null;
   /** The self-monitoring of the last term in which this server has led. */
   monitor: LeaderMonitor | null = null;
   readonly #options: LeaderTasksOptions;
@@ -301,6 +304,7 @@ export class LeaderTasks {
     this.#remote = null;
     this.targets = null;
     this.sessions = null;
+    this.siteLeases = null;
   }
 
   #isAfterRestart(): boolean {
@@ -349,6 +353,7 @@ export class LeaderTasks {
       if (this.#leader.enrollment) this.#remote = new RemoteLiveness(this.#livenessContext, signal);
       this.targets = new TargetMonitor(this.#leader, signal);
       this.sessions = new SessionExpiry(this.#leader, signal);
+      this.siteLeases = new SiteLeases({ ...this.#leader, localRpc: this.#options.localRpc }, signal);
       const { agentMonitor, autopilot, cursors, notify } = this;
       for (const task of [agentMonitor, autopilot, cursors, this.rateLimits]) task.start(signal);
       // The first command after a boot records the unconfirmed stop. Without that record, a wrong clock would

@@ -69,8 +69,8 @@ export function hostSubjects({ catalog }: Readonly<State>, site: string): Proble
 }
 
 /**
- * For a site: its hosts, the checks of the targets that only these hosts check, and its cron jobs. For a
- * remote host without a site: the checks of the targets that only this host checks.
+ * For a site: its hosts and checks, the checks of the targets that only these hosts check, and its cron jobs.
+ * For a remote host without a site: the checks of the targets that only this host checks.
  */
 export function cutOffWith(state: Readonly<State>, { node: site, check }: Failure): Failure[] {
   const { catalog, agentTargets, targetAgents } = state;
@@ -85,6 +85,7 @@ export function cutOffWith(state: Readonly<State>, { node: site, check }: Failur
   const targets = new Set([...hosts].flatMap((node) => [...(agentTargets.get(node) ?? [])]));
   return [
     ...[...hosts].map((node) => ({ node, check: '' })),
+    ...checksOf(site).filter((each) => !isReservedCheckId(each.check)),
     ...[...targets]
       .filter((target) => targetAgents.get(target)?.every((node) => hosts.has(node)))
       .sort()

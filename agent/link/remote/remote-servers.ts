@@ -26,7 +26,7 @@ export interface RemoteServersPorts extends LinkPorts {
 }
 
 /** These calls say how things are right now, and their callers repeat them. So they wait for no connection. */
-const currentReports: readonly RpcMethod[] = ['cron.ping', 'targets.report', 'remote.ping'];
+const currentReports: readonly RpcMethod[] = ['cron.ping', 'targets.report', 'site.lease', 'remote.ping'];
 
 export class RemoteServers implements ServerSource<RpcConnection> {
   readonly link: ServerLink<RpcConnection>;

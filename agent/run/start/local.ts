@@ -16,6 +16,7 @@ import { FleetWork } from '../../local/fleet/fleet-work.ts';
 import type { SlowLink } from '../../local/fleet/target-checks.ts';
 import { LocalRuntime } from '../../local/local-runtime.ts';
 import { redactCheckOutput } from '../../local/redact-output.ts';
+import { SiteChecks } from '../../local/site-checks/site-checks.ts';
 import type { AgentContext, AgentHost } from './context.ts';
 import { readTokenHashes } from './token-hashes.ts';
 
@@ -26,6 +27,7 @@ export interface LocalParts {
   /** The rights of tokens that survive a restart. Undefined if ACLs are off, and on a server. */
   readonly savedRights: SavedRights | undefined;
   readonly fleet: FleetWork;
+  readonly siteChecks: SiteChecks;
   /** The ports of the HTTP API. The set is empty until the listeners have started. */
   readonly apiPorts: Set<number>;
 }
@@ -85,6 +87,10 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
           node: config.nodeName,
           enrolled: config.enrollment === null ? undefined : await readTokenHashes(context),
         });
+  const outputLimits = () => ({
+    bytesMax: current.config.checkOutputBytesMax,
+    discard: current.config.discardCheckOutput,
+  });
   const fleet = await FleetWork.open({
     clock,
     random,
@@ -93,25 +99,34 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
     rpc,
     identity: context.identity,
     policy: config.appliedChecks,
-    outputLimits: () => ({
-      bytesMax: current.config.checkOutputBytesMax,
-      discard: current.config.discardCheckOutput,
-    }),
+    outputLimits,
     stored: local.store.value('applied'),
     onRun: (report) => local.services.values.record(report),
     setFleetChecks: (checks) => local.services.setFleetChecks(checks),
   });
   running.onStop(() => fleet.stop());
-  return { local, agentTokens, savedRights, fleet, apiPorts };
+  const siteChecks = new SiteChecks({
+    ...context.identity,
+    clock,
+    logger,
+    checkTypes,
+    rpc,
+    outputLimits,
+    state: local.state,
+    definitions: () => local.services.siteChecks ?? [],
+  });
+  running.onStop(() => siteChecks.stop());
+  return { local, agentTokens, savedRights, fleet, siteChecks, apiPorts };
 }
 
 export function startChecks(
   { current, host }: AgentContext,
-  { local, fleet }: LocalParts,
+  { local, fleet, siteChecks }: LocalParts,
   slowLink?: SlowLink,
 ): void {
   local.start(current.config, fleet.fleetChecks);
   fleet.start(slowLink);
+  void siteChecks.run();
   host.onDiskProblem?.((problem) => local.services.agentChecks.report('disk', problem));
 }
 
@@ -121,9 +136,10 @@ export function startChecks(
  * time, and their checks would report failures. The later stop of the agent's parts waits for the aborted
  * runs.
  */
-export function stopChecks({ local, fleet }: LocalParts): void {
+export function stopChecks({ local, fleet, siteChecks }: LocalParts): void {
   void local.services.runner.stop();
   void fleet.stop();
+  void siteChecks.stop();
 }
 
 function completeCheckHost(

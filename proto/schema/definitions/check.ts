@@ -116,6 +116,12 @@ const commonKeys = {
     .describe(
       'With false, a failure of the check still causes a notification, but removes no service from DNS answers or from the results of `?passing`. Default: true, except for a check with a pattern such as `disk: "*"`.',
     ),
+  once_per_site: z
+    .boolean()
+    .optional()
+    .describe(
+      'With true, the check belongs to the site of this host, and only one of the agents that have it runs it at a time; default: false.',
+    ),
   labels: labelsKey,
   depends_on: dependsOnKey,
 };
@@ -182,6 +188,8 @@ export interface CheckDefinition {
    */
   readonly startPeriodMs?: number;
   readonly affectsDiscovery?: boolean;
+  /** Set if the check belongs to the site, and runs only while the leader lets this agent run it. */
+  readonly oncePerSite?: boolean;
   /** Labels for routing and silencing notifications. Missing if the check has none. */
   readonly labels?: Readonly<Record<string, string>>;
   /** The check's dependencies, including those inherited from its service. Missing if there are none. */
@@ -277,6 +285,10 @@ export function buildCheck(
     refuse('output_max_size', 'must be positive', 'Invalid check: MaxOutputMaxSize must be positive');
   }
   if ((raw.start_period ?? 0) < 0) refuse('start_period', 'must not be negative');
+  if (raw.once_per_site && (service !== null || raw.service_id))
+    refuse('once_per_site', 'cannot be used for the check of a service');
+  else if (raw.once_per_site && (raw.cron || spec.type === 'ttl' || spec.type === 'alias'))
+    refuse('once_per_site', 'cannot be combined with cron, ttl or an alias');
   const labels = labelsOf(raw.labels, refuse);
   const dependsOn = [...(service?.dependsOn ?? []), ...dependenciesOf(raw.depends_on, refuse)];
   // By default, a check with a pattern such as `disk: "*"` does not affect service discovery. The pattern
@@ -306,6 +318,7 @@ export function buildCheck(
     deregisterServiceAfterMs: raised(raw.deregister_critical_service_after, deregisterAfterMsMin),
     ...(raw.start_period !== undefined && { startPeriodMs: raw.start_period }),
     ...(affectsDiscovery !== undefined && { affectsDiscovery }),
+    ...(raw.once_per_site && { oncePerSite: true }),
     ...(labels !== undefined && { labels }),
     ...(dependsOn.length > 0 && { dependsOn }),
     spec,

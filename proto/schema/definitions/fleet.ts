@@ -337,6 +337,10 @@ function buildCheckDefinition(
     ({ path }) => path.length <= at.length || !hasReference(textAt(path)),
   );
   found.errors.push(...ofKnownValues);
+  if (raw.once_per_site !== undefined)
+    found.errors.push(
+      problem(decoded.spelt([...at, 'once_per_site']), 'works only in the configuration files of an agent'),
+    );
   if (definition === null) return null;
   const source = textAt(decoded.spelt(at));
   const rights = rightsNeeded(definition.spec, source);

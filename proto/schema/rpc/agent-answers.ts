@@ -82,7 +82,13 @@ export const agentAnswers: {
   'agent.move': { schema: z.object({}), bytesMax: kib },
   'agent.output': { schema: z.object({ outputs }), bytesMax: 2 * mib },
   'agent.ping': { schema: z.object({}), bytesMax: kib },
-  'agent.results': { schema: z.object({ results: listOf(result, outputChecksMax) }), bytesMax: 2 * mib },
+  'agent.results': {
+    schema: z.object({
+      results: listOf(result, outputChecksMax),
+      siteChecks: listOf(z.string(), outputChecksMax).optional(),
+    }),
+    bytesMax: 2 * mib,
+  },
   'agent.run': { schema: run, bytesMax: 4 * mib },
   'agent.runHistory': { schema: runReport, bytesMax: 16 * kib },
   'agent.test': { schema: z.object({ results: listOf(tested, testedChecksMax) }), bytesMax: mib },

@@ -94,7 +94,11 @@ export const agentRpc = {
    */
   'agent.results': call(
     z.object({ node, checks: z.array(id).max(outputChecksMax), outputMax: z.int().nonnegative() }),
-  ).returns<{ results: readonly NewestResult[] }>(),
+  ).returns<{
+    results: readonly NewestResult[];
+    /** The ids of the agent's checks with `once_per_site`. Missing while the agent starts. */
+    siteChecks?: readonly string[] | undefined;
+  }>(),
   /**
    * Returns the values that a check has measured within the last day. The call is forwarded to the check's
    * agent, like `agent.output`.

@@ -29,5 +29,6 @@ export * from './remote.ts';
 export * from './self-monitoring.ts';
 export * from './sessions.ts';
 export * from './silences.ts';
+export * from './site-checks.ts';
 export * from './snapshots.ts';
 export * from './sso.ts';

@@ -31,6 +31,7 @@ const methodsByRule: Readonly<Record<RemoteRule, readonly RpcMethod[]>> = {
     'fleet.indexes',
     'fleet.work',
     'targets.report',
+    'site.lease',
     'silence.put',
     'silence.remove',
   ],

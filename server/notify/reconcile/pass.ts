@@ -171,7 +171,7 @@ export class Pass {
     if (severity === 'warning') return own;
     const recipients =
       this.#inherited.get(problem) ??
-      withInherited(this, problem, own, isSite(state.catalog.node(problem.node)));
+      withInherited(this, problem, own, problem.check === '' && isSite(state.catalog.node(problem.node)));
     this.#inherited.set(problem, recipients);
     return recipients;
   }

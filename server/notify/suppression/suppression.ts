@@ -83,7 +83,7 @@ export function suppressionOf(
  * A site is notified in place of its hosts, so it is silenced if all of them are silenced or in maintenance.
  */
 function silenceOfSite(state: Readonly<State>, problem: Problem, nowWallMs: number): Suppression | null {
-  if (!isSite(state.catalog.node(problem.node))) return null;
+  if (problem.check !== '' || !isSite(state.catalog.node(problem.node))) return null;
   const all = hostSubjects(state, problem.node).map((host) => plannedOf(state, namedOf(host), nowWallMs));
   return all.includes(null) ? null : (all[0] ?? null);
 }

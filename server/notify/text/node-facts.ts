@@ -7,10 +7,13 @@ import type { Catalog } from '../../state/catalog/catalog.ts';
 /** These checks may measure anything, such as the toner of a printer, so only their name says what fails. */
 const measuringTypes = ['snmp', 'script'];
 
-/** Returns no facts for a host, a removed node, or a built-in check, which all have the title of a host. */
+/**
+ * Returns no facts for a host, a removed node, a built-in check or the check of a site, which all have the
+ * title of a host.
+ */
 export function nodeFactsOf(catalog: Catalog, { node, check }: Pick<Problem, 'node' | 'check'>): NodeFacts {
   const nodeKind = nodeKindOf(catalog.node(node));
-  if (nodeKind === 'host' || isBuiltIn(check)) return {};
+  if (nodeKind === 'host' || isBuiltIn(check) || (nodeKind === 'site' && check !== '')) return {};
   const own = catalog.check(node, check);
   if (own === undefined || measuringTypes.includes(own.type)) return { nodeKind };
   // A website whose only page fails is down, whatever the check of its certificate says.

@@ -47,6 +47,7 @@ export const leaderCommands = [
   ...['node.rateWarning', 'problems.expire', 'targets.assign', 'targets.status', 'cron.deadlines'],
   'cursor.waits',
   'site.closed',
+  'site.checks',
   ...['node.silent', 'link.failed', 'link.recovered', 'node.failedAlone', 'site.resolved', 'cron.remotePing'],
   'maintenance.expire',
 ];

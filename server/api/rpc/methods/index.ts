@@ -28,6 +28,7 @@ import { remoteMethods } from './remote.ts';
 import { selfMonitoringMethods } from './self-monitoring.ts';
 import { sessionMethods } from './sessions.ts';
 import { silenceMethods } from './silences.ts';
+import { siteCheckMethods } from './site-checks.ts';
 import { snapshotMethods } from './snapshots.ts';
 import { ssoMethods } from './sso.ts';
 
@@ -54,6 +55,7 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...outageMethods,
   ...problemMethods,
   ...remoteMethods,
+  ...siteCheckMethods,
   ...selfMonitoringMethods,
   ...sessionMethods,
   ...silenceMethods,

@@ -2,6 +2,7 @@
  * Finds the link that explains a failure without any `depends_on`: the site of a remote host, or the link of
  * the servers.
  */
+import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
 import { isRemoteHost, isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
 import { isShutDown, type MemberState } from '../site-members.ts';
 import type { Inputs } from './change-feed.ts';
@@ -71,6 +72,11 @@ export function linkParentOf(
 ): string | null {
   const { catalog } = state;
   const row = catalog.node(node);
+  const isOfSite = isSite(row) && check !== '' && !isReservedCheckId(check);
+  if (isOfSite && row.failedWith === undefined) {
+    inputs?.nodeSettings.add(node);
+    return row.state === 'failed' || state.siteFailures.get(node)?.returns != null ? node : null;
+  }
   if (row?.appliedAs !== 'targets') return parentOfNode(state, row, inputs);
   const agents = catalog.check(node, check)?.status === 'stale' ? state.targetAgents.get(node) : undefined;
   const parents = (agents ?? []).map((agent) => {

@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { isSite } from '../../../../proto/schema/catalog.ts';
 import { membersOf, wholeSiteLevel } from '../site-members.ts';
 import { defineTable, sortedEntries } from '../table.ts';
+import { applySiteChecks, siteChecksBody } from './checks.ts';
 import { applyFailedAlone, applyLinkFailed, failedAloneBody, linkFailedBody } from './failure.ts';
 import {
   applyLinkRecovered,
@@ -53,6 +54,7 @@ export const sitesTable = defineTable({
     'link.failed': { level: 2, version: 1, schema: linkFailedBody, apply: applyLinkFailed },
     'link.recovered': { level: 2, version: 1, schema: linkRecoveredBody, apply: applyLinkRecovered },
     'node.failedAlone': { level: 2, version: 1, schema: failedAloneBody, apply: applyFailedAlone },
+    'site.checks': { level: 3, version: 1, schema: siteChecksBody, apply: applySiteChecks },
     'site.resolved': { level: 2, version: 1, schema: siteResolvedBody, apply: applySiteResolved },
   },
   onEvent(change: SiteChange, event) {

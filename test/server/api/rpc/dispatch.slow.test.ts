@@ -117,6 +117,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'GET /v1/targets': [validTokens, forwarded()],
   'GET /v1/targets/{target}': [validTokens, forwarded('', 'x')],
   'targets.test': [operators, { source: '{}' }],
+  'site.lease': [ownNode, { ...member, check: 'c', isRunning: false }],
   'targets.report': [ownNode, { ...member, runId: 's', sequence: 1, isComplete: true, results: [] }],
   'autopilot.config': [readers, {}],
   'autopilot.configure': [operators, { config, ifIndex: null }],
@@ -614,6 +615,6 @@ test('the token of a remote host changes only its own node', async () => {
       'journal.deliver',
       'liveness.confirmLeave',
     ],
-    ...['liveness.reportGaps', 'node.leaving', 'silence.put', 'targets.report'],
+    ...['liveness.reportGaps', 'node.leaving', 'silence.put', 'site.lease', 'targets.report'],
   ]);
 });
