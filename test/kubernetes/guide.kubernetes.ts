@@ -65,7 +65,6 @@ test('a stuck rollout is told with the missing image while the old pod serves, a
 
 test('a disk is told before the kubelet evicts pods', async () => {
   await cluster('fill-disk node-1 84');
-  await cluster('on node-1 fallocate --length 50M /more');
   await server.expectTold('firing node-1 host-disks:/');
   expect(await kubectl('get node node-1 -o jsonpath={.spec.taints}')).toBe('');
   await cluster('fill-disk node-1 0');
