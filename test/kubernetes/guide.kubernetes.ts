@@ -21,7 +21,7 @@ test('helm install enrolls the node under its name, and watches the node and the
   await cluster('fill-disk node-1 50');
   await deploy('web');
   const commands = documentedBlock(guide, 'Install the chart', 'sh');
-  await shell(commands.replace('TOKEN', await server.createJoinToken()));
+  await shell(`${commands.replace('TOKEN', await server.createJoinToken()).trim()} --timeout 2m`);
 
   expect(await server.rollcall('members', 'prod')).toMatch(/node-1 .*alive +remote/);
   expect(await inAgent('rollcall check run host-disks')).toMatch(/ \/\W.*\b5[01](\.\d)? ?%/);

@@ -5,14 +5,14 @@ import { openSync } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
-import { afterAll, beforeAll, beforeEach, expect } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, vi } from 'vitest';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import { run } from '../hosts/commands.ts';
 import { documentedCommand } from '../hosts/documents.ts';
-import { folder, guide, printPods } from './kubectl.ts';
+import { folder, guide, printPods, shell } from './kubectl.ts';
 
 const home = `${folder}/state/server`;
-const program = [process.execPath, 'dist/agent/cli/main.js'];
+const program = `${home}/usr/lib/rollcall/bin/rollcall`;
 const settings = `
 ports: {remote: 8443}
 remote: {advertise_url: "https://10.66.0.1:8443"}
@@ -50,6 +50,7 @@ export class Server {
       await once(webhook.listen(8080, '127.0.0.1'), 'listening');
       await mkdir(`${home}/config`, { recursive: true });
       await writeFile(`${home}/config/settings.yaml`, settings);
+      await shell(`dpkg --extract dist/package/rollcall_*.deb '${home}'`);
       const folders = ['--config', `${home}/config`, '--data-dir', `${home}/data`];
       await this.rollcall('init', '--node', 'server', '--bind', '10.66.0.1', ...folders);
       await this.start();
@@ -63,9 +64,10 @@ export class Server {
 
   async start(): Promise<void> {
     const log = openSync(`${folder}/logs/server.log`, 'a');
-    const command = [...program, 'agent', '--config', `${home}/config`];
+    const command = [program, 'agent', '--config', `${home}/config`];
     this.#process = spawn('setpriv', ['--pdeathsig', 'KILL', ...command], { stdio: ['ignore', log, log] });
-    await expect.poll(() => this.nodeIds()).toHaveProperty('server');
+    // Vitest allows no `expect.poll` in a hook.
+    await vi.waitFor(async () => expect(await this.nodeIds()).toHaveProperty('server'), 120_000);
   }
 
   async kill(): Promise<void> {
@@ -73,7 +75,7 @@ export class Server {
   }
 
   rollcall(...words: string[]): Promise<string> {
-    return run([...program, ...words], { env: { XDG_CONFIG_HOME: home } });
+    return run([program, ...words], { env: { XDG_CONFIG_HOME: home } });
   }
 
   /** Creates the guide's join token for the site `prod`. */
