@@ -105,9 +105,9 @@ test('a rebuilt host waits for its name, and the replaced host does not take it 
   expect(node.log()).toContain('revoked or replaced');
 });
 
-test('a removed host enrolls again, but a revoked one does not', async () => {
+test('a removed host enrolls again only with a token that is newer than its removal', async () => {
   await server.runInProcess('force-leave', name);
-  const agent = startRemote(rebuilt);
+  const agent = startRemote(rebuilt, await server.joinToken('remote'));
   await expectAlive(rebuilt);
   expect(rebuilt.log()).toContain('tries to enroll again');
   await server.runInProcess('force-leave', '--revoke', name);
@@ -127,7 +127,7 @@ test('a client agent stops for a revoked token, enrolls with a new one, and retu
   await expect.poll(checks, patiently).toContain('passing');
   await stop(web);
   await server.runInProcess('force-leave', 'web-1');
-  startWeb(valid);
+  startWeb(await server.joinToken());
   await expect.poll(web.log, patiently).toMatch(/tries to enroll again.*agent web-1 started/s);
   await expectAlive(web);
 });

@@ -58,7 +58,7 @@ export async function obtainGrant(attempt: Attempt) {
   if (answer.outcome === 'keyRevoked') {
     // Only a person may undo a revocation, and not an agent that still has its join token.
     if (attempt.request.agentPaths !== undefined && !answer.mayReturn) {
-      const text = `${plan.config.nodeName} was revoked or replaced, so it does not enroll again by itself: to add it again, empty ${files.dataDir} and start the agent`;
+      const text = `${plan.config.nodeName} was revoked or replaced, so it does not enroll again by itself. After \`rollcall force-leave\`, give the agent a new join token. Otherwise empty ${files.dataDir}`;
       throw new Exit(exitFailed, text);
     }
     await files.forgetSecrets();

@@ -53,7 +53,6 @@ step('the server watches its host, and its page accepts the token', async () => 
   expect(await server.run('curl -fsSL 127.0.0.1:8500/ui')).toContain('<html');
   expect(await server.run(`curl -fsS -H 'X-Consul-Token: ${token}' 127.0.0.1:8500/v1/acl/token/self`)).toContain('Operator token of nas');
   expect((await web.attempt('curl -sS 10.20.0.11:8500/ui')).output).toContain('Failed to connect');
-console.log(await server.run('docker logs rollcall 2>&1'), await rollcall('checks'), await rollcall('doctor'));
 });
 
 step('an agent enrolls, and a new container keeps its name without a valid token', async () => {
@@ -63,7 +62,6 @@ step('an agent enrolls, and a new container keeps its name without a valid token
   await web.run('podman load --input /srv/image.tar; podman tag rollcall docker.io/library/rollcall; systemctl start podman.socket');
   await inExample(web, documented('Add a host').replace('=TOKEN', `=${token}`));
   await expect.poll(() => rollcall('checks --node web-1')).toContain('host-disks');
-console.log(await web.run('podman logs rollcall 2>&1'));
   await inExample(web, 'docker compose --file agent.yaml down; echo renamed >/etc/hostname');
   await inExample(web, documented('Add a host'));
   await expect.poll(() => web.run('podman exec rollcall rollcall members')).toMatch(bothAlive);

@@ -135,7 +135,7 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
         throw new ExpectedError('BAD_REQUEST', text);
       }
       if (refusal !== null)
-        return { refusal: mayReturn(state, host.node) ? { ...refusal, mayReturn: true as const } : refusal };
+        return { refusal: mayReturn(state, applicant) ? { ...refusal, mayReturn: true as const } : refusal };
       const isKnown = Object.values(host.secretHashes).every((hash) => state.acl.accessors.has(hash));
       const isSame =
         isKnown && isDeepStrictEqual(state.enrolledNodes.get(host.node)?.secretHashes, host.secretHashes);

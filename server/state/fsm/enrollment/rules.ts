@@ -16,7 +16,7 @@ import type { ProblemsState } from '../problems/state.ts';
 import { enrolledNodesMax } from '../shared-limits.ts';
 import { mustWaitToReplace, nameProblem, protectedNamesLevel } from './host-names.ts';
 import { siteProblem } from './site-names.ts';
-import { type EnrollmentState, lockedOut, revokedKeysMax } from './state.ts';
+import { type EnrollmentState, removedAt, revokedKeysMax } from './state.ts';
 
 type State = Readonly<CoreState & EnrollmentState & ProblemsState & { acl: AclState }>;
 
@@ -115,11 +115,14 @@ export function refusalOf(
 }
 
 /**
- * Whether the agent of a removed host may enroll again by itself: nobody has locked the host out, and no other
- * host has taken its name. Below `protectedNamesLevel`, the servers do not record how a host was removed.
+ * Whether the agent of a removed host, which has a valid join token, may enroll again by itself. It may not if
+ * another host has its name, or if an operator has removed it since the token was created. Below
+ * `protectedNamesLevel`, the servers do not record that time.
  */
-export function mayReturn({ level, revokedNames, enrolledNodes }: State, node: string): boolean {
-  return level >= protectedNamesLevel && revokedNames.get(node) !== lockedOut && !enrolledNodes.has(node);
+export function mayReturn(state: State, { host, joinSecretHash }: Applicant): boolean {
+  if (state.level < protectedNamesLevel || state.enrolledNodes.has(host.node)) return false;
+  const [, removedWallMs = 0] = state.revokedNames.get(host.node)?.split(removedAt) ?? [];
+  return state.joinTokens.get(joinTokenId(joinSecretHash))!.createdWallMs > Number(removedWallMs);
 }
 
 /**

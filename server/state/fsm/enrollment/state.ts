@@ -23,14 +23,14 @@ export interface EnrollmentState {
   /**
    * Names of removed nodes, oldest first. Their hosts still have the gossip key, so this list keeps gossip
    * from adding them to the catalog again. A name is dropped when an agent calls the servers with a token for
-   * that name. The value is the id of the join token with which the node had enrolled, `lockedOut`, or ''.
-   * No certificate enrolls a host again under such a name.
+   * that name. The value is the id of the join token with which the node had enrolled, or ''; see also
+   * `removedAt`. No certificate enrolls a host again under such a name.
    */
   revokedNames: Map<string, string>;
 }
 
-/** The value in `revokedNames` after `force-leave --revoke` or `join-token revoke --hosts`. */
-export const lockedOut = 'locked-out';
+/** Begins the value in `revokedNames` of a host that an operator has removed. Unix milliseconds follow. */
+export const removedAt = 'removed at ';
 
 export type EnrollmentChange = Change<EnrollmentState & SilencesState & { acl: AclState }>;
 

@@ -106,16 +106,16 @@ test('only a host that may replace a running host is told to wait', () => {
   expect(ask('lisbon')).not.toHaveProperty('isTemporary');
 });
 
-test.each([
-  [3, ['laptop-1']],
-  [2, []],
-])('at command level %i, these removed hosts may enroll again by themselves: %j', (level, returning) => {
+test('a host that an operator has removed enrolls by itself only with a later token, and a replaced one never', () => {
   const cluster = new Cluster();
+  const { state } = cluster.fsm;
+  const returning = (secret: string) =>
+    ['till-1', 'laptop-1', 'forgotten-1'].filter((node) => mayReturn(state, applicant(node, secret, 'remote')));
   cluster.enroll('till-1', 'replace lisbon');
-  Object.assign(cluster.fsm.state, { level });
-  for (const node of ['laptop-1', 'laptop-2'])
-    cluster.commit({ kind: 'node.retire', v: 1, node, isLeaving: false });
-  for (const node of ['laptop-2', 'porto-1'])
-    cluster.commit({ kind: 'node.retire', v: 1, node, isLeaving: false, evenIfAlive: true });
-  expect(Object.keys(hosts).filter((node) => mayReturn(cluster.fsm.state, node))).toEqual(returning);
+  cluster.commit({ kind: 'node.retire', v: 1, node: 'laptop-1', isLeaving: false, evenIfAlive: true });
+  cluster.commit({ kind: 'joinToken.createLimited', v: 1, token: joinTokenOf('later', { role: 'remote' }) });
+  expect(returning('remote')).toEqual(['forgotten-1']);
+  expect(returning('later')).toEqual(['laptop-1', 'forgotten-1']);
+  Object.assign(state, { level: 2 });
+  expect(returning('later')).toEqual([]);
 });
