@@ -44,13 +44,14 @@ function startRemote(host: EnrolledHost, text: string | null = token) {
 }
 
 async function expectAlive(host: EnrolledHost) {
- await expect.poll(host.log, patiently).toContain(`agent ${host.name} started`);
+  await expect.poll(host.log, patiently).toContain(`agent ${host.name} started`);
   const state = async () => `${await server.runInProcess('members')}\n${host.log()}`;
   return expect.poll(state, patiently).toMatch(new RegExp(`^${host.name} .* alive `, 'm'));
 }
 
 async function stop(host: EnrolledHost): Promise<void> {
-  const leaves = async () => (await server.runInProcess('events', '--node', host.name)).split('node.left').length;
+  const leaves = async () =>
+    (await server.runInProcess('events', '--node', host.name)).split('node.left').length;
   const before = await leaves();
   await host.agent!.stop();
   await expect.poll(leaves, patiently).toBe(before + 1);

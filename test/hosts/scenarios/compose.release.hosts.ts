@@ -14,7 +14,8 @@ const server = scenario.host('nas', { interfaces: { eth0: '10.20.0.11' }, hasEng
 const web = scenario.host('web-1', { interfaces: { eth0: '10.20.0.21' }, hasEngines: true });
 
 const documented = (heading: string) => documentedBlock('docs/how-to/run-in-a-container.md', heading, 'sh');
-const rollcall = (command: string) => server.attempt(`docker exec rollcall rollcall ${command}`).then(({ output }) => output);
+const rollcall = (command: string) =>
+  server.attempt(`docker exec rollcall rollcall ${command}`).then(({ output }) => output);
 const bothAlive = /^nas .* alive .*\nweb-1 .* alive /m;
 
 function inExample(host: Host, script: string): Promise<string> {
@@ -24,7 +25,9 @@ function inExample(host: Host, script: string): Promise<string> {
 
 step('the hosts get Compose, the example and a base image', async () => {
   for (const host of [server, web]) {
-    cpSync(await run(['which', 'docker-compose']), `${host.disk}/root/.docker/cli-plugins/docker-compose`, { dereference: true });
+    cpSync(await run(['which', 'docker-compose']), `${host.disk}/root/.docker/cli-plugins/docker-compose`, {
+      dereference: true,
+    });
     for (const path of ['examples/compose', 'agent/package/Containerfile'])
       cpSync(root + path, `${host.disk}/root/${path}`, { recursive: true });
     // The driver vfs would copy the whole image for each container, and overlay needs another file system.
@@ -51,7 +54,9 @@ step('the server watches its host, and its page accepts the token', async () => 
   const token = await server.run(documented('Open the web page'));
   expect(await server.run('docker logs rollcall 2>&1')).not.toContain(token);
   expect(await server.run('curl -fsSL 127.0.0.1:8500/ui')).toContain('<html');
-  expect(await server.run(`curl -fsS -H 'X-Consul-Token: ${token}' 127.0.0.1:8500/v1/acl/token/self`)).toContain('Operator token of nas');
+  expect(
+    await server.run(`curl -fsS -H 'X-Consul-Token: ${token}' 127.0.0.1:8500/v1/acl/token/self`),
+  ).toContain('Operator token of nas');
   expect((await web.attempt('curl -sS 10.20.0.11:8500/ui')).output).toContain('Failed to connect');
 });
 
@@ -59,7 +64,9 @@ step('an agent enrolls, and a new container keeps its name without a valid token
   await server.run('docker save rollcall >/srv/image.tar');
   copyFileSync(`${server.disk}/srv/image.tar`, `${web.disk}/srv/image.tar`);
   const token = await server.run('docker exec rollcall rollcall join-token create');
-  await web.run('podman load --input /srv/image.tar; podman tag rollcall docker.io/library/rollcall; systemctl start podman.socket');
+  await web.run(
+    'podman load --input /srv/image.tar; podman tag rollcall docker.io/library/rollcall; systemctl start podman.socket',
+  );
   await inExample(web, documented('Add a host').replace('=TOKEN', `=${token}`));
   await expect.poll(() => rollcall('checks --node web-1')).toContain('host-disks');
   await inExample(web, 'docker compose --file agent.yaml down; echo renamed >/etc/hostname');

@@ -110,7 +110,9 @@ test('a host that an operator has removed enrolls by itself only with a later to
   const cluster = new Cluster();
   const { state } = cluster.fsm;
   const returning = (secret: string) =>
-    ['till-1', 'laptop-1', 'forgotten-1'].filter((node) => mayReturn(state, applicant(node, secret, 'remote')));
+    ['till-1', 'laptop-1', 'forgotten-1'].filter((node) =>
+      mayReturn(state, applicant(node, secret, 'remote')),
+    );
   cluster.enroll('till-1', 'replace lisbon');
   cluster.commit({ kind: 'node.retire', v: 1, node: 'laptop-1', isLeaving: false, evenIfAlive: true });
   cluster.commit({ kind: 'joinToken.createLimited', v: 1, token: joinTokenOf('later', { role: 'remote' }) });
