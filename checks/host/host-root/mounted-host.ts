@@ -51,7 +51,6 @@ export class MountedHost {
   /** Returns a client that connects to the Unix sockets of the host. */
   withSockets(http: HttpClient): HttpClient {
     return {
-      ...http,
       request: async (request) => {
         if (request.socketPath === undefined) return http.request(request);
         const { path } = await this.facts

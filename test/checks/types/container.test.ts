@@ -430,7 +430,11 @@ describe('an engine that fails', () => {
       const run = host.check('*');
       await run();
       host.socketErrors['/docker.sock'] = code;
-      expect(await run()).toEqual({ status: 'critical', output: expect.stringContaining(text) });
+      expect(await run()).toEqual({
+        status: 'critical',
+        output: expect.stringContaining(text),
+        deniedPath: code === 'EACCES' ? '/docker.sock' : undefined,
+      });
     },
   );
 

@@ -53,7 +53,7 @@ step('the default checks find a failed unit and a missing disk, under the names 
     docker run -d --network=host --name app box serve
     printf '[Service]\\nType=oneshot\\nExecStart=false\\n' >/etc/systemd/system/backup.service
     systemctl start backup || true`);
-  await startAgent(`${documented} --group-add $(stat -c %g /run/docker.sock)`);
+  await startAgent(`${documented} --hostname box --group-add $(stat -c %g /run/docker.sock)`);
   await expectStatuses({ ...problems, journald: 'passing', dbus: 'passing', docker: 'passing' });
   expect(await outputOf('root')).toContain('of 4.0 GiB');
   expect(await outputOf('docker')).toMatch(/1 container.* at \/var\/run\/docker.sock/);
@@ -79,7 +79,7 @@ step('a mount that does not reach the container is not measured', async () => {
 });
 
 step('without the mount, the checks warn and the problems stay open', async () => {
-  await startAgent(withoutMount);
+  await startAgent(`${withoutMount} --hostname nas`);
   await expectStatuses({ ...problems, 'host-disks': 'warning', 'host-units': 'warning', docker: 'warning' });
 });
 
@@ -104,7 +104,7 @@ step('a host without D-Bus is a warning, and a host without systemd is not', asy
 
 async function startAgent(options: string): Promise<void> {
   await host.run(
-    `${podmanRun} -d --replace --name agent --hostname box --volume data:/var/lib/rollcall ${options} rollcall`,
+    `${podmanRun} -d --replace --name agent --volume data:/var/lib/rollcall ${options} rollcall`,
   );
 }
 

@@ -71,7 +71,7 @@ test.each([
 });
 
 test.each([
-  { disk: '/', warning: 'never', critical: 'never' },
+  { disk: '/', warning: '99.9%', critical: '100%' },
   { disk: '/no/such/disk' },
   { os_service: '*' },
 ])('%o warns in the image without host_root', async (keys) => {
