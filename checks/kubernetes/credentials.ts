@@ -1,14 +1,14 @@
 /** Where the API server of a cluster is, and how the agent identifies itself there. */
 import type { LightAbortSignal } from '../../proto/runtime/tasks/light-abort.ts';
-import type { TlsSettings } from '../../proto/schema/definitions.ts';
 import { formatAddress } from '../../proto/text/address.ts';
 import { defaultTls } from '../host/network/http-connect.ts';
+import type { InlineTlsSettings } from '../host/network/tls-context.ts';
 import { readTextFile } from '../host/path-access.ts';
 
 export interface Credentials {
   readonly server: URL;
   readonly proxy: URL | null;
-  readonly tls: TlsSettings;
+  readonly tls: InlineTlsSettings;
   /** The bearer token, or '' if there is none. */
   readonly token: string;
 }

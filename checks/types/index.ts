@@ -70,6 +70,7 @@ const entries: { readonly [Name in RunnableName]: Entry<SpecOf<Name>> } = {
   docker: entry('network', () => import('./docker.ts'), (m, host) => m.dockerCheck(host.http, host.clock, host.dockerSocket, m.showWithSystemctl(host.sandbox))),
   container: entry('network', () => import('./container.ts'), (m, host) => m.containerCheck(host.http, host.clock, [host.dockerSocket, m.ownPodmanSocket, m.podmanSocket], m.showWithSystemctl(host.sandbox))),
   os_service: entry('process', () => import('./os-service.ts'), (m, host) => m.osServiceCheck(host.sandbox, host.clock, host.facts)),
+  kubernetes: entry('network', () => import('./kubernetes.ts'), (m, host) => m.kubernetesCheck(host)),
   http: entry('network', () => import('./http.ts'), (m, host) => m.httpCheck(host.http, host.clock)),
   tcp: entry('network', () => import('./tcp.ts'), (m, host) => m.tcpCheck(host.dialer)),
   udp: entry('network', () => import('./udp.ts'), (m, host) => m.udpCheck(host.dialer)),

@@ -48,7 +48,8 @@ export function rightsNeeded(spec: CheckSpec, source: string): FleetRight[] {
     ...(spec.type === 'script' ? (['programs'] as const) : []),
     ...(spec.type === 'docker' ? (['docker'] as const) : []),
     ...(spec.type === 'container' ? (['containers'] as const) : []),
-    ...(namesFile(spec) ? (['key_files'] as const) : []),
+    // Without a kubeconfig, a `kubernetes` check reads the token of the agent's pod.
+    ...(namesFile(spec) || spec.type === 'kubernetes' ? (['key_files'] as const) : []),
     ...referencesIn(source),
   ];
 }

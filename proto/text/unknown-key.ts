@@ -75,6 +75,7 @@ const replacements: ReadonlyArray<readonly [foreign: string, own: string, advice
   ['warn w warning_threshold', 'warning'],
   ['crit c critical_threshold threshold', 'critical'],
   ['systemd unit', 'os_service'],
+  ['k8s kube', 'kubernetes'],
   ['docker docker_container', 'container'],
   ['cpu', 'load'],
   ['mount mountpoint filesystem', 'disk'],

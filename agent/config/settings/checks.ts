@@ -9,7 +9,7 @@ export const checkSettings = {
   enableScriptChecks: setting({
     key: 'enable_script_checks',
     description:
-      'Allow script checks from files and from the HTTP API, and `container` checks from the HTTP API. Every client that can write to the API can then run programs.',
+      'Allow script checks from files and from the HTTP API, and `container` and `kubernetes` checks from the HTTP API. Every client that can write to the API can then run programs.',
     schema: z.boolean(),
     default: false,
     reload: 'live',

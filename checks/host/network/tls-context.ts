@@ -17,6 +17,12 @@ export interface PemReader {
   bundle(path: string): Promise<string>;
 }
 
+/** Settings that may hold the client certificate and its key in PEM format, in place of the files. */
+export interface InlineTlsSettings extends TlsSettings {
+  readonly certPem?: string | undefined;
+  readonly keyPem?: string | undefined;
+}
+
 /** The PEM texts of a TLS context. */
 export type Pems = readonly [main: string, extra: string, cert: string | undefined, key: string | undefined];
 
@@ -58,7 +64,7 @@ export async function trustedPems(
  * Reads the authorities, the certificate and the key. Rejects if a file is unreadable, or if the CA file has
  * no certificate.
  */
-export async function readPems(settings: TlsSettings, read: PemReader): Promise<Pems> {
+export async function readPems(settings: InlineTlsSettings, read: PemReader): Promise<Pems> {
   const { caFile, caPem, certFile, keyFile } = settings;
   const trusted = await trustedPems(settings, read);
   // OpenSSL accepts a file without certificates, and would then report every server as not trusted.

@@ -3,6 +3,7 @@
  * add it both to this list and to the list of implementations.
  */
 import * as host from './host-checks.ts';
+import { kubernetes } from './kubernetes-check.ts';
 import * as network from './network-checks.ts';
 import * as program from './program-checks.ts';
 import { snmp } from './snmp-check.ts';
@@ -27,6 +28,7 @@ export const checkTypeSchemas = [
   host.alias,
   program.osService,
   program.container,
+  kubernetes,
   host.disk,
   host.memory,
   host.load,

@@ -98,9 +98,6 @@ export interface TlsSettings {
   readonly caPem?: string | undefined;
   readonly certFile: string;
   readonly keyFile: string;
-  /** The client certificate and its key in PEM format, used instead of the files. */
-  readonly certPem?: string | undefined;
-  readonly keyPem?: string | undefined;
 }
 
 export function tlsSettings(raw: z.output<z.ZodObject<typeof checkTlsKeys>>, refuse: Refuse): TlsSettings {

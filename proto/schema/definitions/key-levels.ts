@@ -16,6 +16,7 @@ import { isRecord } from '../../encoding/type-guards.ts';
 export const keyLevels: Record<string, number> = {
   'notify.timezone': 3,
   'notify.routes.match.site': 3,
+  'check.kubernetes': 3,
   'check.select.site': 3,
   'targets.from.site': 3,
   'targets.from.select.site': 3,

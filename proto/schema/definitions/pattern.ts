@@ -18,7 +18,7 @@ export const excludeKey = z
   .max(256)
   .optional()
   .describe(
-    'Names or patterns to skip when the check uses `*` to cover several file systems, systemd units or containers.',
+    'Names or patterns to skip when the check uses `*` to cover several file systems, systemd units, containers or workloads.',
   );
 
 /**

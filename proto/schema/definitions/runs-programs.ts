@@ -10,8 +10,8 @@ export function runsPrograms(name: CheckTypeName): boolean {
 /**
  * Whether an API client may register this type only with `enable_script_checks`. A `container` check runs no
  * program, but it uses the agent's access to a container engine, or to any other Unix socket that the
- * definition names.
+ * definition names. A `kubernetes` check uses the agent's access to a cluster.
  */
 export function isRestrictedInApi(name: CheckTypeName): boolean {
-  return runsPrograms(name) || name === 'container';
+  return runsPrograms(name) || name === 'container' || name === 'kubernetes';
 }

@@ -127,7 +127,9 @@ async function register(request: ApiRequest, context: RouteContext): Promise<Api
 export function rejectRestricted(definitions: readonly CheckDefinition[], context: RouteContext): void {
   const type = definitions.map(({ spec }) => spec.type).find(isRestrictedInApi);
   if (type === undefined || context.config().enableScriptChecks) return;
-  const subject = runsPrograms(type) ? 'Scripts' : 'Container checks';
+  const subject = runsPrograms(type)
+    ? 'Scripts'
+    : `${type === 'kubernetes' ? 'Kubernetes' : 'Container'} checks`;
   throw error500(
     `${subject} are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true`,
   );

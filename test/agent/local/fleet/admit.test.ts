@@ -19,6 +19,7 @@ test.each([
   [{ docker_container_id: 'db', args: ['true'] }, 'docker'],
   [{ container: 'db' }, 'containers'],
   [{ container: '*' }, 'containers'],
+  [{ kubernetes: '*' }, 'key_files'],
   [{ http: 'https://example.com', tls_ca_file: '/etc/ca.pem' }, 'key_files'],
   [{ grpc: 'db:1', grpc_use_tls: true, tls_cert_file: '/etc/cert.pem' }, 'key_files'],
   [{ http: 'https://example.com', body: `\${file:${import.meta.filename}}` }, 'file'],

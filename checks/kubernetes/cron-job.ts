@@ -1,0 +1,208 @@
+/** Decides whether a CronJob is a problem. Its status records no failure, so the rules look at its Jobs. */
+import { type NextTime, parseCron } from '../../proto/text/cron.ts';
+import { parseDuration } from '../../proto/text/duration.ts';
+import { timeText } from '../../proto/text/iso-time.ts';
+import { critical, passing, warning } from '../types/check-type.ts';
+import {
+  type Condition,
+  conditionOf,
+  type Finding,
+  idOf,
+  type Metadata,
+  newest,
+  type Timing,
+  timeOf,
+  undecided,
+  withMessage,
+} from './objects.ts';
+import { explainPod, type Pod } from './pod.ts';
+
+export interface ApiCronJob {
+  readonly metadata: Metadata;
+  readonly spec: {
+    readonly schedule: string;
+    readonly timeZone?: string;
+    readonly suspend?: boolean;
+    readonly failedJobsHistoryLimit?: number;
+    readonly jobTemplate: { readonly spec: { readonly ttlSecondsAfterFinished?: number } };
+  };
+  readonly status: {
+    readonly active?: readonly unknown[];
+    readonly lastScheduleTime?: string;
+    readonly lastSuccessfulTime?: string;
+  };
+}
+
+export interface ApiJob {
+  readonly metadata: Metadata;
+  readonly spec: { readonly suspend?: boolean };
+  readonly status: {
+    readonly startTime?: string;
+    readonly failed?: number;
+    readonly succeeded?: number;
+    readonly conditions?: readonly Condition[];
+  };
+}
+
+export interface CronJobRecord {
+  /** The schedule with its time zone, or '' while the CronJob is suspended, and since when it applies. */
+  schedule?: string;
+  scheduleMs?: number;
+  /** When the check first saw the CronJob. */
+  seenMs?: number;
+  /** Since when Jobs wait to start. With `concurrencyPolicy: Replace`, no single Job waits for long. */
+  waitingMs?: number | undefined;
+  /** The last failure, which outlasts its Job. */
+  failure?: Failure | undefined;
+}
+
+interface Failure {
+  readonly atMs: number;
+  readonly text: string;
+  readonly eventsOf?: string | undefined;
+}
+
+export type CronJob = ReturnType<typeof readCronJob>;
+export type Job = ReturnType<typeof readJob>;
+type JobWithPods = Job & { readonly pods: readonly Pod[] };
+
+export function readCronJob({ metadata, spec, status }: ApiCronJob) {
+  const edits = (metadata.managedFields ?? []).filter(({ fieldsV1 = {} }) => 'f:spec' in fieldsV1);
+  return {
+    id: idOf('CronJob', metadata),
+    title: `CronJob ${metadata.namespace}/${metadata.name}`,
+    uid: metadata.uid,
+    schedule: spec.suspend ? '' : `${spec.timeZone ? `TZ=${spec.timeZone} ` : ''}${spec.schedule.trim()}`,
+    editedMs: Math.max(timeOf(metadata.creationTimestamp), ...edits.map(({ time }) => timeOf(time))),
+    scheduledMs: timeOf(status.lastScheduleTime),
+    succeededMs: timeOf(status.lastSuccessfulTime),
+    isActive: (status.active?.length ?? 0) > 0,
+    /** How long Kubernetes keeps a failed Job. */
+    keepsFailuresMs:
+      spec.failedJobsHistoryLimit === 0
+        ? 0
+        : (spec.jobTemplate.spec.ttlSecondsAfterFinished ?? Infinity) * 1_000,
+  };
+}
+
+export function readJob({ metadata, spec, status }: ApiJob) {
+  const [complete, failed] = ['Complete', 'Failed']
+    .map((type) => conditionOf(status, type))
+    .map((each) => (each?.status === 'True' ? each : undefined));
+  return {
+    id: idOf('Job', metadata),
+    name: metadata.name,
+    uid: metadata.uid,
+    createdMs: timeOf(status.startTime ?? metadata.creationTimestamp),
+    isActive: !complete && !failed && !spec.suspend,
+    hasRunPods: Boolean(status.failed || status.succeeded),
+    succeededMs: timeOf(complete?.lastTransitionTime),
+    failedMs: timeOf(failed?.lastTransitionTime),
+    message: failed?.message,
+  };
+}
+
+/** Returns the result of a CronJob, and the record for the next run. */
+export function judgeCronJob(
+  cronJob: CronJob,
+  jobs: readonly JobWithPods[],
+  earlier: CronJobRecord,
+  timing: Timing,
+): [Finding, CronJobRecord] {
+  const { title, schedule } = cronJob;
+  const { nowMs, limits } = timing;
+  if (schedule === '') return [passing(`${title} is suspended`), { schedule }];
+  const succeededMs = jobs.reduce((ms, job) => Math.max(ms, job.succeededMs), cronJob.succeededMs);
+  const waiting = jobs.flatMap(waitOf).sort((a, b) => a.atMs - b.atMs)[0];
+  const waitingMs = waiting && ((earlier.waitingMs ?? 0) > succeededMs ? earlier.waitingMs! : waiting.atMs);
+  const stuck = waiting && nowMs - waitingMs! >= limits.podMs ? { ...waiting, atMs: waitingMs! } : undefined;
+  // Only a success ends a failure.
+  const failure = [stuck, failedJob(jobs), earlier.failure, removedJob(cronJob, jobs, nowMs)].find(
+    (each) => each && each.atMs > succeededMs,
+  );
+  const scheduleMs =
+    earlier.schedule === undefined
+      ? cronJob.editedMs
+      : earlier.schedule === schedule
+        ? earlier.scheduleMs!
+        : nowMs;
+  const record = { schedule, scheduleMs, seenMs: earlier.seenMs ?? nowMs, waitingMs, failure };
+  if (failure) return [{ ...critical(`${title} ${failure.text}`), eventsOf: failure.eventsOf }, record];
+  const late = lateness(cronJob, jobs, Math.max(succeededMs, scheduleMs), timing);
+  const output = `${title} ${succeededMs === 0 ? 'has not succeeded yet' : `last succeeded at ${timeText(succeededMs)}`}`;
+  // A Job may have failed and been removed before this check began.
+  const isUnknown = succeededMs < Math.min(cronJob.scheduledMs, record.seenMs);
+  return [late ?? (isUnknown ? undecided(output) : passing(output)), record];
+}
+
+function waitOf({ name, uid, isActive, hasRunPods, createdMs, pods }: JobWithPods): Failure[] {
+  if (!isActive || pods.some((pod) => !pod.hasEnded && !pod.isWaiting)) return [];
+  if (pods.length === 0 && !hasRunPods)
+    return [{ atMs: createdMs, text: `cannot start. Job ${name} has no pod`, eventsOf: uid }];
+  return pods
+    .filter((pod) => pod.isWaiting)
+    .map((pod) => {
+      const { text, eventsOf } = explainPod(pod);
+      return { atMs: pod.createdMs, text: `cannot start. ${text}`, eventsOf };
+    });
+}
+
+function failedJob(jobs: readonly JobWithPods[]): Failure | undefined {
+  const [job] = jobs.toSorted((a, b) => b.failedMs - a.failedMs);
+  if (!job?.failedMs) return undefined;
+  const pod = newest(job.pods.filter(({ reason }) => reason !== ''));
+  const texts = [...(pod ? [explainPod(pod).text] : []), withMessage(`Job ${job.name}`, job.message)];
+  return { atMs: job.failedMs, text: `has failed. ${texts.join('\n')}` };
+}
+
+/** Finds a Job that has failed and was removed between two runs of the check. */
+function removedJob(
+  { isActive, scheduledMs, keepsFailuresMs }: CronJob,
+  jobs: readonly Job[],
+  nowMs: number,
+): Failure | undefined {
+  if (isActive || nowMs - scheduledMs < keepsFailuresMs || jobs.some((job) => job.createdMs >= scheduledMs))
+    return undefined;
+  return {
+    atMs: scheduledMs,
+    text: `has failed. The Job of ${timeText(scheduledMs)} did not succeed, and was removed`,
+  };
+}
+
+/** Warns if the first due time after `sinceMs` lies three periods back. */
+function lateness(
+  { title, uid, schedule }: CronJob,
+  jobs: readonly Job[],
+  sinceMs: number,
+  { nowMs, limits }: Timing,
+): Finding | null {
+  if (nowMs - sinceMs < limits.lateJobMs) return null;
+  const next = parseSchedule(schedule);
+  if (next === null) return null;
+  const after = (ms: number) => (ms > nowMs ? ms : (next(ms) ?? Infinity));
+  const dueMs = after(sinceMs);
+  if (nowMs - dueMs < limits.lateJobMs || after(after(after(dueMs))) > nowMs) return null;
+  const output = `${title} has not succeeded since it was due at ${timeText(dueMs)}`;
+  const active = jobs.find((job) => job.isActive);
+  if (active === undefined) return { ...warning(output), eventsOf: uid };
+  // Some Jobs always take several periods, and rely on `concurrencyPolicy: Forbid`.
+  const isUsual = jobs.some((job) => nowMs - dueMs < 2 * (job.succeededMs - job.createdMs));
+  return isUsual ? null : warning(`${output}. Job ${active.name} has not finished`);
+}
+
+/** Returns null for a schedule that never comes, such as February 31, with which people turn a CronJob off. */
+export function parseSchedule(schedule: string): NextTime | null {
+  const [, zone = 'UTC', expression = ''] = /^(?:(?:CRON_)?TZ=(\S+)\s+)*(.*)/.exec(schedule)!;
+  if (expression.startsWith('@every ')) {
+    const period = parseDuration(expression.slice('@every '.length));
+    return period.ok ? (ms) => ms + period.ms : null;
+  }
+  // Unlike Debian's cron, Kubernetes reads `?` as `*`, and the minutes `5/10` as `5-59/10`.
+  const highest = [59, 23, 31, 12, 6];
+  const fields = expression
+    .replaceAll('?', '*')
+    .split(/\s+/)
+    .map((field, at) => field.replace(/(?<=^|,)(\w+)\//g, `$1-${highest[at]}/`));
+  const cron = parseCron(fields.join(' '), zone);
+  return cron.ok ? cron.next : null;
+}

@@ -1,0 +1,249 @@
+/**
+ * Decides whether a Deployment, StatefulSet or DaemonSet is a problem. The rules look at pods and at the time,
+ * because counts and conditions hide failures: a pod that crashes every minute is "available" in between.
+ */
+import { durationText } from '../../proto/text/duration.ts';
+import { critical, passing } from '../types/check-type.ts';
+import { type Crashes, countCrashes, countReplacements, isLoop, type Replacements } from './loops.ts';
+import type { Node } from './node.ts';
+import { type Finding, newest, type Timing, undecided, withMessage } from './objects.ts';
+import { explainPod, type Pod } from './pod.ts';
+import type { Workload } from './workload.ts';
+
+/** What the API does not remember. All fields are undefined for a workload that has long been healthy. */
+export interface WorkloadRecord {
+  /** Since when no pod works. */
+  downMs?: number | undefined;
+  /** The last progress, while pods are missing and while pods are outdated. */
+  lackingMs?: number | undefined;
+  updatingMs?: number | undefined;
+  crashes?: readonly Crashes[] | undefined;
+  replacements?: Replacements | undefined;
+  /** The last crash loop, which outlasts its pod. */
+  loop?: { readonly podUid: string; readonly text: string; readonly seenMs: number } | undefined;
+}
+
+/** The nodes by name, or null if the check may not read them. */
+export type Nodes = ReadonlyMap<string, Node> | null;
+
+/** One container is enough to find a loop, so the record need not grow with the workload. */
+const crashesKeptMax = 10;
+
+/** Returns the result of a workload, and the record for the next run. */
+export function judgeWorkload(
+  workload: Workload,
+  pods: readonly Pod[],
+  nodes: Nodes,
+  earlier: WorkloadRecord,
+  timing: Timing,
+): [Finding, WorkloadRecord] {
+  if (workload.wanted === 0) return [passing(`${workload.kind} ${workload.name} wants no pods`), {}];
+  const state = stateOf(workload, pods, nodes, timing);
+  const crashing = countCrashes(state.reachable, earlier.crashes ?? [], timing);
+  const looping = crashing.find(({ crashes }) => isLoop(crashes, timing));
+  const record: WorkloadRecord = {
+    ...clocksOf(state, earlier),
+    crashes:
+      crashing.length === 0 ? undefined : crashing.slice(0, crashesKeptMax).map(({ crashes }) => crashes),
+    replacements: countReplacements(
+      workload.generation,
+      state.live,
+      state.isInService,
+      earlier.replacements,
+      timing,
+    ),
+    loop: looping
+      ? { podUid: looping.pod.uid, text: looping.exit.text, seenMs: timing.nowMs }
+      : unprovenLoop(state, earlier),
+  };
+  const finding =
+    loopProblem(state, record, looping) ?? timeProblem(state, record) ?? noProblem(state, crashing);
+  return [finding, record];
+}
+
+type State = ReturnType<typeof stateOf>;
+type Crashing = ReturnType<typeof countCrashes>[number];
+
+function stateOf(workload: Workload, pods: readonly Pod[], nodes: Nodes, timing: Timing) {
+  const nodeOf = (pod: Pod) => nodes?.get(pod.nodeName);
+  // A pod can stay `Ready` in the API after its node has failed.
+  const isOnFailedNode = (pod: Pod) => nodes !== null && pod.nodeName !== '' && !nodeOf(pod)?.isReady;
+  const onFailedNodes = pods.filter((pod) => !pod.hasEnded && isOnFailedNode(pod));
+  // The pod of a DaemonSet on a failed node belongs to the problem of that node.
+  const isExcused = workload.kind === 'DaemonSet' && pods.some(isOnFailedNode);
+  const present = pods.filter((pod) => !pod.hasEnded && !(isExcused && isOnFailedNode(pod)));
+  const live = present.filter((pod) => pod.deadlineMs === 0);
+  const reachable = live.filter((pod) => !isOnFailedNode(pod));
+  const excused = new Set(isExcused ? pods.filter(isOnFailedNode).map((pod) => pod.nodeName) : []);
+  return {
+    ...timing,
+    workload,
+    title: `${workload.kind} ${workload.name}`,
+    wanted: Math.max(workload.wanted - excused.size, isExcused ? live.length : 0),
+    isUpdating: workload.isUpdating && !isExcused,
+    present,
+    live,
+    reachable,
+    onFailedNodes: isExcused ? [] : onFailedNodes,
+    working: reachable.filter((pod) => pod.isReady),
+    notWorking: live.filter((pod) => !pod.isReady || isOnFailedNode(pod)),
+    overdue: present.find((pod) => pod.deadlineMs !== 0 && pod.deadlineMs < timing.nowMs),
+    lastEnded: newest(pods.filter((pod) => pod.hasEnded)),
+    nodeOf,
+    /** Since when a pod does not work. A pod gets the full time to start again when its node returns. */
+    failedMs: (pod: Pod) =>
+      Math.max(pod.changedMs, nodeOf(pod)?.changedMs ?? (isOnFailedNode(pod) ? timing.nowMs : 0)),
+    isInService: (nodeName: string) => {
+      const node = nodes?.get(nodeName);
+      return node ? node.isReady && !node.isCordoned && !node.isBeingRemoved : nodes === null;
+    },
+  };
+}
+
+/** Each clock starts at a timestamp of the API if there is one, and otherwise now. */
+function clocksOf(state: State, earlier: WorkloadRecord): WorkloadRecord {
+  const { workload, present, live, nowMs, limits } = state;
+  const latest = (pods: readonly Pod[], timeOf: (pod: Pod) => number) =>
+    pods.reduce((ms, pod) => Math.max(ms, timeOf(pod)), 0);
+  const nodeReturnedMs = latest(present, (pod) =>
+    state.nodeOf(pod)?.isReady ? state.nodeOf(pod)!.changedMs : 0,
+  );
+  const progressMs = latest(present, (pod) => {
+    // An older pod that becomes ready again is no progress, or one flapping pod would hide a stuck rollout.
+    const hasStarted = pod.isReady && pod.changedMs - pod.createdMs < limits.podMs;
+    return Math.max(
+      hasStarted ? pod.changedMs : pod.createdMs,
+      Math.min(nowMs, pod.deadlineMs),
+      nodeReturnedMs,
+    );
+  });
+  // A StatefulSet replaces a pod only when that pod is gone.
+  const blockedMs =
+    workload.refusedMs || (workload.kind === 'StatefulSet' && state.overdue?.deadlineMs) || nowMs;
+  // After the first run, the check knows better than the remaining pods: a working pod may just have gone.
+  const downMs = earlier.downMs ?? (state.isFirstRun ? latest(live, state.failedMs) || blockedMs : nowMs);
+  return {
+    downMs: state.working.length === 0 && state.wanted > 0 ? Math.max(downMs, nodeReturnedMs) : undefined,
+    lackingMs: live.length < state.wanted ? Math.max(earlier.lackingMs ?? blockedMs, progressMs) : undefined,
+    updatingMs: state.isUpdating ? Math.max(earlier.updatingMs ?? blockedMs, progressMs) : undefined,
+  };
+}
+
+/** Deleting a pod does not end its crash loop: the replacement has to last, too. */
+function unprovenLoop({ live, nowMs, limits }: State, { loop }: WorkloadRecord): WorkloadRecord['loop'] {
+  if (loop === undefined || live.some((pod) => pod.uid === loop.podUid)) return undefined;
+  const replacedMs = Math.min(loop.seenMs, newest(live)?.createdMs ?? nowMs);
+  return nowMs - replacedMs < limits.podMs ? loop : undefined;
+}
+
+function loopProblem(
+  state: State,
+  { loop, replacements }: WorkloadRecord,
+  looping?: Crashing,
+): Finding | null {
+  const { title, workload, limits, lastEnded } = state;
+  if (looping !== undefined) {
+    const { pod, exit } = looping;
+    const logs = `kubectl logs -n ${workload.namespace} ${pod.name} -c ${exit.container} --previous`;
+    return { ...critical(`${title} is in a crash loop: ${exit.text}\nSee: ${logs}`), eventsOf: pod.uid };
+  }
+  if (replacements !== undefined && isLoop(replacements, state)) {
+    const reason = lastEnded && lastEnded.createdMs >= replacements.firstMs ? lastEnded.reason : '';
+    const output = withMessage(`${title} keeps losing its pods soon after they start`, reason);
+    return { ...critical(output), eventsOf: reason === '' ? workload.uid : undefined };
+  }
+  if (loop === undefined) return null;
+  return critical(
+    `${title} was in a crash loop, and its pods have not yet run for ${durationText(limits.podMs)}. Before, ${loop.text}`,
+  );
+}
+
+function timeProblem(state: State, { downMs, lackingMs, updatingMs }: WorkloadRecord): Finding | null {
+  const { title, workload, nowMs, limits } = state;
+  const hasLasted = (sinceMs: number | undefined, limitMs: number) => nowMs - (sinceMs ?? nowMs) >= limitMs;
+  const stepMs = limits.podMs + workload.minReadyMs;
+  const stuck = state.notWorking.filter((pod) => hasLasted(state.failedMs(pod), limits.podMs));
+  const revision = stuck.length > 0 ? newRevision(state.live) : null;
+  // After a rollout that was ended on purpose, as by a partition, one new pod of several may fail like any pod.
+  const isRollout = state.isUpdating || !state.working.some((pod) => pod.revision === revision);
+  const stuckNew = isRollout ? stuck.find((pod) => pod.revision === revision) : undefined;
+  const problem = (status: Finding['status'], summary: string): Finding => {
+    const { text, eventsOf } = explain(state, stuckNew ?? stuck.find((pod) => pod.hasFault) ?? stuck[0]);
+    return {
+      status,
+      output: `${title} ${summary}. ${text}`,
+      eventsOf,
+      failedNodes: failedNodesOf(state, stuck),
+    };
+  };
+  const isDegraded = stuck.length > 0 || hasLasted(lackingMs, stepMs);
+  if (downMs !== undefined && (isDegraded || hasLasted(downMs, limits.outageMs)))
+    return problem('critical', 'has no working pod');
+  if (stuckNew || hasLasted(updatingMs, stepMs))
+    return problem('critical', `has a stuck rollout, with ${countText(state)}`);
+  return isDegraded ? problem('warning', `has ${countText(state)}`) : null;
+}
+
+function noProblem(state: State, crashing: readonly Crashing[]): Finding {
+  const { title, working, nowMs, limits } = state;
+  const output = `${title} has ${countText(state)}`;
+  if (state.notWorking.length > 0 || working.length < state.wanted || state.isUpdating)
+    return undecided(`${output}. ${explain(state).text}`);
+  // A container has not recovered until it has clearly outlasted its previous run.
+  const restarted = crashing.find(
+    ({ exit }) => nowMs - exit.restartedMs < 2 * (exit.endedMs - exit.startedMs) + limits.podMs / 20,
+  );
+  return restarted
+    ? undecided(`${output}. Pod ${restarted.pod.name}: ${restarted.exit.text}`)
+    : passing(output);
+}
+
+function countText({ working, wanted }: State): string {
+  return `${working.length} of ${wanted} ${wanted === 1 ? 'pod' : 'pods'} working`;
+}
+
+/** Returns the revision that has appeared last, or null if all pods have the same one. */
+function newRevision(pods: readonly Pod[]): string | null {
+  const revisions = new Set(pods.toSorted((a, b) => a.createdMs - b.createdMs).map((pod) => pod.revision));
+  return revisions.size > 1 ? [...revisions].at(-1)! : null;
+}
+
+function explain(state: State, stuck?: Pod): ReturnType<typeof explainPod> {
+  const { workload, notWorking, overdue } = state;
+  const pod =
+    stuck ??
+    notWorking.find((each) => each.hasFault) ??
+    notWorking[0] ??
+    (workload.refusal ? undefined : overdue);
+  if (pod !== undefined) {
+    if (state.onFailedNodes.includes(pod))
+      return { text: `Pod ${pod.name} is on the node ${pod.nodeName}, which is not ready` };
+    return pod === overdue
+      ? { text: `Pod ${pod.name} is stuck in Terminating`, eventsOf: pod.uid }
+      : explainPod(pod);
+  }
+  if (workload.refusal)
+    return {
+      text: withMessage('Pods cannot be created', workload.refusal.replace(/^pods "\S+" is forbidden: /, '')),
+    };
+  if (state.live.length < state.wanted) return { text: 'Pods are missing', eventsOf: workload.uid };
+  return {
+    text: workload.isUnnoticed
+      ? 'Its controller has not acted on the last change'
+      : 'Not all pods are updated',
+    eventsOf: workload.uid,
+  };
+}
+
+/** Returns the failed nodes if they explain the whole problem, including the replacements that wait. */
+function failedNodesOf(state: State, stuck: readonly Pod[]): NonNullable<Finding['failedNodes']> {
+  const { onFailedNodes, reachable, working, wanted, nodeOf } = state;
+  const others = reachable.filter((pod) => !pod.isReady);
+  const evicted = onFailedNodes.filter((pod) => pod.deadlineMs !== 0);
+  if (others.length > evicted.length || working.length + onFailedNodes.length < wanted) return [];
+  if (others.some((pod) => pod.hasFault || (!pod.isWaiting && stuck.includes(pod)))) return [];
+  return [...new Set(onFailedNodes.flatMap((pod) => nodeOf(pod) ?? []))].map(({ name, uid }) => ({
+    name,
+    uid,
+  }));
+}

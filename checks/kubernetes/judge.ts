@@ -1,0 +1,60 @@
+/** Turns the objects of a cluster into the items of the check. This code does no I/O and reads no clock. */
+import type { Work } from '../../proto/runtime/slices/scheduler.ts';
+import { type CronJob, type CronJobRecord, type Job, judgeCronJob } from './cron-job.ts';
+import { judgeWorkload, type Nodes, type WorkloadRecord } from './judge-workload.ts';
+import { judgeNode } from './node.ts';
+import type { Finding, Limits } from './objects.ts';
+import type { Pod } from './pod.ts';
+import type { Selection } from './selection.ts';
+import type { Workload } from './workload.ts';
+
+export interface Cluster {
+  readonly nowMs: number;
+  /** All nodes, also those that the check does not select. */
+  readonly nodes: Nodes;
+  readonly workloads: readonly Workload[];
+  readonly cronJobs: readonly CronJob[];
+  /** The Jobs and the pods, by the id of their owner. */
+  readonly jobs: ReadonlyMap<string, readonly Job[]>;
+  readonly pods: ReadonlyMap<string, readonly Pod[]>;
+}
+
+/** What the check remembers about objects that still exist, by their UID. It is saved as JSON. */
+export type Records = Record<string, WorkloadRecord & CronJobRecord>;
+
+/** `earlier` is undefined in the first run. Pauses after each object, so that the agent stays responsive. */
+export function* judgeCluster(
+  { nowMs, nodes, workloads, cronJobs, jobs, pods }: Cluster,
+  selection: Selection,
+  limits: Limits,
+  earlier: Records | undefined,
+): Work<{ findings: Map<string, Finding>; records: Records }> {
+  const timing = { nowMs, limits, isFirstRun: earlier === undefined };
+  const findings = new Map<string, Finding>();
+  const records: Records = {};
+  const add = ({ id, uid }: Workload | CronJob, [finding, record]: [Finding, Records[string]]) => {
+    findings.set(id, finding);
+    const fields = Object.entries(record).filter(([, value]) => value !== undefined);
+    if (fields.length > 0) records[uid] = Object.fromEntries(fields);
+  };
+  for (const [name, node] of nodes ?? []) {
+    const isHere = ({ id, kind }: Workload) =>
+      kind !== 'DaemonSet' && pods.get(id)!.some((pod) => pod.nodeName === name && !pod.hasEnded);
+    const names = () => [...new Set(workloads.filter(isHere).map((workload) => workload.name))];
+    if (selection.has(`node/${name}`)) findings.set(`node/${name}`, judgeNode(node, names, timing));
+    yield;
+  }
+  for (const workload of workloads) {
+    add(
+      workload,
+      judgeWorkload(workload, pods.get(workload.id)!, nodes, earlier?.[workload.uid] ?? {}, timing),
+    );
+    yield;
+  }
+  for (const cronJob of cronJobs) {
+    const own = jobs.get(cronJob.id)!.map((job) => ({ ...job, pods: pods.get(job.id)! }));
+    add(cronJob, judgeCronJob(cronJob, own, earlier?.[cronJob.uid] ?? {}, timing));
+    yield;
+  }
+  return { findings, records };
+}

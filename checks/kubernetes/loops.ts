@@ -1,0 +1,91 @@
+/**
+ * Finds containers that crash, and pods that are replaced, again and again. Such pods can be ready in most
+ * runs of the check, and the API shows only the last crash, so the check has to count.
+ */
+import { newest, type Timing } from './objects.ts';
+import type { Exit, Pod } from './pod.ts';
+
+/** Failures in a row, without a run of `limits.podMs` between them. */
+interface Series {
+  readonly count: number;
+  readonly firstMs: number;
+  readonly lastMs: number;
+}
+
+/** The crashes of one container. `total` also counts those before this series. */
+export interface Crashes extends Series {
+  readonly key: string;
+  readonly total: number;
+}
+
+/** The replacements in a workload, and the new pod that the check follows to see whether it lasts. */
+export interface Replacements extends Series {
+  readonly generation: number;
+  readonly pod: Pick<Pod, 'uid' | 'nodeName' | 'revision' | 'createdMs'>;
+}
+
+/** The failures must go on for some time, because a pod may crash a few times until its database is up. */
+export function isLoop({ count, firstMs, lastMs }: Series, { limits }: Timing): boolean {
+  return count >= 3 && lastMs - firstMs >= limits.crashingMs;
+}
+
+/** Returns the containers that have crashed at least twice in a row, the longest series first. */
+export function countCrashes(pods: readonly Pod[], earlier: readonly Crashes[], timing: Timing) {
+  const { nowMs, limits } = timing;
+  const isRepeated = ({ count, startedMs, endedMs, restartedMs }: Exit) =>
+    count >= 2 && endedMs - startedMs < limits.podMs && nowMs - (restartedMs || nowMs) < limits.podMs;
+  const found = pods.flatMap((pod) =>
+    pod.exits.filter(isRepeated).map((exit) => {
+      const key = `${pod.uid}/${exit.container}`;
+      const { count, total, firstMs } =
+        earlier.find((each) => each.key === key) ?? estimate(pod, exit, timing);
+      const crashes = {
+        key,
+        firstMs,
+        lastMs: exit.endedMs,
+        count: count + exit.count - total,
+        total: exit.count,
+      };
+      return { pod, exit, crashes };
+    }),
+  );
+  return found.sort((a, b) => a.crashes.firstMs - b.crashes.firstMs);
+}
+
+/**
+ * Guesses when a series has begun that the check sees for the first time. Restarts from before the first run
+ * count only if they were frequent over the pod's whole life: 20 in an hour do, and 20 in a month do not.
+ */
+function estimate(pod: Pod, { count: total, startedMs, endedMs }: Exit, { limits, isFirstRun }: Timing) {
+  const averageMs = (endedMs - pod.createdMs) / total;
+  return isFirstRun && averageMs < limits.podMs
+    ? { total, count: total, firstMs: pod.createdMs + endedMs - startedMs }
+    : { total, count: 2, firstMs: startedMs };
+}
+
+/**
+ * Counts how many new pods in a row were replaced before they had lasted `limits.podMs`. A replacement does
+ * not count if a change of the workload explains it, or a node that is drained or has failed.
+ */
+export function countReplacements(
+  generation: number,
+  pods: readonly Pod[],
+  isInService: (nodeName: string) => boolean,
+  earlier: Replacements | undefined,
+  { nowMs, limits }: Timing,
+): Replacements | undefined {
+  const isNew = ({ createdMs }: Pick<Pod, 'createdMs'>) => nowMs - createdMs < limits.podMs;
+  const series = earlier && isNew(earlier.pod) ? earlier : undefined;
+  const next = newest(pods.filter(isNew));
+  if (next === undefined) return series?.generation === generation ? series : undefined;
+  const { uid, nodeName, revision, createdMs } = next;
+  const followed = { generation, pod: { uid, nodeName, revision, createdMs } };
+  if (series === undefined) return { ...followed, count: 0, firstMs: 0, lastMs: 0 };
+  const same = pods.find((pod) => pod.uid === series.pod.uid);
+  if (same !== undefined) return { ...series, generation, pod: { ...series.pod, nodeName: same.nodeName } };
+  if (generation !== series.generation || !isInService(series.pod.nodeName))
+    return { ...series, ...followed };
+  if (createdMs <= series.pod.createdMs) return series;
+  if (revision !== series.pod.revision) return { ...series, ...followed };
+  return { ...followed, count: series.count + 1, firstMs: series.firstMs || createdMs, lastMs: createdMs };
+}

@@ -1,0 +1,63 @@
+/** Decides whether a node is a problem. */
+import { joinNames } from '../../proto/text/join-names.ts';
+import { critical, passing, warning } from '../types/check-type.ts';
+import { isBeingRemoved, type RemovableNode } from './node-removal.ts';
+import {
+  type Condition,
+  conditionOf,
+  type Finding,
+  type Metadata,
+  type Timing,
+  timeOf,
+  undecided,
+  withMessage,
+} from './objects.ts';
+
+export interface ApiNode {
+  readonly metadata: Metadata;
+  readonly spec: RemovableNode['spec'] & { readonly unschedulable?: boolean };
+  readonly status: { readonly conditions?: readonly Condition[] };
+}
+
+export type Node = ReturnType<typeof readNode>;
+
+const shortages = { DiskPressure: 'disk space', MemoryPressure: 'memory', PIDPressure: 'process ids' };
+/** A kubelet reports its first status within this time of creating its Node. */
+const firstStatusMs = 10_000;
+
+export function readNode(node: ApiNode) {
+  const { metadata, spec, status } = node;
+  const ready = conditionOf(status, 'Ready');
+  const createdMs = timeOf(metadata.creationTimestamp);
+  const changedMs = timeOf(ready?.lastTransitionTime) || createdMs;
+  return {
+    name: metadata.name,
+    uid: metadata.uid,
+    isReady: ready?.status === 'True',
+    /** When the node became ready, or stopped being so. */
+    changedMs,
+    message: ready?.message,
+    isJoining: changedMs - createdMs < firstStatusMs || ready?.reason === 'NodeStatusNeverUpdated',
+    isCordoned: spec.unschedulable === true,
+    isBeingRemoved: isBeingRemoved(node),
+    shortages: Object.entries(shortages)
+      .filter(([type]) => conditionOf(status, type)?.status === 'True')
+      .map(([type, what]) => `${what} (${type})`),
+  };
+}
+
+/** `workloads` returns the names of the workloads that have pods on the node. */
+export function judgeNode(node: Node, workloads: () => string[], { nowMs, limits }: Timing): Finding {
+  const { name, uid, shortages } = node;
+  if (node.isBeingRemoved) return passing(`Node ${name} is being removed`);
+  if (node.isReady && shortages.length === 0) return passing(`Node ${name} is ready`);
+  if (node.isReady) return warning(`Node ${name} is short of ${shortages.join(' and ')}, and may evict pods`);
+  const output = withMessage(
+    `Node ${name} is ${node.isCordoned ? 'cordoned and ' : ''}not ready`,
+    node.message,
+  );
+  const limitMs = node.isCordoned || node.isJoining ? limits.rebootMs : limits.nodeMs;
+  if (nowMs - node.changedMs < limitMs) return undecided(output);
+  const names = joinNames(workloads());
+  return { ...critical(output + (names && `\nThe node has pods of ${names}`)), failedNodes: [{ name, uid }] };
+}

@@ -1,0 +1,150 @@
+/** Reduces a pod of about 10 kB to the few facts that the rules need, and words why it does not work. */
+import { type Condition, conditionOf, type Metadata, timeOf, withMessage } from './objects.ts';
+
+interface Termination {
+  readonly exitCode: number;
+  readonly reason?: string;
+  readonly message?: string;
+  readonly startedAt?: string;
+  readonly finishedAt?: string;
+}
+
+interface ContainerStatus {
+  readonly name: string;
+  readonly image: string;
+  readonly restartCount: number;
+  readonly state?: {
+    readonly running?: { readonly startedAt: string };
+    readonly waiting?: { readonly reason?: string; readonly message?: string };
+    readonly terminated?: Termination;
+  };
+  readonly lastState?: { readonly terminated?: Termination };
+}
+
+export interface ApiPod {
+  readonly metadata: Metadata;
+  readonly spec: {
+    readonly nodeName?: string;
+    readonly initContainers?: ReadonlyArray<{ name: string; restartPolicy?: string }>;
+    readonly affinity?: { nodeAffinity?: { requiredDuringSchedulingIgnoredDuringExecution?: NodeSelector } };
+  };
+  readonly status: {
+    readonly phase?: string;
+    readonly reason?: string;
+    readonly message?: string;
+    readonly conditions?: readonly Condition[];
+    readonly initContainerStatuses?: readonly ContainerStatus[];
+    readonly containerStatuses?: readonly ContainerStatus[];
+  };
+}
+
+interface NodeSelector {
+  readonly nodeSelectorTerms: ReadonlyArray<{
+    matchFields?: ReadonlyArray<{ operator: string; values: string[] }>;
+  }>;
+}
+
+/** The last time that a container has ended. */
+export interface Exit {
+  readonly container: string;
+  /** How often the container has ended in the life of its pod. */
+  readonly count: number;
+  readonly startedMs: number;
+  readonly endedMs: number;
+  /** When the container was started again, or 0 if it does not run. */
+  readonly restartedMs: number;
+  readonly text: string;
+}
+
+export type Pod = ReturnType<typeof readPod>;
+
+export function readPod({ metadata, spec, status }: ApiPod) {
+  const isInitStep = ({ name }: ContainerStatus) =>
+    spec.initContainers?.some((each) => each.name === name && each.restartPolicy !== 'Always');
+  const containers = [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])].filter(
+    (container) => !(isInitStep(container) && container.state?.terminated?.exitCode === 0),
+  );
+  const ready = conditionOf(status, 'Ready');
+  const scheduled = conditionOf(status, 'PodScheduled');
+  const createdMs = timeOf(metadata.creationTimestamp);
+  const hasEnded = status.phase === 'Failed' || status.phase === 'Succeeded';
+  const initStep = containers.find((container) => isInitStep(container) && container.state?.running);
+  const fault = containers.map(faultOf).find((text) => text !== '') ?? '';
+  const reason = () => {
+    if (hasEnded && status.reason) return withMessage(status.reason, status.message);
+    // What the scheduler adds about preemption is long, and rarely helps.
+    if (scheduled?.status === 'False')
+      return withMessage(
+        'it cannot be scheduled',
+        scheduled.message?.split(/ (?:no new claims|preemption:)/)[0],
+      );
+    return fault || (initStep ? `init container ${initStep.name} has not finished` : '');
+  };
+  return {
+    name: metadata.name,
+    uid: metadata.uid,
+    nodeName: spec.nodeName ?? intendedNode(spec),
+    revision: metadata.labels?.['pod-template-hash'] ?? metadata.labels?.['controller-revision-hash'] ?? '',
+    createdMs,
+    /** When a deleted pod should be gone, or 0 if the pod was not deleted. */
+    deadlineMs: timeOf(metadata.deletionTimestamp),
+    hasEnded,
+    isWaiting: status.phase === 'Pending' && initStep === undefined,
+    isReady: ready?.status === 'True',
+    /** When the pod became ready, or stopped being so. */
+    changedMs: timeOf(ready?.lastTransitionTime) || createdMs,
+    /** Whether a container has failed or cannot be created. */
+    hasFault: fault !== '',
+    /** Why the pod does not work, or '' if its status does not say. */
+    reason: reason(),
+    exits: containers.flatMap(exitOf),
+  };
+}
+
+/** Until the pod of a DaemonSet is scheduled, only its affinity names its node. */
+function intendedNode({ affinity }: ApiPod['spec']): string {
+  const selector = affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
+  return (
+    selector?.nodeSelectorTerms[0]?.matchFields?.find(({ operator }) => operator === 'In')?.values[0] ?? ''
+  );
+}
+
+function exitOf({ name, restartCount, state, lastState }: ContainerStatus): Exit[] {
+  const last = state?.terminated ?? lastState?.terminated;
+  if (!last?.finishedAt) return [];
+  const endedMs = timeOf(last.finishedAt);
+  return [
+    {
+      container: name,
+      count: restartCount + (state?.running ? 0 : 1),
+      // A program that could not be started has the start time 0.
+      startedMs: timeOf(last.startedAt) || endedMs,
+      endedMs,
+      restartedMs: timeOf(state?.running?.startedAt),
+      text: exitText(name, last),
+    },
+  ];
+}
+
+/** The text stays the same while the kubelet alternates between an attempt and a pause. */
+function faultOf({ name, image, state, lastState }: ContainerStatus): string {
+  if (state?.terminated) return state.terminated.exitCode === 0 ? '' : exitText(name, state.terminated);
+  const { reason, message } = state?.waiting ?? {};
+  if (reason === undefined || reason === 'ContainerCreating' || reason === 'PodInitializing') return '';
+  if (reason === 'CrashLoopBackOff' && lastState?.terminated) return exitText(name, lastState.terminated);
+  // Each layer puts its own words before the error of the registry.
+  if (reason === 'ErrImagePull' || reason === 'ImagePullBackOff')
+    return withMessage(`the image ${image} cannot be pulled`, message?.split(': ').slice(1).at(-1));
+  return withMessage(`container ${name} cannot start`, message ?? reason);
+}
+
+function exitText(name: string, { exitCode, reason, message }: Termination): string {
+  const how = reason === 'OOMKilled' ? 'ran out of memory (OOMKilled) and ended' : 'ended';
+  return withMessage(`container ${name} ${how} with exit code ${exitCode}`, message);
+}
+
+/** Says why a pod does not work. Only events tell of a volume that is missing, or a probe that fails. */
+export function explainPod({ name, uid, reason, isWaiting }: Pod): { text: string; eventsOf?: string } {
+  if (reason !== '') return { text: `Pod ${name}: ${reason}` };
+  return { text: `Pod ${name} ${isWaiting ? 'has not started' : 'is not ready'}`, eventsOf: uid };
+}

@@ -1,0 +1,27 @@
+/** Decides which objects the pattern of a check selects. */
+import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
+import { starsMatcher } from '../../proto/text/glob.ts';
+
+const kindPrefix = /^(?:node|deployment|statefulset|daemonset|cronjob)\//;
+
+export interface Selection {
+  /** The only namespace that the pattern can match, if there is one. */
+  readonly namespace: string | undefined;
+  /** Takes the name of an item, such as `deployment/shop/web` or `node/worker-1`. */
+  has(id: string): boolean;
+}
+
+export function selectionOf({ include, exclude }: ItemPattern): Selection {
+  const isIncluded = matcherOf(include);
+  const exclusions = exclude.map(matcherOf);
+  return {
+    namespace: /^([^*/]+)\//.exec(include.replace(kindPrefix, ''))?.[1],
+    has: (id) => isIncluded(id) && !exclusions.some((isExcluded) => isExcluded(id)),
+  };
+}
+
+/** The kind counts only if the pattern spells it out, or `d*` would select all Deployments. */
+function matcherOf(pattern: string): (id: string) => boolean {
+  const matches = starsMatcher(pattern);
+  return kindPrefix.test(pattern) ? matches : (id) => matches(id.replace(kindPrefix, ''));
+}
