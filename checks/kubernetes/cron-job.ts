@@ -12,10 +12,9 @@ import {
   newest,
   type Timing,
   timeOf,
-  undecided,
   withMessage,
 } from './objects.ts';
-import { explainPod, type Pod } from './pod.ts';
+import type { Pod } from './pod.ts';
 
 export interface ApiCronJob {
   readonly metadata: Metadata;
@@ -130,9 +129,9 @@ export function judgeCronJob(
   if (failure) return [{ ...critical(`${title} ${failure.text}`), eventsOf: failure.eventsOf }, record];
   const late = lateness(cronJob, jobs, Math.max(succeededMs, scheduleMs), timing);
   const output = `${title} ${succeededMs === 0 ? 'has not succeeded yet' : `last succeeded at ${timeText(succeededMs)}`}`;
-  // A Job may have failed and been removed before this check began.
+  // A Job may have failed and been removed before this check began, so an open problem keeps its status.
   const isUnknown = succeededMs < Math.min(cronJob.scheduledMs, record.seenMs);
-  return [late ?? (isUnknown ? undecided(output) : passing(output)), record];
+  return [{ ...(late ?? passing(output)), isInconclusive: isUnknown }, record];
 }
 
 function waitOf({ name, uid, isActive, hasRunPods, createdMs, pods }: JobWithPods): Failure[] {
@@ -141,18 +140,19 @@ function waitOf({ name, uid, isActive, hasRunPods, createdMs, pods }: JobWithPod
     return [{ atMs: createdMs, text: `cannot start. Job ${name} has no pod`, eventsOf: uid }];
   return pods
     .filter((pod) => pod.isWaiting)
-    .map((pod) => {
-      const { text, eventsOf } = explainPod(pod);
-      return { atMs: pod.createdMs, text: `cannot start. ${text}`, eventsOf };
-    });
+    .map(({ createdMs, reason, uid }) => ({
+      atMs: createdMs,
+      text: withMessage('cannot start its pod', reason),
+      eventsOf: reason === '' ? uid : undefined,
+    }));
 }
 
 function failedJob(jobs: readonly JobWithPods[]): Failure | undefined {
   const [job] = jobs.toSorted((a, b) => b.failedMs - a.failedMs);
   if (!job?.failedMs) return undefined;
   const pod = newest(job.pods.filter(({ reason }) => reason !== ''));
-  const texts = [...(pod ? [explainPod(pod).text] : []), withMessage(`Job ${job.name}`, job.message)];
-  return { atMs: job.failedMs, text: `has failed. ${texts.join('\n')}` };
+  const ofJob = withMessage(`Job ${job.name}`, job.message);
+  return { atMs: job.failedMs, text: pod ? `has failed: ${pod.reason}\n${ofJob}` : `has failed. ${ofJob}` };
 }
 
 /** Finds a Job that has failed and was removed between two runs of the check. */
@@ -165,7 +165,7 @@ function removedJob(
     return undefined;
   return {
     atMs: scheduledMs,
-    text: `has failed. The Job of ${timeText(scheduledMs)} did not succeed, and was removed`,
+    text: `has no success for its Job of ${timeText(scheduledMs)}, and Kubernetes has removed that Job`,
   };
 }
 

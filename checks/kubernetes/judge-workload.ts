@@ -20,7 +20,7 @@ export interface WorkloadRecord {
   crashes?: readonly Crashes[] | undefined;
   replacements?: Replacements | undefined;
   /** The last crash loop, which outlasts its pod. */
-  loop?: { readonly podUid: string; readonly text: string; readonly seenMs: number } | undefined;
+  loop?: { podUid: string; podCreatedMs: number; text: string; seenMs: number } | undefined;
 }
 
 /** The nodes by name, or null if the check may not read them. */
@@ -47,13 +47,18 @@ export function judgeWorkload(
       crashing.length === 0 ? undefined : crashing.slice(0, crashesKeptMax).map(({ crashes }) => crashes),
     replacements: countReplacements(
       workload.generation,
-      state.live,
+      state,
       state.isInService,
       earlier.replacements,
       timing,
     ),
     loop: looping
-      ? { podUid: looping.pod.uid, text: looping.exit.text, seenMs: timing.nowMs }
+      ? {
+          podUid: looping.pod.uid,
+          podCreatedMs: looping.pod.createdMs,
+          text: looping.exit.text,
+          seenMs: timing.nowMs,
+        }
       : unprovenLoop(state, earlier),
   };
   const finding =
@@ -87,8 +92,11 @@ function stateOf(workload: Workload, pods: readonly Pod[], nodes: Nodes, timing:
     onFailedNodes: isExcused ? [] : onFailedNodes,
     working: reachable.filter((pod) => pod.isReady),
     notWorking: live.filter((pod) => !pod.isReady || isOnFailedNode(pod)),
-    overdue: present.find((pod) => pod.deadlineMs !== 0 && pod.deadlineMs < timing.nowMs),
-    lastEnded: newest(pods.filter((pod) => pod.hasEnded)),
+    // A StatefulSet waits even for a pod that has ended, which a finalizer can keep.
+    overdue: (workload.kind === 'StatefulSet' ? pods : present).find(
+      (pod) => pod.deadlineMs !== 0 && pod.deadlineMs < timing.nowMs,
+    ),
+    evicted: pods.filter((pod) => pod.isEvicted),
     nodeOf,
     /** Since when a pod does not work. A pod gets the full time to start again when its node returns. */
     failedMs: (pod: Pod) =>
@@ -133,7 +141,8 @@ function clocksOf(state: State, earlier: WorkloadRecord): WorkloadRecord {
 function unprovenLoop({ live, nowMs, limits }: State, { loop }: WorkloadRecord): WorkloadRecord['loop'] {
   if (loop === undefined || live.some((pod) => pod.uid === loop.podUid)) return undefined;
   const replacedMs = Math.min(loop.seenMs, newest(live)?.createdMs ?? nowMs);
-  return nowMs - replacedMs < limits.podMs ? loop : undefined;
+  // After a rollback, only older pods may remain.
+  return replacedMs > loop.podCreatedMs && nowMs - replacedMs < limits.podMs ? loop : undefined;
 }
 
 function loopProblem(
@@ -141,20 +150,20 @@ function loopProblem(
   { loop, replacements }: WorkloadRecord,
   looping?: Crashing,
 ): Finding | null {
-  const { title, workload, limits, lastEnded } = state;
+  const { title, workload, limits, evicted } = state;
   if (looping !== undefined) {
     const { pod, exit } = looping;
     const logs = `kubectl logs -n ${workload.namespace} ${pod.name} -c ${exit.container} --previous`;
     return { ...critical(`${title} is in a crash loop: ${exit.text}\nSee: ${logs}`), eventsOf: pod.uid };
   }
   if (replacements !== undefined && isLoop(replacements, state)) {
-    const reason = lastEnded && lastEnded.createdMs >= replacements.firstMs ? lastEnded.reason : '';
+    const reason = newest(evicted.filter((pod) => pod.createdMs >= replacements.firstMs))?.reason ?? '';
     const output = withMessage(`${title} keeps losing its pods soon after they start`, reason);
-    return { ...critical(output), eventsOf: reason === '' ? workload.uid : undefined };
+    return { ...critical(output), eventsOf: reason === '' ? replacements.lostUid : undefined };
   }
   if (loop === undefined) return null;
   return critical(
-    `${title} was in a crash loop, and its pods have not yet run for ${durationText(limits.podMs)}. Before, ${loop.text}`,
+    `${title} was in a crash loop, and its new pods have not yet run for ${durationText(limits.podMs)}. Before, ${loop.text}`,
   );
 }
 
@@ -164,7 +173,7 @@ function timeProblem(state: State, { downMs, lackingMs, updatingMs }: WorkloadRe
   const stepMs = limits.podMs + workload.minReadyMs;
   const stuck = state.notWorking.filter((pod) => hasLasted(state.failedMs(pod), limits.podMs));
   const revision = stuck.length > 0 ? newRevision(state.live) : null;
-  // After a rollout that was ended on purpose, as by a partition, one new pod of several may fail like any pod.
+  // While a pause or a partition holds a rollout, it is stuck only if none of its new pods works.
   const isRollout = state.isUpdating || !state.working.some((pod) => pod.revision === revision);
   const stuckNew = isRollout ? stuck.find((pod) => pod.revision === revision) : undefined;
   const problem = (status: Finding['status'], summary: string): Finding => {
@@ -199,7 +208,7 @@ function noProblem(state: State, crashing: readonly Crashing[]): Finding {
 }
 
 function countText({ working, wanted }: State): string {
-  return `${working.length} of ${wanted} ${wanted === 1 ? 'pod' : 'pods'} working`;
+  return `${working.length} of ${wanted} pods working`;
 }
 
 /** Returns the revision that has appeared last, or null if all pods have the same one. */
@@ -224,7 +233,7 @@ function explain(state: State, stuck?: Pod): ReturnType<typeof explainPod> {
   }
   if (workload.refusal)
     return {
-      text: withMessage('Pods cannot be created', workload.refusal.replace(/^pods "\S+" is forbidden: /, '')),
+      text: withMessage('Pods cannot be created', workload.refusal),
     };
   if (state.live.length < state.wanted) return { text: 'Pods are missing', eventsOf: workload.uid };
   return {

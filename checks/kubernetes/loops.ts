@@ -5,7 +5,7 @@
 import { newest, type Timing } from './objects.ts';
 import type { Exit, Pod } from './pod.ts';
 
-/** Failures in a row, without a run of `limits.podMs` between them. */
+/** Failures in a row, without a long run between them. */
 interface Series {
   readonly count: number;
   readonly firstMs: number;
@@ -21,6 +21,8 @@ export interface Crashes extends Series {
 /** The replacements in a workload, and the new pod that the check follows to see whether it lasts. */
 export interface Replacements extends Series {
   readonly generation: number;
+  /** The UID of the last pod that was replaced. */
+  readonly lostUid?: string;
   readonly pod: Pick<Pod, 'uid' | 'nodeName' | 'revision' | 'createdMs'>;
 }
 
@@ -32,8 +34,12 @@ export function isLoop({ count, firstMs, lastMs }: Series, { limits }: Timing): 
 /** Returns the containers that have crashed at least twice in a row, the longest series first. */
 export function countCrashes(pods: readonly Pod[], earlier: readonly Crashes[], timing: Timing) {
   const { nowMs, limits } = timing;
-  const isRepeated = ({ count, startedMs, endedMs, restartedMs }: Exit) =>
-    count >= 2 && endedMs - startedMs < limits.podMs && nowMs - (restartedMs || nowMs) < limits.podMs;
+  const isRepeated = ({ count, startedMs, endedMs, restartedMs }: Exit) => {
+    const runMs = endedMs - startedMs;
+    // A container that crashes every 12 minutes has not recovered after 10.
+    const recoveryMs = runMs < limits.podMs ? limits.podMs : limits.crashPauseMs;
+    return count >= 2 && runMs < limits.crashPauseMs && nowMs - (restartedMs || nowMs) < recoveryMs;
+  };
   const found = pods.flatMap((pod) =>
     pod.exits.filter(isRepeated).map((exit) => {
       const key = `${pod.uid}/${exit.container}`;
@@ -69,7 +75,7 @@ function estimate(pod: Pod, { count: total, startedMs, endedMs }: Exit, { limits
  */
 export function countReplacements(
   generation: number,
-  pods: readonly Pod[],
+  { live: pods, evicted }: Record<'live' | 'evicted', readonly Pod[]>,
   isInService: (nodeName: string) => boolean,
   earlier: Replacements | undefined,
   { nowMs, limits }: Timing,
@@ -80,12 +86,31 @@ export function countReplacements(
   if (next === undefined) return series?.generation === generation ? series : undefined;
   const { uid, nodeName, revision, createdMs } = next;
   const followed = { generation, pod: { uid, nodeName, revision, createdMs } };
-  if (series === undefined) return { ...followed, count: 0, firstMs: 0, lastMs: 0 };
+  if (series === undefined) return { ...followed, ...evictionsBefore(next, evicted, limits.podMs) };
   const same = pods.find((pod) => pod.uid === series.pod.uid);
   if (same !== undefined) return { ...series, generation, pod: { ...series.pod, nodeName: same.nodeName } };
   if (generation !== series.generation || !isInService(series.pod.nodeName))
     return { ...series, ...followed };
   if (createdMs <= series.pod.createdMs) return series;
   if (revision !== series.pod.revision) return { ...series, ...followed };
-  return { ...followed, count: series.count + 1, firstMs: series.firstMs || createdMs, lastMs: createdMs };
+  return {
+    ...followed,
+    lostUid: series.pod.uid,
+    count: series.count + 1,
+    firstMs: series.firstMs || createdMs,
+    lastMs: createdMs,
+  };
+}
+
+/** A Deployment keeps its evicted pods, which show the replacements from before the check began. */
+function evictionsBefore(pod: Pod, evicted: readonly Pod[], lifeMsMax: number): Series {
+  const series = { count: 0, firstMs: 0, lastMs: pod.createdMs };
+  let replacedMs = pod.createdMs;
+  for (const { revision, createdMs } of evicted.toSorted((a, b) => b.createdMs - a.createdMs)) {
+    if (revision !== pod.revision || replacedMs - createdMs >= lifeMsMax) break;
+    series.count += 1;
+    series.firstMs = replacedMs;
+    replacedMs = createdMs;
+  }
+  return series;
 }

@@ -47,6 +47,7 @@ export function limitsOf(graceMs: number) {
     podMs: graceMs,
     outageMs: graceMs / 2,
     crashingMs: graceMs / 2,
+    crashPauseMs: graceMs * 1.5,
     lateJobMs: graceMs * 1.5,
     nodeMs: shortMs / 5,
     rebootMs: graceMs * 1.5,
@@ -91,7 +92,9 @@ export function withMessage(text: string, message = ''): string {
   const line = withoutMiddle(
     message
       .replace(/\s+/g, ' ')
-      .replace(/[. ]{1,3}$/, '')
+      .replace(/[.: ]{1,3}$/, '')
+      // Each refused pod has another random name.
+      .replace(/^.*?pods "\S+" is forbidden: /, '')
       .trim(),
     400,
   );

@@ -89,6 +89,7 @@ export function readPod({ metadata, spec, status }: ApiPod) {
     /** When a deleted pod should be gone, or 0 if the pod was not deleted. */
     deadlineMs: timeOf(metadata.deletionTimestamp),
     hasEnded,
+    isEvicted: status.reason === 'Evicted',
     isWaiting: status.phase === 'Pending' && initStep === undefined,
     isReady: ready?.status === 'True',
     /** When the pod became ready, or stopped being so. */
