@@ -50,6 +50,7 @@ export const leaderCommands = [
   'site.checks',
   ...['node.silent', 'link.failed', 'link.recovered', 'node.failedAlone', 'site.resolved', 'cron.remotePing'],
   'maintenance.expire',
+  'node.forget',
 ];
 
 export const agents = ['web-1', 'web-2'];
@@ -285,7 +286,6 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
   ],
   'node.left': [exit('node.left')],
   'node.reap': [exit('node.reap')],
-  'node.forget': [exit('node.forget')],
   'node.retire': [
     (w) => request('node.retire', { node: anyNode(w), evenIfAlive: w.random.chance(0.5) }),
     (w) => request('node.leaving', identity(agent(w))),

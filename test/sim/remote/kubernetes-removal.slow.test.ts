@@ -59,7 +59,7 @@ test('nodes that are not being removed after all are one message when they die',
   await run(2_000);
   for (const name of [...dying, 'typo']) cluster.host(name).end('power');
   await run(2 * minuteMs);
-  expect(observer.told().sort()).toEqual([`firing ${dying.join(' ')}`, 'firing typo']);
+  expect(observer.told()).toEqual([`firing ${dying.join(' ')} typo`]);
 });
 
 test('a taint stops counting when the API cannot be read for long', async () => {
@@ -90,7 +90,6 @@ test('a Node that is deleted afterwards is notified and then ends, unless it was
     'firing off',
     'resolved off',
   ]);
-  console.log(observer.messages.map((m) => m.title + '\n' + m.text).join('\n--\n'));
   expect(Object.keys(await cluster.catalog()).filter((name) => !name.includes('/'))).toEqual([
     'a',
     'kept',
