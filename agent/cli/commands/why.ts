@@ -43,6 +43,8 @@ export function command(io: Io): Command {
         if (checks.length > 0 && !checks.some(({ CheckID }) => isLivenessCheckId(CheckID))) {
           return await printFailedCheck(api, node, options, io);
         }
+        const ofSite = failingSiteChecks(checks);
+        if (ofSite.length > 0) return await printSiteChecks(ofSite, options, io);
         for (const { CheckID, Type, Output } of options.format === 'json' ? [] : checks)
           if (Type === 'refused') await io.print(`${stripControlChars(`${node}/${CheckID}: ${Output}`)}\n`);
         // The liveness check has a warning while all hosts of a site are shut down.
@@ -94,6 +96,23 @@ async function printFailedCheck(api: Api, node: string, options: SharedOptions, 
   for (const line of agentLines(failed.Evidence) ?? outputText(failed.Output).split('\n'))
     await io.print(`  ${stripControlChars(line)}\n`);
   await printSince(since, io);
+}
+
+/** Returns the failing checks with `once_per_site` and their items, unless the site itself is down. */
+function failingSiteChecks(checks: readonly ApiCheck[]): ApiCheck[] {
+  const ids = checks.flatMap(({ CheckID, Definition }) => (Definition?.AliasNode ? CheckID : []));
+  const failing = checks.filter((check) => !['passing', 'pending'].includes(statusOf(check)));
+  if (failing.some(({ CheckID }) => isLivenessCheckId(CheckID))) return [];
+  return failing.filter(({ CheckID, Definition }) => ids.some((id) => id === (Definition?.ItemOf ?? CheckID)));
+}
+
+async function printSiteChecks(checks: readonly ApiCheck[], options: SharedOptions, io: Io): Promise<void> {
+  if (options.format === 'json') return printJson(io, checks);
+  for (const check of checks) {
+    const { Node, CheckID, LastChange, Output } = check;
+    await io.print(`${stripControlChars(`${Node}/${CheckID}`)} became ${statusOf(check)} at ${LastChange}.\n`);
+    for (const line of outputText(Output).split('\n')) await io.print(`  ${stripControlChars(line)}\n`);
+  }
 }
 
 /** Throws `Exit` with the right commands if the name is that of a service or check, and not of a node. */

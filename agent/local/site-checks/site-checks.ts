@@ -110,7 +110,11 @@ export class SiteChecks {
     const row = { id: `${id}:refused`, name, notes, serviceId: '', type: 'refused', status: 'warning' };
     const definition = withLabels({ ...check, affectsDiscovery: false });
     this.#refused.add(id);
-    this.#ports.state.putCheck({ ...row, definition, output: `This check is not run: ${reason}.` });
+    const { state } = this.#ports;
+    const output = `This check is not run: ${reason}.`;
+    state.putCheck({ ...row, definition, output });
+    const shown = state.check(row.id);
+    if (shown?.status === 'warning' && shown.output !== output) state.changeOutput(row.id, 'warning', output);
   }
 
   #endWarning(id: string): void {

@@ -103,6 +103,8 @@ export function useAllProblems(params: Params): ApiProblemPage | undefined {
  * Whether an agent actively runs this check, unlike a TTL check for example. Only such a check can be run on
  * demand and has a duration.
  */
-export function hasRuns({ Type }: ListedCheck): boolean {
+export function hasRuns({ Type, NodeKind }: ListedCheck): boolean {
+  // The check of a site moves between agents, so no agent has all its runs.
+  if (NodeKind === 'site') return false;
   return !['ttl', 'alias', 'maintenance', 'cron_job', 'refused', ''].includes(Type);
 }
