@@ -101,16 +101,22 @@ async function printFailedCheck(api: Api, node: string, options: SharedOptions, 
 /** Returns the failing checks with `once_per_site` and their items, unless the site itself is down. */
 function failingSiteChecks(checks: readonly ApiCheck[]): ApiCheck[] {
   const ids = checks.flatMap(({ CheckID, Definition }) => (Definition?.AliasNode ? CheckID : []));
-  const failing = checks.filter((check) => !['passing', 'pending'].includes(statusOf(check)));
+  const failing = checks.filter(
+    (check) => !['passing', 'pending'].includes(check.RollcallStatus ?? check.Status),
+  );
   if (failing.some(({ CheckID }) => isLivenessCheckId(CheckID))) return [];
-  return failing.filter(({ CheckID, Definition }) => ids.some((id) => id === (Definition?.ItemOf ?? CheckID)));
+  return failing.filter(({ CheckID, Definition }) =>
+    ids.some((id) => id === (Definition?.ItemOf ?? CheckID)),
+  );
 }
 
 async function printSiteChecks(checks: readonly ApiCheck[], options: SharedOptions, io: Io): Promise<void> {
   if (options.format === 'json') return printJson(io, checks);
   for (const check of checks) {
     const { Node, CheckID, LastChange, Output } = check;
-    await io.print(`${stripControlChars(`${Node}/${CheckID}`)} became ${statusOf(check)} at ${LastChange}.\n`);
+    await io.print(
+      `${stripControlChars(`${Node}/${CheckID}`)} became ${check.RollcallStatus ?? check.Status} at ${LastChange}.\n`,
+    );
     for (const line of outputText(Output).split('\n')) await io.print(`  ${stripControlChars(line)}\n`);
   }
 }

@@ -2,6 +2,8 @@
  * Keeps asking the leader whether this agent should run its checks with `once_per_site`, and reports the
  * results of those that it runs. `server/leader/site-checks/leases.ts` decides.
  */
+
+import { fingerprintOf } from '../../../checks/saved-check.ts';
 import { type ErrorCode, isExpected } from '../../../proto/errors.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
@@ -10,7 +12,6 @@ import { withLabels } from '../../../proto/schema/check-labels.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { siteCheckLimits } from '../../../proto/schema/limits.ts';
 import { notFinalizedText } from '../../../proto/version.ts';
-import { fingerprintOf } from '../../../checks/saved-check.ts';
 import type { LocalState } from '../local-state.ts';
 import { LeasedCheck, type LeasedCheckPorts } from './leased-check.ts';
 

@@ -36,7 +36,9 @@ async function startedSite(options: Partial<RemoteClusterOptions> = {}) {
   const spy = vi.spyOn(LocalRuntime, 'open').mockImplementation((ports) => {
     const { load } = ports.checkTypes;
     ports.checkTypes.load = async (type) =>
-      type === 'os_service' ? { run: async (_, context) => apps.run(ports.config.nodeName, context) } : load(type);
+      type === 'os_service'
+        ? { run: async (_, context) => apps.run(ports.config.nodeName, context) }
+        : load(type);
     return open(ports);
   });
   onTestFinished(() => spy.mockRestore());
@@ -60,10 +62,12 @@ async function startedSite(options: Partial<RemoteClusterOptions> = {}) {
 }
 
 test('an item stays one problem through an upgrade, an election and the death of the host that runs it', async () => {
-  const { cluster, system, observer, run, apps, failWeb, replaceAgents, reader } = await startedSite({ servers: 3 });
+  const { cluster, system, observer, run, apps, failWeb, replaceAgents, reader } = await startedSite({
+    servers: 3,
+  });
   await failWeb();
   expect(observer.message('firing prod/apps:web').text).toMatch(/exit code 3/);
-  expect(JSON.stringify(observer.messages)).toContain('prod: apps: web is critical');
+  expect(observer.message('firing prod/apps:web').title).toBe('prod: apps: web is critical');
   expect(new Set(apps.readers).size).toBe(1);
   const rows = Object.keys(await cluster.catalog()).filter((key) => key.includes('apps'));
   expect(rows).toEqual(['prod/apps', 'prod/apps:web']);
@@ -89,8 +93,14 @@ test('an item stays one problem through an upgrade, an election and the death of
 
   apps.web = passing('web works');
   await run(90_000);
-  expect(observer.told().filter((line) => !line.includes(leader.name))).toEqual([`firing ${dying.name}`, 'resolved prod/apps:web']);
-  expect(observer.logged(/^check.*apps/)).toEqual(['check.changed prod/apps:web passing', 'check.removed prod/apps:web']);
+  expect(observer.told().filter((line) => !line.includes(leader.name))).toEqual([
+    `firing ${dying.name}`,
+    'resolved prod/apps:web',
+  ]);
+  expect(observer.logged(/^check.*apps/)).toEqual([
+    'check.changed prod/apps:web passing',
+    'check.removed prod/apps:web',
+  ]);
 });
 
 test('a failure of the check counts only if other hosts see it too, and ends if one host does not', async () => {
@@ -136,9 +146,8 @@ test('a dark site is one problem, also for a receiver of only the check', async 
   cluster.link('prod').isUp = true;
   await run(3 * minuteMs);
   for (const receiver of ['ops', 'dev'])
-    expect(observer.told(receiver)).toEqual(['firing prod/apps:web', 'firing prod', expect.stringMatching(/resolved prod$/)]);
+    expect(observer.told(receiver)).toEqual(['firing prod/apps:web', 'firing prod', 'resolved prod']);
   expect(await cluster.catalog()).toMatchObject({ 'prod/apps': 'passing', 'prod/apps:web': 'critical' });
-  console.log(observer.messages.map((m) => JSON.stringify([m.kind,(m as any).title,m.text])).join('\n'));
 });
 
 test('a check that no host has any more goes away with its items', async () => {
@@ -180,12 +189,26 @@ test('a host writes only a few ordinary checks, and only of its own site', async
   const agent = (node: string) => ({ node, nodeId: nodes.find(({ name }) => name === node)!.id });
   const ask = async (given: Partial<ParamsOf<'site.lease'>>) => {
     const params = { ...agent('r1'), check: 'apps', isRunning: given.report !== undefined, ...given };
-    const answer = cluster.host('r1').api!.rpc.call('site.lease', params, { token: tokenOf('r1', 'agent') })
-      .then(({ isHolder }) => isHolder, ({ code }) => code);
+    const answer = cluster
+      .host('r1')
+      .api!.rpc.call('site.lease', params, { token: tokenOf('r1', 'agent') })
+      .then(
+        ({ isHolder }) => isHolder,
+        ({ code }) => code,
+      );
     await run(1_000);
     return answer;
   };
-  const row = { id: 'apps', name: 'apps', notes: '', status: 'critical', output: '', serviceId: '', type: '', definition: {} } as const;
+  const row = {
+    id: 'apps',
+    name: 'apps',
+    notes: '',
+    status: 'critical',
+    output: '',
+    serviceId: '',
+    type: '',
+    definition: {},
+  } as const;
   const report = { check: row, items: [], outcome: 'worked' as const, memory: '' };
   expect(await ask({ ...agent('k1'), report })).toBe('PERMISSION_DENIED');
   expect(await ask({ check: '_node_maintenance' })).toBe('BAD_REQUEST');

@@ -177,3 +177,17 @@ test('why says why a host was gone, also if it has only rebooted', async () => {
     expect([code, out]).toEqual([0, expect.stringContaining(Output)]);
   }
 });
+
+test.each([
+  ['passing', /^prod\/apps:web became critical at 2026-11-22T03:00:00Z\.\n {2}exit code 3\n$/],
+  ['critical', /^prod was declared failed/],
+])('why shows the failing items of a site only while the site is up (%s)', async (Status, expected) => {
+  const common = { Node: 'prod', LastChange: '2026-11-22T03:00:00Z', Output: 'exit code 3' };
+  const body = [
+    { ...common, CheckID: 'serfHealth', Status, Definition: {} },
+    { ...common, CheckID: 'apps', Status: 'passing', Definition: { AliasNode: 'k1' } },
+    { ...common, CheckID: 'apps:web', Status: 'critical', Definition: { ItemOf: 'apps' } },
+  ];
+  const answers = { ...log(event(40, { Kind: 'node.failed' })), 'GET /v1/health/node/prod': { body } };
+  expect((await ask(answers, ['why', 'prod'])).out).toMatch(expected);
+});
