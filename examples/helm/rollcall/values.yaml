@@ -17,7 +17,7 @@ imagePullSecrets: []
 # The check of nodes and workloads, which one of the agents runs. It also accepts the other keys of a `kubernetes` check.
 clusterCheck:
   enabled: true
-  # Selects workloads by NAMESPACE/NAME, such as "shop/*".
+  # Selects workloads by NAMESPACE/NAME, such as "shop/*". To keep the nodes, leave "*" and use `exclude`.
   pattern: "*"
   exclude: []
   interval: 30s
