@@ -196,8 +196,11 @@ function timeProblem(state: State, { downMs, lackingMs, updatingMs }: WorkloadRe
 function noProblem(state: State, crashing: readonly Crashing[]): Finding {
   const { title, working, nowMs, limits } = state;
   const output = `${title} has ${countText(state)}`;
-  if (state.notWorking.length > 0 || working.length < state.wanted || state.isUpdating)
-    return undecided(`${output}. ${explain(state).text}`);
+  if (state.notWorking.length > 0 || working.length < state.wanted || state.isUpdating) {
+    const { text, eventsOf } = explain(state);
+    // Events are worth a request only for `rollcall check test`, which shows passing items too.
+    return { ...undecided(`${output}. ${text}`), eventsOf: state.isFirstRun ? eventsOf : undefined };
+  }
   // A container has not recovered until it has clearly outlasted its previous run.
   const restarted = crashing.find(
     ({ exit }) => nowMs - exit.restartedMs < 2 * (exit.endedMs - exit.startedMs) + limits.podMs / 20,
