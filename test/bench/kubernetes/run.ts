@@ -43,6 +43,8 @@ async function send(method: string, path: string, value?: object): Promise<strin
 }
 
 async function startApiServer(): Promise<void> {
+  // Fail before anything runs if a program is missing.
+  for (const program of ['etcd', 'kube-apiserver']) execFileSync(program, ['--version']);
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   writeFileSync(join(folder, 'key'), privateKey.export({ type: 'sec1', format: 'pem' }));
   writeFileSync(join(folder, 'tokens'), `${token},admin,admin,system:masters\n`);

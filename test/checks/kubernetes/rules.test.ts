@@ -54,7 +54,7 @@ describe('during the whole story', () => {
     ['deployment/one-port', 'warning', 10, 10.5, 'has 1 of 2 pods working'],
     ['statefulset/terminating', 'warning', 11, 11.5, 'terminating-1 is stuck in Terminating'],
     ['cronjob/fails', 'critical', 0, 2.5, 'exit code 8'],
-    ['cronjob/fails-unseen', 'critical', 0, 2.5, 'has removed that Job'],
+    ['cronjob/fails-unseen', 'critical', 0, 2.5, 'exit code 8'],
     ['cronjob/repaired', 'critical passing', 0, 2.5, 'exit code 9'],
     ['cronjob/no-image', 'critical', 10, 11.5, 'cannot be pulled'],
     ['cronjob/quota', 'critical', 10, 11.5, 'exceeded quota'],
@@ -227,9 +227,13 @@ describe('a CronJob', () => {
     expect(await judge(later(frame, 30), 'cronjob/hangs')).toBe('warning');
   });
 
+  test('whose failed Job was removed between two runs is critical', async () => {
+    expect(await judge(frameAt(3), 'cronjob/fails-unseen')).toBe('critical');
+  });
+
   test('is not late for the time in which it was suspended', async () => {
-    expect(await judge(later(frameAt(10), 14), 'cronjob/resumed')).not.toBe('warning');
-    expect(await judge(later(frameAt(10), 18), 'cronjob/resumed')).toBe('warning');
+    expect(await judge(later(frameAt(10.25), 14), 'cronjob/resumed')).toBe('unchanged');
+    expect(await judge(later(frameAt(10.25), 18), 'cronjob/resumed')).toBe('warning');
   });
 
   test.each([
