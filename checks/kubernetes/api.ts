@@ -10,7 +10,7 @@ import type { ProxyFor } from '../host/network/http-proxy.ts';
 import { networkError } from '../host/network/network-error.ts';
 import { type Credentials, serviceAccountCredentials } from './credentials.ts';
 
-/** A page of 250 pods has about 2.5 MB, and parsing it blocks the agent for about 20 ms. */
+/** A page of 250 pods has about 2.5 MB, and parsing it blocks the agent for about 50 ms. */
 const objectsPerPage = 250;
 const pageBytesMax = 64 * 1_048_576;
 
