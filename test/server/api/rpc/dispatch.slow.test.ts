@@ -616,7 +616,7 @@ test('the token of a remote host changes only its own node', async () => {
       'journal.deliver',
       'liveness.confirmLeave',
     ],
-    ...['liveness.reportGaps', 'node.kubernetesDeleted', 'node.leaving'],
-    ...['silence.put', 'site.lease', 'targets.report'],
+    ...['liveness.reportGaps', 'node.kubernetesDeleted', 'node.leaving', 'silence.put'],
+    ...['site.lease', 'targets.report'],
   ]);
 });
