@@ -3,7 +3,6 @@
  * and stop when leadership is lost (`revokeLeadership`).
  */
 
-import { forgetRemovedNodes } from './removed-nodes.ts';
 import { setMaxListeners } from 'node:events';
 import type { DefaultPolicy } from '../../proto/acl/authorizer.ts';
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
@@ -40,6 +39,7 @@ import { RemoteLiveness } from './liveness/remote/remote-liveness.ts';
 import { LostHistory } from './lost-history.ts';
 import { monitorOutages } from './outage-monitor.ts';
 import { RateLimits } from './rate-limits.ts';
+import { forgetRemovedNodes } from './removed-nodes.ts';
 import { trimEvents } from './retention.ts';
 import { type LeaderMonitor, startLeaderMonitor } from './self-monitoring/leader-monitor.ts';
 import { SessionExpiry } from './session-expiry.ts';

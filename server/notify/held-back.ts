@@ -2,7 +2,7 @@
  * Says what a problem is notified in place of. Routes and the filters of subscribers both ask here, so that
  * whoever selects a small thing hears of the larger problem that holds it back.
  */
-import { dependencyOnHost, hostOfNodeItem, runsNode } from '../state/fsm/problems/kubernetes-nodes.ts';
+
 import { groupBy } from '../../proto/runtime/group-by.ts';
 import { isReservedCheckId, isReservedServiceId } from '../../proto/schema/built-in-checks.ts';
 import { isRemoteHost, isSite } from '../../proto/schema/catalog.ts';
@@ -11,6 +11,7 @@ import type { Problem, ProblemSubject } from '../../proto/schema/rpc/problems.ts
 import { isExpectedToAnswer } from '../state/catalog/site-counts.ts';
 import { cronCheckId } from '../state/fsm/fleet/state.ts';
 import type { Failure } from '../state/fsm/problems/dependencies.ts';
+import { dependencyOnHost, hostOfNodeItem, runsNode } from '../state/fsm/problems/kubernetes-nodes.ts';
 import { onlyAgentOf, reportingNodeOf } from '../state/fsm/problems/link-parents.ts';
 import { serviceSubject, subjectOf } from '../state/fsm/problems/subject.ts';
 import { hostsOfSite } from '../state/fsm/sites/state.ts';

@@ -3,7 +3,6 @@
  * decides how long a batch waits for further problems. Times are cluster time in milliseconds.
  */
 
-import { collectKubernetesNodes, isAboutKubernetesNode } from './kubernetes-nodes.ts';
 import { groupBy } from '../../../proto/runtime/group-by.ts';
 import type { Incident } from '../../state/fsm/tables/notify.ts';
 import { alertBytesMax } from '../alert-list.ts';
@@ -12,6 +11,7 @@ import { outageOf } from '../suppression/outage-guard.ts';
 import { isWorse, type News } from './due.ts';
 import type { IndexedIncident } from './incident-index.ts';
 import { oldestFirst } from './known-problems.ts';
+import { collectKubernetesNodes, isAboutKubernetesNode } from './kubernetes-nodes.ts';
 import {
   combine,
   combinedLane,

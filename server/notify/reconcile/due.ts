@@ -3,11 +3,11 @@
  * and that the receiver has not been told about yet. The code calls such a problem "due".
  */
 
-import { dependencyOnHost, hostDependenciesOf } from '../../state/fsm/problems/kubernetes-nodes.ts';
 import { afterParentMs } from '../../../proto/schema/constants.ts';
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { hasParent } from '../../state/fsm/problems/dependencies.ts';
+import { dependencyOnHost, hostDependenciesOf } from '../../state/fsm/problems/kubernetes-nodes.ts';
 import type { Member } from '../../state/fsm/tables/notify.ts';
 import {
   beforeParentMs,

@@ -1,8 +1,8 @@
 /** Builds the fields of the events that tell subscribers of a problem. */
 
-import { isHostDependency } from '../../../proto/schema/kubernetes-nodes.ts';
 import type { Dependency } from '../../../proto/schema/check-labels.ts';
 import type { ProblemEvidence } from '../../../proto/schema/event.ts';
+import { isHostDependency } from '../../../proto/schema/kubernetes-nodes.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { causeLine } from '../../../proto/text/check-output.ts';
 import { durationText } from '../../../proto/text/duration.ts';

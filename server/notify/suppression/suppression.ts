@@ -3,7 +3,6 @@
  * event log, and a receiver that was told about a failure is still told about its end.
  */
 
-import { itemInPlaceOf } from '../../state/fsm/problems/kubernetes-nodes.ts';
 import { isSite } from '../../../proto/schema/catalog.ts';
 import { type Dependency, labelsOf } from '../../../proto/schema/check-labels.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
@@ -11,6 +10,7 @@ import { hostSilenceLimits } from '../../../proto/schema/rpc/silences.ts';
 import { ackKey, releasedOffset } from '../../state/fsm/problems/acknowledgements.ts';
 import type { Inputs } from '../../state/fsm/problems/change-feed.ts';
 import { causeOf, type Failure } from '../../state/fsm/problems/dependencies.ts';
+import { itemInPlaceOf } from '../../state/fsm/problems/kubernetes-nodes.ts';
 import { isNodeDown, linkParentOf, serversLink } from '../../state/fsm/problems/link-parents.ts';
 import { siteMaintenanceReason } from '../../state/fsm/silences/maintenance.ts';
 import {

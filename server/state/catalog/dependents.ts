@@ -1,7 +1,8 @@
 /** A secondary index of the catalog that reads `depends_on` backwards, from a parent to what depends on it. */
-import { isHostDependency } from '../../../proto/schema/kubernetes-nodes.ts';
+
 import type { CheckRow, NodeRow } from '../../../proto/schema/catalog.ts';
 import { type Dependency, dependenciesOf } from '../../../proto/schema/check-labels.ts';
+import { isHostDependency } from '../../../proto/schema/kubernetes-nodes.ts';
 import { ValueIndex } from './value-index.ts';
 
 /** Node metadata key whose value lists the nodes that this node depends on, separated by commas. */

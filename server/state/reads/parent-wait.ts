@@ -1,7 +1,7 @@
 /** Says how much later than a failure the servers may notice that a parent in its `depends_on` has failed. */
 
-import { isHostDependency } from '../../../proto/schema/kubernetes-nodes.ts';
 import { isRemoteHost, type RemoteRow } from '../../../proto/schema/catalog.ts';
+import { isHostDependency } from '../../../proto/schema/kubernetes-nodes.ts';
 import { isExpectedToAnswer } from '../catalog/site-counts.ts';
 import { dependenciesOfFailure, type Failure, hasParent } from '../fsm/problems/dependencies.ts';
 import { hostsOfSite } from '../fsm/sites/state.ts';

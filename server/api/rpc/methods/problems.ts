@@ -3,8 +3,6 @@
  * that is, stop expecting it back.
  */
 
-import { nodeNameKey } from '../../../../proto/schema/kubernetes-nodes.ts';
-import { forgettableHosts } from '../../../leader/removed-nodes.ts';
 import type { Access } from '../../../../proto/acl/access.ts';
 import { canReadService, readableEvent, requireEventRead } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
@@ -14,6 +12,7 @@ import { filterSliced, mapSliced, sortSliced } from '../../../../proto/runtime/s
 import { runSliced, type Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import { withKeys } from '../../../../proto/runtime/with-keys.ts';
 import { isSite } from '../../../../proto/schema/catalog.ts';
+import { nodeNameKey } from '../../../../proto/schema/kubernetes-nodes.ts';
 import {
   type ListedProblem,
   type LogPosition,
@@ -25,6 +24,7 @@ import {
 import type { NodeState } from '../../../../proto/schema/status.ts';
 import { notFinalizedText } from '../../../../proto/version.ts';
 import { catalogLookups } from '../../../events/catalog-lookups.ts';
+import { forgettableHosts } from '../../../leader/removed-nodes.ts';
 import { notificationsOf } from '../../../notify/explain.ts';
 import type { NodeSet } from '../../../state/catalog/value-index.ts';
 import { fleetNodeError } from '../../../state/fsm/catalog/nodes.ts';

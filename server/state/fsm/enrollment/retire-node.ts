@@ -1,17 +1,17 @@
 /** Retires a node: the node leaves the catalog, is no longer expected back, and loses its credentials. */
 
-import { count } from '../table.ts';
-import { deleteNode } from '../catalog/nodes.ts';
 import { z } from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import { applyNodeLeft } from '../catalog/gossip-status.ts';
 import type { NodeExitsState } from '../catalog/node-exits.ts';
+import { deleteNode } from '../catalog/nodes.ts';
 import type { Change } from '../change.ts';
 import type { CoreState } from '../core-state.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { forgetInstances } from '../problems/forget-instances.ts';
 import { retireAbsent } from '../problems/nodes.ts';
 import type { ProblemsState } from '../problems/state.ts';
+import { count } from '../table.ts';
 import { type EnrollmentChange, type EnrollmentState, revokeName, revokeNode } from './state.ts';
 
 export const retireBody = z.object({

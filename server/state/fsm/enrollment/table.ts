@@ -38,9 +38,9 @@ import { mayEvict } from './host-names.ts';
 import { applyServices, removeForbiddenServices, servicesBody } from './limit-services.ts';
 import {
   applyForget,
-  forgetBody,
   applyRetire,
   applyRevokeName,
+  forgetBody,
   retireBody,
   revokeNameBody,
 } from './retire-node.ts';

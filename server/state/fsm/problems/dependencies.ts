@@ -3,15 +3,15 @@
  * failure is not notified.
  */
 
-import { isHostDependency } from '../../../../proto/schema/kubernetes-nodes.ts';
-import { runsNode, standsForItems } from './kubernetes-nodes.ts';
 import { type CheckRow, isSite } from '../../../../proto/schema/catalog.ts';
 import { affectsDiscovery, type Dependency, dependenciesOf } from '../../../../proto/schema/check-labels.ts';
+import { isHostDependency } from '../../../../proto/schema/kubernetes-nodes.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import { nodeDependenciesKey } from '../../catalog/dependents.ts';
 import type { CoreState } from '../core-state.ts';
 import { maintenanceReason } from '../silences/maintenance.ts';
 import type { Inputs } from './change-feed.ts';
+import { runsNode, standsForItems } from './kubernetes-nodes.ts';
 import {
   isNodeDown,
   isOnlyLate,
