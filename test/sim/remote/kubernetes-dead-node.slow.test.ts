@@ -40,7 +40,6 @@ test.each([
   await run(minuteMs);
   api.putWorkload('web', 'a', 'ready');
   await run(6 * minuteMs);
-  console.log(observer.messages.map((m) => m.title + '\n' + m.text).join('\n--\n'));
   expect(observer.told()).toEqual([`firing ${subject}`, `resolved ${subject}`]);
 });
 
@@ -69,12 +68,13 @@ test('nodes without agents are one message, which a failed host with the same na
   const scenario = await startedKubernetes([], {}, { outside, a: {} });
   const { cluster, api, observer, run } = scenario;
   for (const name of ['a', 'b', 'c']) api.putNode(name);
+  await run(minuteMs);
+  observer.mark();
   cluster.host('a').end('power');
   await loseKubelet(scenario);
   await run(25_000);
   api.putNode('b', { ready: 'Unknown' });
   await run(8 * minuteMs);
-  console.log(observer.messages.map((m) => m.title + '\n' + m.text).join('\n--\n'));
   expect(observer.told()).toEqual(['firing a', 'firing outside/k8s:node/a outside/k8s:node/b']);
 });
 
