@@ -32,7 +32,7 @@ export interface AppliedTargets extends Omit<LinkState, 'catalog'> {
   };
 }
 
-type State = CoreState & AvailabilityState & AppliedTargets & Pick<ProblemsState, 'absentNodes'>;
+type State = CoreState & AvailabilityState & AppliedTargets & Pick<ProblemsState, 'absentNodes' | 'problems'>;
 
 /**
  * For a parent that is not a target, because the servers do not know the intervals of a host's own checks.

@@ -19,7 +19,7 @@ import { advance, type RecordTime, withUnrecordedSpan } from './time.ts';
 import { emptyTrack, type Move, withMinimum, withMove } from './track.ts';
 
 export type RecordChange = Change<
-  AvailabilityState & AppliedTargets & Pick<ProblemsState, 'absentNodes' | 'removedInstances'>
+  AvailabilityState & AppliedTargets & Pick<ProblemsState, 'absentNodes' | 'problems' | 'removedInstances'>
 >;
 
 /**
