@@ -66,9 +66,9 @@ export function falseRecoveries({ truth, events }: Run): string[] {
 }
 
 export function lateFailures(run: Run): string[] {
-  return run.truth.hosts.flatMap(({ name, silent }) =>
+  return run.truth.hosts.flatMap(({ name, site, silent }) =>
     silent.list.flatMap((period) => {
-      const dueMs = verdictDueMs(run, period);
+      const dueMs = verdictDueMs(run, site, period);
       if (dueMs > Math.min(period.untilMs, run.nowMs)) return [];
       const state = statesOf(run, name).findLast((event) => timeOf(event) <= dueMs);
       return state?.To === 'alive'
@@ -78,10 +78,17 @@ export function lateFailures(run: Run): string[] {
   );
 }
 
-/** `failed_after` with one leader, or three times as long with a quorum, whatever its elections. */
-export function verdictDueMs({ truth, failedAfterMs }: Run, { fromMs }: Period): number {
+/**
+ * `failed_after` with one leader, or three times as long with a quorum, whatever its elections. One leader may
+ * take half as long again if the site was neither clearly down nor clearly up.
+ */
+export function verdictDueMs({ truth, failedAfterMs }: Run, site: string, { fromMs }: Period): number {
+  const usualMs = endOfStretch(truth.calm, fromMs, failedAfterMs + verdictMs);
+  const hosts = truth.hostsOf(site);
+  const isDown = hosts.every(({ silent }) => silent.covers(usualMs - verdictMs - failedAfterMs / 2, usualMs));
+  const isUp = hosts.some(({ settled }) => settled.covers(usualMs - verdictMs - failedAfterMs, usualMs));
   return Math.min(
-    endOfStretch(truth.calm, fromMs, failedAfterMs + verdictMs),
+    isDown || isUp ? usualMs : endOfStretch(truth.calm, fromMs, 1.5 * failedAfterMs + verdictMs),
     endOfStretch(truth.quorum, fromMs, 3 * failedAfterMs + verdictMs),
   );
 }

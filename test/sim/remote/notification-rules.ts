@@ -90,7 +90,7 @@ export function wrongSiteReasons({ truth, events, messages, failedAfterMs }: Run
 export function untoldFailures(run: Run): string[] {
   return run.truth.hosts.flatMap(({ name, site, host, silent }) =>
     silent.list.flatMap((period) => {
-      const dueMs = verdictDueMs(run, period) + deliveryMs;
+      const dueMs = verdictDueMs(run, site, period) + deliveryMs;
       const isShutDown = host.history.absences.some(
         (each) => each.cause === 'stop' && overlapMs(each, period.fromMs - 1, dueMs) > 0,
       );

@@ -46,6 +46,17 @@ test('one host of a site dies, and the NAT forgets the connections of the others
   expect([observer.logged(/^node\./), observer.told()]).toEqual([['node.failed till-5'], ['firing till-5']]);
 });
 
+test('no host is notified when the link of its site returns just before the verdict', async () => {
+  const { cluster, observer, run } = await started({ servers: 1, hosts: siteOf('lisbon', 6) });
+  for (const seconds of [48, 50, 52, 54]) {
+    cluster.link('lisbon').isUp = false;
+    await run(seconds * 1_000);
+    cluster.link('lisbon').isUp = true;
+    await run(minuteMs);
+  }
+  expect(observer.told().filter((line) => !line.endsWith(' lisbon'))).toEqual([]);
+});
+
 test('15: a route that matches only the hosts of a site is told about the site', async () => {
   const notify = {
     routes: [

@@ -20,6 +20,8 @@ export interface HostTruth {
   readonly silent: Periods;
   /** The host was living, its link lost no packets, and the servers had no fault. */
   readonly undisturbed: Periods;
+  /** The host was undisturbed, and no host behind its link tried to connect. */
+  readonly settled: Periods;
 }
 
 export class RemoteTruth {
@@ -32,6 +34,8 @@ export class RemoteTruth {
   readonly closed = new Periods();
   readonly #cluster: RemoteCluster;
   readonly #usesProxy: boolean;
+  /** By host name: `Uplink.dials` at the last sample. */
+  readonly #dials = new Map<string, number>();
   #term: unknown;
 
   constructor(cluster: RemoteCluster, usesProxy: boolean) {
@@ -44,6 +48,7 @@ export class RemoteTruth {
       living: new Periods(),
       silent: new Periods(),
       undisturbed: new Periods(),
+      settled: new Periods(),
     }));
     for (const proxy of cluster.httpProxies.values()) proxy.onLateDelivery = () => this.#noteContact(proxy);
   }
@@ -83,7 +88,7 @@ export class RemoteTruth {
     this.quorum.set(hasQuorum, nowMs);
     this.calm.set(isCalm, nowMs);
     this.closed.set(isClosed, nowMs);
-    for (const { host, name, living, silent, undisturbed } of this.hosts) {
+    for (const { host, name, living, silent, undisturbed, settled } of this.hosts) {
       const link = this.#cluster.link(name);
       // Without DNS, a process has an address only if it has connected before.
       const hasAddress = link.hasDns || link.connectedProcesses.get(host.host) === host.host.starts;
@@ -91,7 +96,10 @@ export class RemoteTruth {
       const canSend = runs(host) && hasAddress && hasWayOut && !isClosed;
       silent.set(!canSend, nowMs);
       living.set(canSend && reachesMajority, nowMs);
-      undisturbed.set(canSend && isCalm && !isHidden && link.lossShare === 0, nowMs);
+      const isUndisturbed = canSend && isCalm && !isHidden && link.lossShare === 0;
+      undisturbed.set(isUndisturbed, nowMs);
+      settled.set(isUndisturbed && link.dials === this.#dials.get(name), nowMs);
+      this.#dials.set(name, link.dials);
     }
   }
 

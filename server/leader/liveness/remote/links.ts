@@ -11,13 +11,15 @@ import type { CommandBody } from '../../../state/fsm/command.ts';
 import { missedRecovery } from '../../../state/fsm/sites/state.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { doubtAfterMs } from './remote-tracker.ts';
-import { allowedMs } from './rules.ts';
+import { allowedMs, extendedMs } from './rules.ts';
 
 /** What the leader knows about a remote host that is alive in the catalog. */
 export interface AliveHost {
   readonly row: RemoteRow;
   /** Infinity if no server remembers a contact. */
   readonly heardAgoMs: number;
+  /** For how long the host had been heard without a missing ping, at its last contact. */
+  readonly heardForMs: number;
   /**
    * For how long the host has been silent while the servers were able to hear it; 0 until the servers have
    * missed one of its pings.
@@ -32,6 +34,8 @@ export interface LinkView {
   readonly leadingMs: number;
   /** See `allowedMs`. Default: 0. */
   readonly busyWith?: number;
+  /** For how long an overdue host has been silent. */
+  silentMs(node: string): number;
   /** Lists the remote hosts that are alive: all, or those of one site. */
   alive(site?: string): readonly AliveHost[];
 }
@@ -94,6 +98,11 @@ export function judge(view: LinkView, overdue: readonly RemoteRow[]): Verdict[] 
     const { site } = row.remote;
     const hasSite = isSite(catalog.node(site));
     const reachedInSite = hasSite ? count(site, answers, 'answer') : 0;
+    // A link that has just returned, or has returned only for a moment, lets some hosts through before others.
+    // So the verdict waits until the link has worked long enough for two attempts to connect, or has failed.
+    const isSteady = (host: AliveHost) => answers(host) && host.heardForMs >= doubtAfterMs(row);
+    const canWait = row.state === 'alive' && view.silentMs(row.name) < extendedMs(row);
+    if (canWait && reachedInSite > 0 && count(site, isSteady, 'steady') === 0) continue;
     const give = (link: Verdict['link']) => verdicts.push({ row, link, reachedInSite });
     if (reachedInSite > 0) give(null);
     else if (hasFailedItself(view, site)) give('site');

@@ -248,10 +248,12 @@ export class RemoteLiveness implements Presence {
       clusterMs: clusterMs(),
       leadingMs: nowMs - this.#resumedMs,
       busyWith: this.#busyWith(nowMs),
+      silentMs: (node) => this.#trackers.get(node)?.silentMs(nowMs) ?? Infinity,
       alive: (site) =>
         this.#trackers.alive(site).map((tracker) => ({
           row: tracker.row,
           heardAgoMs: tracker.heardAgoMs(nowMs),
+          heardForMs: tracker.heardForMs,
           silentMs: tracker.isInDoubt ? tracker.silentMs(nowMs) : 0,
         })),
     };

@@ -45,6 +45,8 @@ export class RemoteTracker {
   forgetLeaveMs: number | null = null;
   readonly #createdMs: number;
   #heardMs = never;
+  /** The contact that ended the last doubt; null if no doubt has ended. */
+  #returnedMs: number | null = null;
   /** The earliest time from which the time without contact counts; null while the host is not in doubt. */
   #countFromMs: number | null;
 
@@ -57,6 +59,11 @@ export class RemoteTracker {
 
   get isInDoubt(): boolean {
     return this.#countFromMs !== null;
+  }
+
+  /** The time from the end of the last doubt to the last contact; Infinity if no doubt has ended. */
+  get heardForMs(): number {
+    return this.#returnedMs === null ? Infinity : this.#heardMs - this.#returnedMs;
   }
 
   /** Infinity if no server has reported a contact. */
@@ -74,7 +81,9 @@ export class RemoteTracker {
     const atMs = monotonicMs - contactAgoMs;
     if (atMs > (this.contact?.atMs ?? never)) this.contact = { server, atMs };
     this.#heardMs = Math.max(this.#heardMs, nowMs - contactAgoMs);
-    if (this.heardAgoMs(nowMs) < doubtAfterMs(this.row)) this.#countFromMs = null;
+    if (!this.isInDoubt || this.heardAgoMs(nowMs) >= doubtAfterMs(this.row)) return;
+    this.#countFromMs = null;
+    this.#returnedMs = this.#heardMs;
   }
 
   /**

@@ -26,6 +26,11 @@ export function allowedMs({ remote }: RemoteRow, busyWith: number): number {
   return busyWith === 0 ? remote.failedAfterMs : Math.max(3 * remote.failedAfterMs, busyWith * acceptMs);
 }
 
+/** How long a host may be silent if it gets extra time, because it may have had no chance to connect. */
+export function extendedMs({ remote }: RemoteRow): number {
+  return 1.5 * remote.failedAfterMs;
+}
+
 /**
  * Whether the time of a silent host is up. `leadingMs` is the time since the election or the last pause of
  * the leader. The link of the host may have returned while there was no leader, so the host then gets half of
@@ -33,9 +38,7 @@ export function allowedMs({ remote }: RemoteRow, busyWith: number): number {
  */
 export function isOverdue(row: RemoteRow, silentMs: number, leadingMs: number, busyWith: number): boolean {
   const { failedAfterMs } = row.remote;
-  return (
-    silentMs >= Math.max(allowedMs(row, busyWith), leadingMs >= failedAfterMs / 2 ? 0 : 1.5 * failedAfterMs)
-  );
+  return silentMs >= Math.max(allowedMs(row, busyWith), leadingMs >= failedAfterMs / 2 ? 0 : extendedMs(row));
 }
 
 /** Whether the leader writes the count of a silent host to Raft now. `savedMs` is the count that Raft has. */

@@ -126,6 +126,22 @@ test('a silent host fails after failed_after, with its last contact and the host
   expect(harness.fsm.state.remoteSilentMs.size).toBe(0);
 });
 
+test.each([
+  { link: 'returns at the last moment', isUp: (now: number) => now >= 58, seconds: 79, site: 'alive' },
+  { link: 'returns for 6 s', isUp: (now: number) => now >= 30 && now < 36, seconds: 65, site: 'failed' },
+  { link: 'keeps returning for 2 s', isUp: (now: number) => now % 27 >= 25, seconds: 90, site: 'alive' },
+  { link: 'has long been back', isUp: (now: number) => now >= 30, seconds: 60, site: 'alive' },
+])('if the link of its site $link, a silent host fails after $seconds s', async ({ isUp, seconds, site }) => {
+  for (const node of ['r1', 'r2']) connect(node, {}, 'lisbon');
+  lead();
+  await clock.settleFor(33_000);
+  for (const node of ['r1', 'r2']) silence(node);
+  const hearOtherHost = (now: number) => {
+    if (isUp(now)) servers.s2.heardUntilMs.set('r2', clock.nowMs());
+  };
+  expect([await secondsUntilGone('r1', hearOtherHost), stateOf('lisbon')]).toEqual([seconds, site]);
+});
+
 test('the hosts of a server that stops replying are silent from then on', async () => {
   connect('r1');
   lead();
