@@ -3,6 +3,7 @@
  * client writes all the time. After each failure, no confirmed write may be missing, and the two instances
  * must never have been active together.
  */
+import { constants, setPriority } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
 import { until } from '../../e2e/agents.ts';
@@ -23,10 +24,15 @@ interface Program {
   readonly service?: string;
   /** Default: all. */
   readonly events?: readonly string[];
+  /**
+   * How long a stopped agent stays away after the servers have recorded that it has left. Default: 0, because
+   * Vault and `consul lock` can give up their lock after 7.5 s without an agent, including its start.
+   */
+  readonly agentAwayMs?: number;
   create(cluster: Cluster): Promise<Instance[]>;
 }
 
-const patroni = { command: 'patroni', lock: patroniLock, service: 'db?tag=master' };
+const patroni = { command: 'patroni', lock: patroniLock, service: 'db?tag=master', agentAwayMs: 5_000 };
 
 const programs: readonly Program[] = [
   { name: 'Vault', command: 'vault', lock: vaultLock, service: 'vault?tag=active', create: Vault.create },
@@ -35,7 +41,7 @@ const programs: readonly Program[] = [
     ...patroni,
     name: 'Patroni, serfHealth',
     // With this setting, the failure of the agent ends the session, but a restart must not.
-    events: ['agent stopped gracefully for 5 s', 'program and agent killed'],
+    events: ['agent stopped gracefully', 'program and agent killed'],
     create: (cluster) => Patroni.create(cluster, { checks: ['serfHealth'] }),
   },
   {
@@ -53,17 +59,21 @@ const programs: readonly Program[] = [
  */
 const observationMs = 32_000;
 
+type Disturbance = (active: Instance, cluster: Cluster, writer: Writer, program: Program) => Promise<unknown>;
+
 /** After these, the active instance must still have its lock. */
-const disturbances: Record<string, (active: Instance, cluster: Cluster, writer: Writer) => Promise<unknown>> =
-  {
-    'servers killed, the leader twice': (active, cluster, writer) =>
-      cluster.killServersInTurn(() => writer.nextWrite(active)),
-    'agent stopped gracefully for 5 s': async ({ agent }) => {
-      await agent.process.stop();
-      await pause(5_000);
-      agent.restart();
-    },
-  };
+const disturbances: Record<string, Disturbance> = {
+  'servers killed, the leader twice': (active, cluster, writer) =>
+    cluster.killServersInTurn(() => writer.nextWrite(active)),
+  'agent stopped gracefully': async ({ agent }, cluster, _writer, { agentAwayMs = 0 }) => {
+    await agent.process.stop();
+    await cluster.untilLeft(agent);
+    await pause(agentAwayMs);
+    agent.restart();
+    // Beside the other parts of the release test, the start would take several seconds.
+    if (process.getuid?.() === 0) setPriority(agent.process.pid, constants.priority.PRIORITY_HIGH);
+  },
+};
 
 /** After these, the standby must take over. */
 const failures: Record<string, (active: Instance) => Promise<unknown>> = {
@@ -137,7 +147,7 @@ for (const program of programs) {
       const session = await cluster.holder(program.lock);
       expect(session).toBeDefined();
       const startMs = performance.now();
-      await disturb(active, cluster, writer);
+      await disturb(active, cluster, writer, program);
       await pause(observationMs);
       expect(await cluster.holder(program.lock)).toBe(session);
       await writer.nextWrite(active);

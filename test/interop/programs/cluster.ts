@@ -52,6 +52,14 @@ export class Cluster {
     }
   }
 
+  /** Resolves when the event log has a `node.left` of this agent. */
+  async untilLeft({ name }: TestAgent): Promise<void> {
+    await this.fleet.until(`${name} has left`, async () => {
+      const events = await this.servers[0]!.get<{ Node: string }[]>('/v1/events?after=0&kind=node.left');
+      return events?.some(({ Node }) => Node === name);
+    });
+  }
+
   /** The names of all keys with this prefix. */
   async keys(prefix: string): Promise<string[]> {
     const { status, body } = await this.client.fetch('GET', `/v1/kv/${prefix}?keys`);
