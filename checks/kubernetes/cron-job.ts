@@ -51,6 +51,8 @@ export interface CronJobRecord {
   seenMs?: number;
   /** Since when Jobs wait to start. With `concurrencyPolicy: Replace`, no single Job waits for long. */
   waitingMs?: number | undefined;
+  /** The last crash in a Job. With `restartPolicy: OnFailure`, a Job deletes its pod when it gives up. */
+  crash?: { jobUid: string; text: string } | undefined;
   /** The last failure, which outlasts its Job. */
   failure?: Failure | undefined;
 }
@@ -101,10 +103,11 @@ export function readJob({ metadata, spec, status }: ApiJob) {
   };
 }
 
-/** Returns the result of a CronJob, and the record for the next run. */
+/** Returns the result of a CronJob, and the record for the next run. While `isDraining`, pods may wait for a node. */
 export function judgeCronJob(
   cronJob: CronJob,
   jobs: readonly JobWithPods[],
+  isDraining: boolean,
   earlier: CronJobRecord,
   timing: Timing,
 ): [Finding, CronJobRecord] {
@@ -112,11 +115,18 @@ export function judgeCronJob(
   const { nowMs, limits } = timing;
   if (schedule === '') return [passing(`${title} is suspended`), { schedule }];
   const succeededMs = jobs.reduce((ms, job) => Math.max(ms, job.succeededMs), cronJob.succeededMs);
-  const waiting = jobs.flatMap(waitOf).sort((a, b) => a.atMs - b.atMs)[0];
+  const crash =
+    jobs.flatMap(crashesOf).at(-1) ??
+    (jobs.some(({ uid }) => uid === earlier.crash?.jobUid) ? earlier.crash : undefined);
+  // A Job from before the last success may wait for ever, and must not hide newer ones.
+  const waiting = jobs
+    .flatMap((job) => waitOf(job, isDraining))
+    .filter(({ atMs }) => atMs > succeededMs)
+    .sort((a, b) => a.atMs - b.atMs)[0];
   const waitingMs = waiting && ((earlier.waitingMs ?? 0) > succeededMs ? earlier.waitingMs! : waiting.atMs);
   const stuck = waiting && nowMs - waitingMs! >= limits.podMs ? { ...waiting, atMs: waitingMs! } : undefined;
   // Only a success ends a failure.
-  const failure = [stuck, failedJob(jobs), earlier.failure, removedJob(cronJob, jobs, nowMs)].find(
+  const failure = [stuck, failedJob(jobs, crash), earlier.failure, removedJob(cronJob, jobs, nowMs)].find(
     (each) => each && each.atMs > succeededMs,
   );
   const scheduleMs =
@@ -125,7 +135,7 @@ export function judgeCronJob(
       : earlier.schedule === schedule
         ? earlier.scheduleMs!
         : nowMs;
-  const record = { schedule, scheduleMs, seenMs: earlier.seenMs ?? nowMs, waitingMs, failure };
+  const record = { schedule, scheduleMs, seenMs: earlier.seenMs ?? nowMs, waitingMs, crash, failure };
   if (failure) return [{ ...critical(`${title} ${failure.text}`), eventsOf: failure.eventsOf }, record];
   const late = lateness(cronJob, jobs, Math.max(succeededMs, scheduleMs), timing);
   const output = `${title} ${succeededMs === 0 ? 'has not succeeded yet' : `last succeeded at ${timeText(succeededMs)}`}`;
@@ -134,25 +144,33 @@ export function judgeCronJob(
   return [{ ...(late ?? passing(output)), isInconclusive: isUnknown }, record];
 }
 
-function waitOf({ name, uid, isActive, hasRunPods, createdMs, pods }: JobWithPods): Failure[] {
+function waitOf(
+  { name, uid, isActive, hasRunPods, createdMs, pods }: JobWithPods,
+  isDraining: boolean,
+): Failure[] {
   if (!isActive || pods.some((pod) => !pod.hasEnded && !pod.isWaiting)) return [];
   if (pods.length === 0 && !hasRunPods)
     return [{ atMs: createdMs, text: `cannot start. Job ${name} has no pod`, eventsOf: uid }];
   return pods
-    .filter((pod) => pod.isWaiting)
-    .map(({ createdMs, reason, uid }) => ({
-      atMs: createdMs,
+    .filter((pod) => pod.isWaiting && !(isDraining && pod.isUnschedulable))
+    .map(({ changedMs, reason, uid }) => ({
+      atMs: changedMs,
       text: withMessage('cannot start its pod', reason),
       eventsOf: reason === '' ? uid : undefined,
     }));
 }
 
-function failedJob(jobs: readonly JobWithPods[]): Failure | undefined {
+function crashesOf({ uid, isActive, pods }: JobWithPods) {
+  return pods.filter((pod) => isActive && pod.hasFault).map((pod) => ({ jobUid: uid, text: pod.reason }));
+}
+
+function failedJob(jobs: readonly JobWithPods[], crash: CronJobRecord['crash']): Failure | undefined {
   const [job] = jobs.toSorted((a, b) => b.failedMs - a.failedMs);
   if (!job?.failedMs) return undefined;
   const pod = newest(job.pods.filter(({ reason }) => reason !== ''));
+  const cause = pod?.reason ?? (crash?.jobUid === job.uid ? crash.text : '');
   const ofJob = withMessage(`Job ${job.name}`, job.message);
-  return { atMs: job.failedMs, text: pod ? `has failed: ${pod.reason}\n${ofJob}` : `has failed. ${ofJob}` };
+  return { atMs: job.failedMs, text: cause ? `has failed: ${cause}\n${ofJob}` : `has failed. ${ofJob}` };
 }
 
 /** Finds a Job that has failed and was removed between two runs of the check. */

@@ -5,7 +5,7 @@
 import { durationText } from '../../proto/text/duration.ts';
 import { critical, passing } from '../types/check-type.ts';
 import { type Crashes, countCrashes, countReplacements, isLoop, type Replacements } from './loops.ts';
-import type { Node } from './node.ts';
+import { awaitedNodes, type Node } from './node.ts';
 import { type Finding, newest, type Timing, undecided, withMessage } from './objects.ts';
 import { explainPod, type Pod } from './pod.ts';
 import type { Workload } from './workload.ts';
@@ -25,6 +25,7 @@ export interface WorkloadRecord {
 
 /** The nodes by name, or null if the check may not read them. */
 export type Nodes = ReadonlyMap<string, Node> | null;
+type ClusterNodes = { readonly nodes: Nodes; readonly cordoned: readonly Node[] };
 
 /** One container is enough to find a loop, so the record need not grow with the workload. */
 const crashesKeptMax = 10;
@@ -33,7 +34,7 @@ const crashesKeptMax = 10;
 export function judgeWorkload(
   workload: Workload,
   pods: readonly Pod[],
-  nodes: Nodes,
+  nodes: ClusterNodes,
   earlier: WorkloadRecord,
   timing: Timing,
 ): [Finding, WorkloadRecord] {
@@ -45,13 +46,7 @@ export function judgeWorkload(
     ...clocksOf(state, earlier),
     crashes:
       crashing.length === 0 ? undefined : crashing.slice(0, crashesKeptMax).map(({ crashes }) => crashes),
-    replacements: countReplacements(
-      workload.generation,
-      state,
-      state.isInService,
-      earlier.replacements,
-      timing,
-    ),
+    replacements: countReplacements(workload, state, state.isInService, earlier.replacements, timing),
     loop: looping
       ? {
           podUid: looping.pod.uid,
@@ -69,7 +64,12 @@ export function judgeWorkload(
 type State = ReturnType<typeof stateOf>;
 type Crashing = ReturnType<typeof countCrashes>[number];
 
-function stateOf(workload: Workload, pods: readonly Pod[], nodes: Nodes, timing: Timing) {
+function stateOf(
+  workload: Workload,
+  pods: readonly Pod[],
+  { nodes, cordoned }: ClusterNodes,
+  timing: Timing,
+) {
   const nodeOf = (pod: Pod) => nodes?.get(pod.nodeName);
   // A pod can stay `Ready` in the API after its node has failed.
   const isOnFailedNode = (pod: Pod) => nodes !== null && pod.nodeName !== '' && !nodeOf(pod)?.isReady;
@@ -80,8 +80,20 @@ function stateOf(workload: Workload, pods: readonly Pod[], nodes: Nodes, timing:
   const live = present.filter((pod) => pod.deadlineMs === 0);
   const reachable = live.filter((pod) => !isOnFailedNode(pod));
   const excused = new Set(isExcused ? pods.filter(isOnFailedNode).map((pod) => pod.nodeName) : []);
+  // The clocks of a pod that waits for a drained node start late, so that it gets as much time as that node.
+  const delayMs = timing.limits.rebootMs - timing.limits.outageMs;
+  const drainedMs = (pod: Pod) =>
+    Math.min(
+      timing.nowMs,
+      Math.max(
+        0,
+        ...awaitedNodes(pod, cordoned).map((node) => Math.max(node.changedMs, pod.createdMs) + delayMs),
+      ),
+    );
   return {
     ...timing,
+    cordoned,
+    drainedMs,
     workload,
     title: `${workload.kind} ${workload.name}`,
     wanted: Math.max(workload.wanted - excused.size, isExcused ? live.length : 0),
@@ -100,7 +112,11 @@ function stateOf(workload: Workload, pods: readonly Pod[], nodes: Nodes, timing:
     nodeOf,
     /** Since when a pod does not work. A pod gets the full time to start again when its node returns. */
     failedMs: (pod: Pod) =>
-      Math.max(pod.changedMs, nodeOf(pod)?.changedMs ?? (isOnFailedNode(pod) ? timing.nowMs : 0)),
+      Math.max(
+        pod.changedMs,
+        drainedMs(pod),
+        nodeOf(pod)?.changedMs ?? (isOnFailedNode(pod) ? timing.nowMs : 0),
+      ),
     isInService: (nodeName: string) => {
       const node = nodes?.get(nodeName);
       return node ? node.isReady && !node.isCordoned && !node.isBeingRemoved : nodes === null;
@@ -114,7 +130,7 @@ function clocksOf(state: State, earlier: WorkloadRecord): WorkloadRecord {
   const latest = (pods: readonly Pod[], timeOf: (pod: Pod) => number) =>
     pods.reduce((ms, pod) => Math.max(ms, timeOf(pod)), 0);
   const nodeReturnedMs = latest(present, (pod) =>
-    state.nodeOf(pod)?.isReady ? state.nodeOf(pod)!.changedMs : 0,
+    state.nodeOf(pod)?.isReady ? state.nodeOf(pod)!.changedMs : state.drainedMs(pod),
   );
   const progressMs = latest(present, (pod) => {
     // An older pod that becomes ready again is no progress, or one flapping pod would hide a stuck rollout.
@@ -137,10 +153,18 @@ function clocksOf(state: State, earlier: WorkloadRecord): WorkloadRecord {
   };
 }
 
-/** Deleting a pod does not end its crash loop: the replacement has to last, too. */
-function unprovenLoop({ live, nowMs, limits }: State, { loop }: WorkloadRecord): WorkloadRecord['loop'] {
-  if (loop === undefined || live.some((pod) => pod.uid === loop.podUid)) return undefined;
-  const replacedMs = Math.min(loop.seenMs, newest(live)?.createdMs ?? nowMs);
+/** Neither deleting a pod nor rebooting its node ends a crash loop: the next run has to last, too. */
+function unprovenLoop(
+  { live, reachable, wanted, nowMs, limits }: State,
+  { loop }: WorkloadRecord,
+): WorkloadRecord['loop'] {
+  if (loop === undefined) return undefined;
+  const same = live.find((pod) => pod.uid === loop.podUid);
+  if (same !== undefined) {
+    const isRebooted = same.exits.some(({ isLost, endedMs }) => isLost && nowMs - endedMs < limits.podMs);
+    return isRebooted || !reachable.includes(same) ? loop : undefined;
+  }
+  const replacedMs = Math.min(loop.seenMs, (live.length >= wanted && newest(live)?.createdMs) || nowMs);
   // After a rollback, only older pods may remain.
   return replacedMs > loop.podCreatedMs && nowMs - replacedMs < limits.podMs ? loop : undefined;
 }
@@ -163,7 +187,7 @@ function loopProblem(
   }
   if (loop === undefined) return null;
   return critical(
-    `${title} was in a crash loop, and its new pods have not yet run for ${durationText(limits.podMs)}. Before, ${loop.text}`,
+    `${title} was in a crash loop, and its pods have not yet run for ${durationText(limits.podMs)}. Before, ${loop.text}`,
   );
 }
 
@@ -238,7 +262,13 @@ function explain(state: State, stuck?: Pod): ReturnType<typeof explainPod> {
     return {
       text: withMessage('Pods cannot be created', workload.refusal),
     };
-  if (state.live.length < state.wanted) return { text: 'Pods are missing', eventsOf: workload.uid };
+  if (state.live.length < state.wanted) {
+    // A node that is short of disk space refuses each new pod. The evicted pods of a Deployment may be old.
+    const refused = workload.kind === 'Deployment' ? undefined : newest(state.evicted);
+    return refused
+      ? { text: withMessage(`Its pod on the node ${refused.nodeName} has ended`, refused.reason) }
+      : { text: 'Pods are missing', eventsOf: workload.uid };
+  }
   return {
     text: workload.isUnnoticed
       ? 'Its controller has not acted on the last change'
@@ -250,12 +280,16 @@ function explain(state: State, stuck?: Pod): ReturnType<typeof explainPod> {
 /** Returns the failed nodes if they explain the whole problem, including the replacements that wait. */
 function failedNodesOf(state: State, stuck: readonly Pod[]): NonNullable<Finding['failedNodes']> {
   const { onFailedNodes, reachable, working, wanted, nodeOf } = state;
-  const others = reachable.filter((pod) => !pod.isReady);
+  if (working.length >= wanted || state.workload.refusal) return [];
+  const awaitedBy = (pod: Pod) => awaitedNodes(pod, state.cordoned).filter((node) => !node.isReady);
+  const drained = reachable.filter((pod) => awaitedBy(pod).length > 0);
+  const others = reachable.filter((pod) => !pod.isReady && !drained.includes(pod));
   const evicted = onFailedNodes.filter((pod) => pod.deadlineMs !== 0);
-  if (others.length > evicted.length || working.length + onFailedNodes.length < wanted) return [];
+  if (others.length > evicted.length || working.length + onFailedNodes.length + drained.length < wanted)
+    return [];
+  // Evicted pods stay for as long as their node is dead, but do not explain a later rollout.
+  if (others.some((pod) => !evicted.some(({ revision }) => revision === pod.revision))) return [];
   if (others.some((pod) => pod.hasFault || (!pod.isWaiting && stuck.includes(pod)))) return [];
-  return [...new Set(onFailedNodes.flatMap((pod) => nodeOf(pod) ?? []))].map(({ name, uid }) => ({
-    name,
-    uid,
-  }));
+  const nodes = [...onFailedNodes.flatMap((pod) => nodeOf(pod) ?? []), ...drained.flatMap(awaitedBy)];
+  return [...new Set(nodes)].map(({ name, uid }) => ({ name, uid }));
 }

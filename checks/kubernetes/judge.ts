@@ -30,6 +30,10 @@ export function* judgeCluster(
   earlier: Records | undefined,
 ): Work<{ findings: Map<string, Finding>; records: Records }> {
   const timing = { nowMs, limits, isFirstRun: earlier === undefined };
+  const cordoned = [...(nodes?.values() ?? [])].filter((node) => node.isCordoned);
+  const isDraining = cordoned.some(
+    (node) => nowMs - Math.max(node.cordonedMs, node.changedMs) < limits.rebootMs,
+  );
   const findings = new Map<string, Finding>();
   const records: Records = {};
   const add = ({ id, uid }: Workload | CronJob, [finding, record]: [Finding, Records[string]]) => {
@@ -47,13 +51,19 @@ export function* judgeCluster(
   for (const workload of workloads) {
     add(
       workload,
-      judgeWorkload(workload, pods.get(workload.id)!, nodes, earlier?.[workload.uid] ?? {}, timing),
+      judgeWorkload(
+        workload,
+        pods.get(workload.id)!,
+        { nodes, cordoned },
+        earlier?.[workload.uid] ?? {},
+        timing,
+      ),
     );
     yield;
   }
   for (const cronJob of cronJobs) {
     const own = jobs.get(cronJob.id)!.map((job) => ({ ...job, pods: pods.get(job.id)! }));
-    add(cronJob, judgeCronJob(cronJob, own, earlier?.[cronJob.uid] ?? {}, timing));
+    add(cronJob, judgeCronJob(cronJob, own, isDraining, earlier?.[cronJob.uid] ?? {}, timing));
     yield;
   }
   return { findings, records };

@@ -4,6 +4,7 @@
  */
 import { newest, type Timing } from './objects.ts';
 import type { Exit, Pod } from './pod.ts';
+import type { Workload } from './workload.ts';
 
 /** Failures in a row, without a long run between them. */
 interface Series {
@@ -34,7 +35,8 @@ export function isLoop({ count, firstMs, lastMs }: Series, { limits }: Timing): 
 /** Returns the containers that have crashed at least twice in a row, the longest series first. */
 export function countCrashes(pods: readonly Pod[], earlier: readonly Crashes[], timing: Timing) {
   const { nowMs, limits } = timing;
-  const isRepeated = ({ count, startedMs, endedMs, restartedMs }: Exit) => {
+  const isRepeated = ({ count, startedMs, endedMs, restartedMs, isLost }: Exit) => {
+    if (isLost) return false;
     const runMs = endedMs - startedMs;
     // A container that crashes every 12 minutes has not recovered after 10.
     const recoveryMs = runMs < limits.podMs ? limits.podMs : limits.crashPauseMs;
@@ -74,7 +76,7 @@ function estimate(pod: Pod, { count: total, startedMs, endedMs }: Exit, { limits
  * not count if a change of the workload explains it, or a node that is drained or has failed.
  */
 export function countReplacements(
-  generation: number,
+  { kind, generation }: Workload,
   { live: pods, evicted }: Record<'live' | 'evicted', readonly Pod[]>,
   isInService: (nodeName: string) => boolean,
   earlier: Replacements | undefined,
@@ -89,7 +91,9 @@ export function countReplacements(
   if (series === undefined) return { ...followed, ...evictionsBefore(next, evicted, limits.podMs) };
   const same = pods.find((pod) => pod.uid === series.pod.uid);
   if (same !== undefined) return { ...series, generation, pod: { ...series.pod, nodeName: same.nodeName } };
-  if (generation !== series.generation || !isInService(series.pod.nodeName))
+  // Only a Deployment keeps its evicted pods, and so shows that somebody has merely deleted a pod.
+  const isDeleted = kind === 'Deployment' && !evicted.some((pod) => pod.uid === series.pod.uid);
+  if (isDeleted || generation !== series.generation || !isInService(series.pod.nodeName))
     return { ...series, ...followed };
   if (createdMs <= series.pod.createdMs) return series;
   if (revision !== series.pod.revision) return { ...series, ...followed };

@@ -1,7 +1,7 @@
 /** Decides whether a node is a problem. */
 import { joinNames } from '../../proto/text/join-names.ts';
 import { critical, passing, warning } from '../types/check-type.ts';
-import { isBeingRemoved, type RemovableNode } from './node-removal.ts';
+import { isBeingRemoved } from './node-removal.ts';
 import {
   type Condition,
   conditionOf,
@@ -12,10 +12,14 @@ import {
   undecided,
   withMessage,
 } from './objects.ts';
+import type { Pod } from './pod.ts';
 
 export interface ApiNode {
   readonly metadata: Metadata;
-  readonly spec: RemovableNode['spec'] & { readonly unschedulable?: boolean };
+  readonly spec: {
+    readonly unschedulable?: boolean;
+    readonly taints?: ReadonlyArray<{ readonly key: string; readonly timeAdded?: string }>;
+  };
   readonly status: { readonly conditions?: readonly Condition[] };
 }
 
@@ -24,6 +28,8 @@ export type Node = ReturnType<typeof readNode>;
 const shortages = { DiskPressure: 'disk space', MemoryPressure: 'memory', PIDPressure: 'process ids' };
 /** A kubelet reports its first status within this time of creating its Node. */
 const firstStatusMs = 10_000;
+/** The taint of a cordoned node can be this much younger than the first pods that its drain replaces. */
+const taintDelayMs = 10_000;
 
 export function readNode(node: ApiNode) {
   const { metadata, spec, status } = node;
@@ -39,11 +45,24 @@ export function readNode(node: ApiNode) {
     message: ready?.message,
     isJoining: changedMs - createdMs < firstStatusMs || ready?.reason === 'NodeStatusNeverUpdated',
     isCordoned: spec.unschedulable === true,
+    cordonedMs: timeOf(spec.taints?.find(({ key }) => key === 'node.kubernetes.io/unschedulable')?.timeAdded),
     isBeingRemoved: isBeingRemoved(node),
     shortages: Object.entries(shortages)
       .filter(([type]) => conditionOf(status, type)?.status === 'True')
       .map(([type, what]) => `${what} (${type})`),
   };
+}
+
+/**
+ * Returns the cordoned nodes that a pod waits for: its own node during a reboot or, if the pod fits on no node,
+ * those that were being drained when it was created. A pod with a local volume can run nowhere else.
+ */
+export function awaitedNodes(pod: Pod, cordoned: readonly Node[]): Node[] {
+  return cordoned.filter(({ name, isReady, cordonedMs, changedMs }) =>
+    pod.isUnschedulable && pod.nodeName === ''
+      ? pod.createdMs >= cordonedMs - taintDelayMs && (isReady || pod.createdMs <= changedMs)
+      : pod.nodeName === name && !isReady,
+  );
 }
 
 /** `workloads` returns the names of the workloads that have pods on the node. */

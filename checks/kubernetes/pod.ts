@@ -53,6 +53,8 @@ export interface Exit {
   readonly endedMs: number;
   /** When the container was started again, or 0 if it does not run. */
   readonly restartedMs: number;
+  /** Whether the runtime has lost the container, as in a reboot of the node. That is no crash. */
+  readonly isLost: boolean;
   readonly text: string;
 }
 
@@ -91,6 +93,7 @@ export function readPod({ metadata, spec, status }: ApiPod) {
     hasEnded,
     isEvicted: status.reason === 'Evicted',
     isWaiting: status.phase === 'Pending' && initStep === undefined,
+    isUnschedulable: scheduled?.status === 'False',
     isReady: ready?.status === 'True',
     /** When the pod became ready, or stopped being so. */
     changedMs: timeOf(ready?.lastTransitionTime) || createdMs,
@@ -122,6 +125,7 @@ function exitOf({ name, restartCount, state, lastState }: ContainerStatus): Exit
       startedMs: timeOf(last.startedAt) || endedMs,
       endedMs,
       restartedMs: timeOf(state?.running?.startedAt),
+      isLost: last.reason === 'Unknown',
       text: exitText(name, last),
     },
   ];

@@ -21,7 +21,7 @@ import {
   type RunContext,
 } from './check-type.ts';
 import type { CheckHost } from './index.ts';
-import { foundItems } from './items.ts';
+import { failingItemsMax, foundItems } from './items.ts';
 
 type Spec = SpecOf<'kubernetes'>;
 type Host = Pick<CheckHost, 'clock' | 'openKubernetes'>;
@@ -44,7 +44,7 @@ export function kubernetesCheck(host: Host): CheckType<Spec> {
         const api = await host.openKubernetes(spec.kubeconfigFile, abort.signal);
         const items = await findItems(host, api, spec, memory);
         memory.delete(unreadableKey);
-        return summary(spec, items);
+        return summary(spec, withinLimit(items));
       } catch (error) {
         const output = `The Kubernetes API cannot be read: ${messageOf(error)}${adviceFor(error, spec)}`;
         if (!memory.has(unreadableKey) && !signal.aborted) memory.set(unreadableKey, startedWallMs);
@@ -90,6 +90,20 @@ async function findItems(
       output: message ? [withMessage(`${first}. Last warning`, message), ...rest].join('\n') : output,
     };
   });
+}
+
+/**
+ * Workloads that failed nodes explain get only the room that other failing items leave. Otherwise a node with
+ * 110 pods would make the check itself critical, and keep unrelated problems from being reported.
+ */
+function withinLimit(items: readonly ItemResult[]): ItemResult[] {
+  const failing = items.filter(({ status }) => status !== 'passing');
+  const explained = failing.filter(
+    ({ name, failedNodes }) => failedNodes?.length && !name.startsWith('node/'),
+  );
+  const room = Math.max(0, failingItemsMax - (failing.length - explained.length));
+  const surplus = new Set(explained.slice(room));
+  return items.map((item) => (surplus.has(item) ? { ...item, ...undecided(item.output) } : item));
 }
 
 function summary({ pattern: { include } }: Spec, items: readonly ItemResult[]): CheckResult {

@@ -140,6 +140,79 @@ describe('a node that is not ready', () => {
   });
 });
 
+describe('a drain', () => {
+  const name = 'deployment/too-large';
+  /** The only pod of the Deployment has found no node since minute 0. */
+  function drained(minute: number, node: string, cordonedMinute = 0): Frame {
+    const frame = frameAt(5);
+    const taints = [{ key: 'node.kubernetes.io/unschedulable', timeAdded: ago(frame, 5 - cordonedMinute) }];
+    Object.assign(find(frame, 'Node', node).spec, { unschedulable: true, taints });
+    return later(frame, minute - 5);
+  }
+
+  test('gives 15 minutes to a pod that fits nowhere else, but not to one that waited before', async () => {
+    const run = newCheck();
+    expect(await judge(drained(6, 'node-3'), name, run)).toBe('unchanged');
+    expect(await judge(drained(14, 'node-3'), name, run)).toBe('unchanged');
+    expect(await judge(drained(16, 'node-3'), name, run)).toBe('critical');
+    expect(await judge(drained(6, 'node-3', 3), name)).toBe('critical');
+    expect(await judge(drained(6, 'node-3'), 'deployment/no-secret')).toBe('critical');
+  });
+
+  test.each([name, 'statefulset/on-dead-node'])('whose node does not return explains %s', async (name) => {
+    const run = newCheck();
+    expect(await judge(drained(16, 'node-4'), name, run)).toBe('unchanged');
+    expect(itemOf(await run(drained(18, 'node-4')), name)).toMatchObject({
+      status: 'critical',
+      failedNodes: [{ name: 'node-4' }],
+    });
+  });
+
+  test.each([
+    [14, 'unchanged'],
+    [16, 'critical'],
+  ])('of %d minutes leaves a waiting CronJob %s', async (minute, state) => {
+    const frame = drained(minute, 'node-3');
+    find(frame, 'Pod', 'hangs').status = find(frame, 'Pod', 'too-large').status;
+    expect(await judge(frame, 'cronjob/hangs')).toBe(state);
+  });
+});
+
+describe('a dead node', () => {
+  test('does not explain a later rollout whose pod cannot start', async () => {
+    const frame = later(frameAt(9), 10);
+    const { metadata } = frame.objects.find(
+      ({ kind, metadata, spec }) =>
+        kind === 'Pod' && metadata.labels.name === 'on-dead-node' && !spec.nodeName,
+    )!;
+    metadata.labels['pod-template-hash'] = 'next';
+    metadata.ownerReferences[0].name = 'on-dead-node-next';
+    expect(itemOf(await newCheck()(frame), 'deployment/on-dead-node')).toMatchObject({
+      status: 'critical',
+      failedNodes: [],
+    });
+  });
+
+  test('with 110 workloads leaves the check passing, and room for other problems', async () => {
+    const frame = later(frameAt(6), 3);
+    const own = JSON.stringify(
+      frame.objects.filter(({ metadata }) => metadata.name?.startsWith('on-dead-node')),
+    );
+    for (let copy = 0; copy < 54; copy++)
+      frame.objects.unshift(...JSON.parse(own.replaceAll('on-dead-node', `copy-${copy}`)));
+    const result = await newCheck()(frame);
+    expect(result.status).toBe('passing');
+    expect(result.items!.filter(({ status }) => status !== 'passing')).toHaveLength(100);
+    expect(itemOf(result, 'cronjob/fails').status).toBe('critical');
+  });
+});
+
+test('a DaemonSet says why a node refuses its pod', async () => {
+  const frame = frameAt(1);
+  find(frame, 'Pod', 'plain').status = { phase: 'Failed', reason: 'Evicted', message: '[DiskPressure]' };
+  expect(itemOf(await newCheck()(frame), 'daemonset/plain').output).toMatch(/node-\d.*DiskPressure/);
+});
+
 test('a node under pressure is a warning', async () => {
   const frame = frameAt(1);
   find(frame, 'Node', 'node-3').status.conditions.find(({ type }: Json) => type === 'DiskPressure').status =
@@ -174,6 +247,26 @@ describe('restarts', () => {
     expect(await judge(later(frame, over), name, run)).toBe('passing');
   });
 
+  test.each([
+    [0, 'passing'],
+    [9_000, 'critical'],
+  ])('by reboots of the node leave a pod with %d crashes %s', async (crashes, status) => {
+    const run = newCheck();
+    await run(restarted(0, crashes, 1));
+    for (const reboot of [1, 2, 3]) {
+      const frame = restarted(6 * reboot, crashes + reboot, 6);
+      find(frame, 'Pod', 'stumbles').status.containerStatuses[0].lastState.terminated.reason = 'Unknown';
+      expect(await judge(frame, name, run)).toBe(status);
+    }
+  });
+
+  test('do not reveal the password in a URL', async () => {
+    const frame = restarted(0, 9_000, 1);
+    find(frame, 'Pod', 'stumbles').status.containerStatuses[0].lastState.terminated.message =
+      'no postgres://shop:p@ss@db/shop';
+    expect(itemOf(await newCheck()(frame), name).output).toContain('no postgres://shop:***@db/shop');
+  });
+
   test('stay a problem until the replacement of the pod has run for 10 minutes', async () => {
     const run = newCheck();
     expect(await judge(restarted(0, 9_000, 1), name, run)).toBe('critical');
@@ -185,24 +278,25 @@ describe('restarts', () => {
 });
 
 test.each([
-  ['nothing', 'critical'],
-  ['a drain', 'passing'],
-  ['scaling', 'passing'],
-])('repeated replacements that %s explains are %s', async (cause, status) => {
+  ['nothing', 'critical', 'StatefulSet', 'on-delete'],
+  ['a drain', 'passing', 'StatefulSet', 'on-delete'],
+  ['scaling', 'passing', 'StatefulSet', 'on-delete'],
+  ['kubectl delete', 'passing', 'Deployment', 'paused'],
+])('repeated replacements that %s explains are %s', async (cause, status, kind, name) => {
   const run = newCheck();
   const frame = frameAt(12);
   find(frame, 'Node', 'node-3').spec.unschedulable = cause === 'a drain';
-  const deployment = find(frame, 'Deployment', 'paused');
+  const workload = find(frame, kind, name);
   for (let round = 0; round < 5; round++) {
     frame.wallMs += 3 * minuteMs;
-    if (cause === 'scaling') deployment.status.observedGeneration = ++deployment.metadata.generation;
-    Object.assign(find(frame, 'Pod', 'paused').metadata, {
+    if (cause === 'scaling') workload.status.observedGeneration = ++workload.metadata.generation;
+    Object.assign(find(frame, 'Pod', name).metadata, {
       uid: `pod-${round}`,
       creationTimestamp: ago(frame, 0),
     });
     await run(frame);
   }
-  expect(await judge(frame, 'deployment/paused', run)).toBe(status);
+  expect(await judge(frame, `${kind.toLowerCase()}/${name}`, run)).toBe(status);
 });
 
 test('kubernetes_grace gives workloads more time, but not a failed node', async () => {
@@ -229,6 +323,29 @@ describe('a CronJob', () => {
 
   test('whose failed Job was removed between two runs is critical', async () => {
     expect(await judge(frameAt(3), 'cronjob/fails-unseen')).toBe('critical');
+  });
+
+  test('names the exit code of a pod that its failed Job has deleted', async () => {
+    const run = newCheck();
+    const frame = frameAt(5);
+    const pod = find(frame, 'Pod', 'hangs');
+    pod.status.containerStatuses[0].state = { terminated: { exitCode: 9 } };
+    await run(frame);
+    frame.objects.splice(frame.objects.indexOf(pod), 1);
+    find(frame, 'Job', pod.metadata.ownerReferences[0].name).status.conditions = [
+      { type: 'Failed', status: 'True', lastTransitionTime: ago(frame, 0) },
+    ];
+    expect(itemOf(await run(frame), 'cronjob/hangs').output).toContain('exit code 9');
+  });
+
+  test('that cannot start is critical, also beside a waiting Job from before its last success', async () => {
+    const frame = frameAt(12);
+    const { status } = find(frame, 'CronJob', 'quota');
+    const job = structuredClone(find(frame, 'Job', status.active[0].name));
+    job.status.startTime = ago(frame, 60);
+    status.lastSuccessfulTime = ago(frame, 13);
+    frame.objects.push(job);
+    expect(await judge(frame, 'cronjob/quota')).toBe('critical');
   });
 
   test('is not late for the time in which it was suspended', async () => {
