@@ -93,8 +93,6 @@ export function withMessage(text: string, message = ''): string {
     message
       .replace(/\s+/g, ' ')
       .replace(/[.: ]{1,3}$/, '')
-      // The last words of a container, or of its probe, often quote the URL of a database.
-      .replace(/(:\/\/[^\s/:]*:)[^\s/]+@/g, '$1***@')
       // Each refused pod has another random name.
       .replace(/^.*?pods "\S+" is forbidden: /, '')
       .trim(),

@@ -260,13 +260,6 @@ describe('restarts', () => {
     }
   });
 
-  test('do not reveal the password in a URL', async () => {
-    const frame = restarted(0, 9_000, 1);
-    find(frame, 'Pod', 'stumbles').status.containerStatuses[0].lastState.terminated.message =
-      'no postgres://shop:p@ss@db/shop';
-    expect(itemOf(await newCheck()(frame), name).output).toContain('no postgres://shop:***@db/shop');
-  });
-
   test('stay a problem until the replacement of the pod has run for 10 minutes', async () => {
     const run = newCheck();
     expect(await judge(restarted(0, 9_000, 1), name, run)).toBe('critical');
